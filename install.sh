@@ -40,6 +40,7 @@ What this host does (the next run remembers it):
   --name NAME           this host's name in the cluster (default: its host name)
   --zone ZONE           the group of hosts that can fail together, for example a rack
   --labels K=V,...      labels of the cell
+  --allow-reboot        let 'skep host reboot' restart this host
   --init NAME           systemd, openrc or none (default: the one that runs here)
 
 Where Skep comes from (default: this file or checkout):
@@ -94,6 +95,7 @@ from_environment() {
   NAME=${SKEP_INSTALL_NAME:-}
   ZONE=${SKEP_INSTALL_ZONE:-}
   LABELS=${SKEP_INSTALL_LABELS:-}
+  ALLOW_REBOOT=${SKEP_INSTALL_ALLOW_REBOOT:-}
   INIT=${SKEP_INSTALL_INIT:-}
   FROM_FILE=${SKEP_INSTALL_FROM_FILE:-}
   OFFLINE=${SKEP_INSTALL_OFFLINE:-}
@@ -159,6 +161,7 @@ value_flag() {
 plain_flag() {
   case $1 in
     --allow-unsigned) ALLOW_UNSIGNED=1 ;;
+    --allow-reboot) ALLOW_REBOOT=1 ;;
     --install-docker) INSTALL_DOCKER=1 ;;
     --demo) DEMO=1 ;;
     --check) MODE=check ;;

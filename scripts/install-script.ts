@@ -2,9 +2,10 @@
  * install.sh as one file: its parts in the place where a checkout loads them, and the public key that releases must
  * be signed with. Used by build.ts, which puts it beside the program, and by release.ts, whose files begin with it.
  */
-import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
+import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pinning } from '../src/cli/upgrade/release-bytes.ts';
 
 const begin = '  # parts: begin';
 const end = '  # parts: end';
@@ -45,18 +46,12 @@ export function wholeInstallScript(root: string, key: KeyObject | undefined): st
     throw new Error('install.sh no longer looks as scripts/install-script.ts expects');
   }
   const parts = names.split(' ').map((name) => partOf(root, name));
-  return (text.slice(0, from) + parts.join('\n') + text.slice(to)).replace(unpinned, () => pinned(key));
+  return pinning(text.slice(0, from) + parts.join('\n') + text.slice(to), key);
 }
 
 function partOf(root: string, name: string): string {
   const text = readFileSync(join(root, 'packaging/install', `${name}.sh`), 'utf8');
   return text.replace(/^# shellcheck shell=.*\n/, '');
-}
-
-function pinned(key: KeyObject | undefined): string {
-  if (key === undefined) return unpinned;
-  const der = createPublicKey(key).export({ type: 'spki', format: 'der' });
-  return `PINNED_KEY='${der.toString('base64')}'`;
 }
 
 /** Puts the script and its templates beside the program. */

@@ -110,6 +110,9 @@ system_packages() {
     missing restic restic
     missing promtool prometheus
     missing python3 python3
+    missing ssh openssh-client
+    missing sshd openssh-server
+    missing sudo sudo
     static_busybox || printf ' busybox-static'
   )
   if [ -z "$wanted" ] && command -v docker >/dev/null; then return 0; fi

@@ -9,6 +9,7 @@ settle_choices() {
   ADDRESS=${ADDRESS:-$(chosen address)}
   ZONE=${ZONE:-$(chosen zone)}
   LABELS=${LABELS:-$(chosen labels)}
+  ALLOW_REBOOT=${ALLOW_REBOOT:-$(chosen allow-reboot)}
   if [ -z "$INIT_GIVEN" ] && [ -n "$(chosen init)" ]; then INIT=$(chosen init); fi
   if [ -z "$ROLE" ]; then
     if [ -n "$JOIN" ]; then ROLE=cell; else ROLE=both; fi
@@ -19,6 +20,7 @@ chosen() { if [ -f "$CHOICES" ]; then sed -n "s/^$1$TAB//p" "$CHOICES"; fi; }
 
 choices_text() {
   printf '%s\t%s\n' role "$ROLE" join "$JOIN" address "$ADDRESS" zone "$ZONE" labels "$LABELS" init "$INIT"
+  if [ -n "$ALLOW_REBOOT" ]; then printf 'allow-reboot\t1\n'; fi
 }
 
 # Before the agent starts: a run without options after a power cut must not turn a host that has joined into a founder.

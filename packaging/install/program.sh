@@ -67,6 +67,7 @@ step_program() {
     fi
     release_works "$STAGE" ||
       fail "the program does not run" "fix what it says, or use another version" "$WORK/step.log"
+    note_other_key "$STAGE"
     undo_by remove "$RELEASE_PATH"
     rm -rf "$RELEASE_PATH"
     move_tree "$STAGE" "$RELEASE_PATH"
@@ -122,7 +123,7 @@ modules_match() {
     const folder = process.argv[1];
     const of = (path) => JSON.parse(require("fs").readFileSync(`${folder}/${path}/package.json`, "utf8"));
     const { devDependencies, optionalDependencies } = of(".");
-    const ours = Object.entries(optionalDependencies).filter(([name]) => name.endsWith(`-${process.arch}`));
+    const ours = Object.entries(optionalDependencies).filter(([name]) => name.endsWith(`linux-${process.arch}`));
     for (const [name, version] of [...Object.entries(devDependencies), ...ours]) {
       const found = of(`node_modules/${name}`).version;
       if (found !== version) throw new Error(`${name} is ${found}, not ${version}`);

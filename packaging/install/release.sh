@@ -144,6 +144,18 @@ signature_is_right() {
   fi
 }
 
+pinned_by() { sed -n "s/^PINNED_KEY='\(.*\)'\$/\1/p" "$1/install.sh" 2>/dev/null || true; }
+
+# note_other_key FOLDER: a release that root runs by itself checks its own signature, and may pin any key.
+note_other_key() {
+  old_key=$(pinned_by "$CURRENT")
+  if [ -z "$old_key" ] || [ "$old_key" = "$(pinned_by "$1")" ]; then return 0; fi
+  warning='warning: this release replaces the key that this host had pinned, so skep upgrade with the old key fails here'
+  logged "  $warning"
+  # Also with --quiet.
+  printf '\n%s\n' "$warning" >&2
+}
+
 # unpack_payload FOLDER [NAME...]: all of the archive, or some names of it.
 unpack_payload() {
   folder=$1

@@ -77,9 +77,10 @@ role_settings() {
   esac
   if [ -n "$ADDRESS" ]; then printf 'address: %s\n' "$ADDRESS"; fi
   if ! is_server; then echo 'server: auto'; fi
-  if [ -n "$ZONE$LABELS" ] || ! runs_containers; then
+  if [ -n "$ZONE$LABELS$ALLOW_REBOOT" ] || ! runs_containers; then
     echo 'cell:'
     if ! runs_containers; then echo '  enabled: false'; fi
+    if [ -n "$ALLOW_REBOOT" ]; then echo '  allowReboot: true'; fi
     if [ -n "$ZONE" ]; then printf '  zone: "%s"\n' "$ZONE"; fi
     if [ -n "$LABELS" ]; then
       echo '  labels:'

@@ -157,7 +157,7 @@ remove_program() {
       AGAIN="sh $STATE/install.sh"
     fi
     remove_but_volumes "$OPT"
-    rm -rf "$RELEASES"
+    rm -rf "$RELEASES" "$ROOT/var/cache/skep-host-add"
     rm -f "$STATE/started" "$STATE/undo" "$HISTORY"
     # The pid file of a dockerd that we started is needed as long as it runs.
     if [ ! -e "$DOCKERD_PID" ]; then rm -rf "$RUN"; else rm -rf "$RUN"/skep.sock* "$PID_FILE"; fi

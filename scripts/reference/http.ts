@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { streamRights } from '../../src/api/access.ts';
 import { type RouteName, routes } from '../../src/api/endpoints.ts';
-import { paths, socketPaths, ticketHeader } from '../../src/api/paths.ts';
+import { limitOf, paths, socketPaths, ticketHeader } from '../../src/api/paths.ts';
 import { errorCatalogue } from '../../src/base/core/errors.ts';
 import { rightMeanings } from '../../src/model/identity.ts';
 import { root } from '../../test/repo/sources.ts';
@@ -29,6 +29,7 @@ export function httpPage(): string {
     takes(parts),
     answers(parts.response),
     right,
+    limitOf(name) ?? '',
     notes.get(name) ?? '',
   ]);
   const errors = Object.entries(errorCatalogue).map(([code, { status, retryable }]) => [
@@ -60,7 +61,9 @@ From another machine, give curl the \`ca\`, \`certificate\` and \`key\` from the
 
 ## Endpoints
 
-${table(['endpoint', 'takes', 'answers', 'right', 'notes'], listed)}
+${table(['endpoint', 'takes', 'answers', 'right', 'limit', 'notes'], listed)}
+
+An endpoint without a limit is closed to [users for one application](../ci.md). \`caller\`: it is only about who asks. \`narrowed\`: it answers as if the cluster had only that application. \`checked\`: it refuses what the application has no grant for.
 
 ## Rights
 

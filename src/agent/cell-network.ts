@@ -15,7 +15,7 @@ import type { DesiredLrp } from '../model/desired-lrp.ts';
 import type { HostTrouble } from '../model/host-trouble.ts';
 import { imagesToRun } from '../model/image-name.ts';
 import type { MoveCode } from '../model/move-cause.ts';
-import { type ExposedPort, innerGroup, networkZone } from '../model/service.ts';
+import type { ExposedPort } from '../model/service.ts';
 import { containersOf } from '../model/sidecar-use.ts';
 import type { Task } from '../model/task.ts';
 import type { LocalContainer, LocalPort, Newcomer, Router } from '../router/ports.ts';
@@ -23,6 +23,7 @@ import type { Container, ContainerSpec } from './core/container.ts';
 import { withInternalIp } from './core/container-spec.ts';
 import { exposedRange, noPorts, portsInTurn, portsToExpose } from './core/exposed-ports.ts';
 import type { Links } from './links/links.ts';
+import { compartmentOf, isLrp, rightsLeft, rightsOf } from './network-rights.ts';
 import type { Runtime } from './runtime.ts';
 
 /** A container, and what the servers say about it. */
@@ -338,7 +339,7 @@ export class CellNetwork {
 
   /** Without rules for its address, the container could connect to everything. */
   #refuseLimits(work: DesiredLrp | Task, why: string): void {
-    const hasEgress = work.service?.egress !== undefined;
+    const hasEgress = rightsOf(work).egress !== undefined;
     if (!hasEgress && work.innerNetworks === undefined) return;
     const limit = hasEgress ? 'egress rules' : 'networks that keep services apart';
     throw new SkepError(
@@ -347,36 +348,6 @@ export class CellNetwork {
       { hint: `see why: skep doctor. Or run the LRP on other cells, or without ${limit}` },
     );
   }
-}
-
-const isLrp = (work: DesiredLrp | Task): work is DesiredLrp => 'ports' in work;
-
-type Rights = Pick<Newcomer, 'egress' | 'mayReach' | 'resolver'>;
-
-function rightsOf(work: DesiredLrp | Task): Rights {
-  const { networks, dns, dnsSearch, dnsOptions } = work;
-  const own: Rights = {
-    ...((isLrp(work) || work.service) && { egress: work.service?.egress, mayReach: work.service?.mayReach }),
-    ...((networks ?? dns ?? dnsSearch ?? dnsOptions) && {
-      resolver: { networks, dns, dnsSearch, dnsOptions },
-    }),
-  };
-  if ((work.networks ?? work.innerNetworks) === undefined) return own;
-  const inner = (work.innerNetworks ?? []).map((name) => innerGroup(work.domain, name));
-  return { ...own, mayReach: [...(own.mayReach ?? []), ...zonesOf(work), ...inner] };
-}
-
-const zonesOf = ({ networks = [] }: DesiredLrp | Task): string[] =>
-  networks.map(({ name }) => networkZone(name));
-
-/** No rule stands between neighbours on a bridge. So only containers with the very same networks share one. */
-const compartmentOf = (work: DesiredLrp | Task): string =>
-  [work.domain, (work.innerNetworks ?? []).toSorted().join('+'), zonesOf(work).sort().join('+')].join('/');
-
-/** A container that no server assigns keeps its last rights. If a new agent does not know its limits, it reaches nothing outside. */
-function rightsLeft({ identity }: Container, last: Rights | undefined): Rights {
-  if (last !== undefined) return { egress: last.egress, mayReach: last.mayReach, resolver: last.resolver };
-  return identity.isLimited === true ? { egress: [] } : {};
 }
 
 const instanceOf = ({

@@ -26,6 +26,7 @@ import type { Links } from './links/links.ts';
 import type { LogSettings } from './logs/archives.ts';
 import type { CellLogs } from './logs/cell-logs.ts';
 import type { MetricFiles } from './metrics/files.ts';
+import type { Rebooter } from './reboots.ts';
 import type { Runtime } from './runtime.ts';
 import type { CellSecrets } from './secrets/cell-secrets.ts';
 import type { SecretFolder } from './secrets/folder.ts';
@@ -59,6 +60,8 @@ export interface CellConfig extends Allowed {
   readonly version: string;
   /** Names of the Docker volumes that it may adopt, with `*` for any text. Absent: all. */
   readonly allowAdopting?: readonly string[] | undefined;
+  /** `true`: admins may reboot this host. */
+  readonly allowReboot?: boolean | undefined;
   /** Replaces the figures of the host, in MiB and container slots. */
   readonly capacity?: CapacitySettings | undefined;
   /** MiB that each container needs on top of its own limit. Default: 0. */
@@ -112,6 +115,8 @@ export interface CellOptions {
   readonly witness?: Witness | undefined;
   /** Replaces this program by another release. Absent when it was not installed. */
   readonly installer?: Installer | undefined;
+  /** Absent: this cell cannot reboot its host. */
+  readonly rebooter?: Rebooter | undefined;
   readonly createEmulator: CreateEmulator;
   /** Opens shells on the host itself. Absent unless the settings of this cell allow them. */
   readonly hostShell?: OpenHostShell | undefined;

@@ -28,6 +28,7 @@ export function presenceOf(
     v: 1,
     ...presenceBySettings(config),
     bootId: boot.bootId,
+    ...(options.rebooter && { hostBoot: options.rebooter.hostBoot }),
     volumeDrivers: [...volumeDrivers],
     runtimes: [...runtimes],
     capacity: { ...whole, memoryMb: Math.max(0, whole.memoryMb - (swarm?.memoryMb ?? 0)) },

@@ -1,6 +1,14 @@
 /** Who may do what, and the refusals. It is checked before anything else. paths.ts has the right of each route. */
 import { SkepError } from '../base/core/errors.ts';
-import { mayDo, type Right, type Role, rightMeanings, rolesWith, userRoles } from '../model/identity.ts';
+import {
+  mayDo,
+  mayDoInApplication,
+  type Right,
+  type Role,
+  rightMeanings,
+  rolesWith,
+  userRoles,
+} from '../model/identity.ts';
 import type { StreamQuery } from './endpoints.ts';
 
 /** Streams that only show something need fewer rights than those that enter a container. */
@@ -25,6 +33,8 @@ export interface Caller {
   /** `alice`, `host-a` or `uid 0`. Without TLS: the address. */
   readonly name: string;
   readonly roles: readonly Role[];
+  /** Present: the caller may use only the things of this application. */
+  readonly application?: string | undefined;
   /** `open`: without TLS, everybody who can connect may do everything. */
   readonly how: 'certificate' | 'socket' | 'open' | 'nothing';
   /** Serial number of the certificate. */
@@ -48,7 +58,7 @@ export const may = ({ how, roles }: Caller, right: Right): boolean =>
 
 /** Whether the caller sees the values of variables. Without a caller, the server itself asks. */
 export const seesValues = (caller: Caller | undefined): boolean =>
-  caller === undefined || may(caller, 'change');
+  caller === undefined || may(caller, 'change') || mayDoInApplication(caller.roles, 'change');
 
 /** Throws `Unauthenticated` when nobody knows who asks, and `Unauthorized` when they may not do it. */
 export function authorize(caller: Caller, right: Right): void {
@@ -57,12 +67,28 @@ export function authorize(caller: Caller, right: Right): void {
     const why = caller.refusal ?? 'this needs a certificate of the cluster, and none was shown';
     throw new SkepError('Unauthenticated', why, { hint: howToBeKnown });
   }
+  if (caller.application !== undefined) throw closedTo(caller);
   if (caller.lost !== undefined && rolesWith(right).includes('server')) {
     throw new SkepError('Unauthorized', caller.lost, { hint: serverAgain(caller.name) });
   }
   const has = caller.roles.length === 0 ? 'no role' : caller.roles.join('+');
   const message = `${caller.name} (${has}) may not ${rightMeanings[right]}`;
   throw new SkepError('Unauthorized', message, { hint: hintFor(right) });
+}
+
+/** The same for something that keeps a user for one application to that application. */
+export function authorizeLimited(caller: Caller, right: Right): void {
+  if (!mayDoInApplication(caller.roles, right)) authorize(caller, right);
+}
+
+/** It is the same whatever was asked for, and whether that exists. */
+export function closedTo({ name, roles, application }: Caller): SkepError {
+  const what = roles.includes('deployer')
+    ? 'plan, apply and roll back this application, push its images, and read its state and its logs'
+    : 'read the state and the logs of this application';
+  return new SkepError('Unauthorized', `${name} is a user for ${application}, and may only ${what}`, {
+    hint: `\`skep apps ${application}\` shows it. Anything else needs a user without --app`,
+  });
 }
 
 /** What to do when a host was removed from the servers and should be one again. */

@@ -25,12 +25,14 @@ import {
   settingsChangeSchema,
 } from './cells/cell-shapes.ts';
 import { usageQuerySchema, usageSchema } from './cells/usage-shapes.ts';
+import { upkeepRoutes } from './hosts/upkeep-routes.ts';
 import { imageListRoutes } from './images/image-list-routes.ts';
 import { registryRoutes } from './images/registry-routes.ts';
 import { cellViewSchema, instanceViewSchema, lrpViewSchema, taskViewSchema } from './lrps/row-shapes.ts';
 import { taskRoutes } from './lrps/task-routes.ts';
 import { historyQuerySchema, historySchema } from './metrics/history-shapes.ts';
 import { paths } from './paths.ts';
+import { rehearsalRoutes } from './rehearsals/rehearsal-routes.ts';
 import { addressRoutes } from './routes/address-routes.ts';
 import { edgeRoutes } from './routes/edge-routes.ts';
 import { httpsRoutes } from './routes/https-routes.ts';
@@ -301,6 +303,7 @@ export const routes = {
   ...httpsRoutes,
   ...alertRoutes,
   ...sinkRoutes,
+  ...upkeepRoutes,
   ...registryRoutes,
   ...addressRoutes,
   ...rolloutRoutes,
@@ -310,6 +313,7 @@ export const routes = {
   ...scheduleRoutes,
   ...secretRoutes,
   ...applicationRoutes,
+  ...rehearsalRoutes,
   ...volumeRoutes,
   ...volumeCopyRoutes,
   ...serverRoutes,

@@ -15,7 +15,7 @@ export const accessVerbs = [
     name: 'user',
     summary: 'add, list and revoke users',
     group: access,
-    commands: ['add', 'ls', 'revoke'],
+    commands: ['add', 'grant', 'ls', 'revoke'],
     reads: ['ls'],
     load: async () => (await import('./auth/user.ts')).userCommand,
   },

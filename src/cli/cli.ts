@@ -9,7 +9,7 @@ import type { TlsSource } from '../base/certificates.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { type Client, createClient } from '../client/client.ts';
 import type { ContextRenewal } from './context-renewal.ts';
-import { chosenContext, tlsOf } from './contexts.ts';
+import { chosenContext, contextVariable, tlsOf } from './contexts.ts';
 import type { NamedContext } from './core/context.ts';
 import { escapeData, escapeLines } from './core/escape.ts';
 import { exitCodeOfSignal } from './core/exit-codes.ts';
@@ -86,7 +86,7 @@ export async function runCli(
   const address: Address =
     options.offline === true ? { socketPath: defaultSocket } : await addressOf(flags, io);
   const context = 'tls' in address ? await chosenContext(flags, io) : undefined;
-  const renewal = context === undefined ? undefined : await renewalOf(context, io);
+  const renewal = context && (await renewalOf(context, io));
   const cli: Cli = {
     io,
     project: host.project,
@@ -130,7 +130,16 @@ function requestIdOf(io: Io): string {
 }
 
 /** Loaded only for a command with a certificate, so that a command on the local socket starts fast. */
-async function renewalOf(context: NamedContext, io: Io): Promise<ContextRenewal> {
+async function renewalOf(context: NamedContext, io: Io): Promise<ContextRenewal | undefined> {
+  if (context.name === contextVariable) {
+    // Nothing could store a new certificate, so somebody must.
+    const days = Math.ceil(((context.context.endsAt ?? Infinity) - io.clock.now()) / 86_400_000);
+    if (days <= 30)
+      io.stderr.write(
+        `skep: ${contextVariable} ${days > 0 ? `ends within ${days} d` : 'has ended'}. An admin makes a new one: skep user add NAME --app APP\n`,
+      );
+    return undefined;
+  }
   const { contextRenewal } = await import('./context-renewal.ts');
   return contextRenewal(io, context);
 }

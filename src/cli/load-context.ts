@@ -14,3 +14,9 @@ export function loadContext(files: ContextFiles, name: string): NamedContext {
     hint: `contexts: ${known}; to add one: skep ctx add FILE`,
   });
 }
+
+/** @param data the JSON of a context, or that in base64 */
+export function contextIn(variable: string, data: string): NamedContext {
+  const text = data.trimStart().startsWith('{') ? data : Buffer.from(data, 'base64').toString();
+  return { name: variable, context: parseContext(text, variable) };
+}

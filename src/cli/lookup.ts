@@ -103,9 +103,17 @@ export async function findContainer(cli: Cli, name: string): Promise<FoundContai
 /** A container of an LRP that a restored state does not know. */
 export type Stray = NonNullable<Status['strays']>[number];
 
+/** For what only adds to an answer. A user for one application may not ask about the whole cluster. */
+export function ifAllowed<T>(answer: Promise<T>): Promise<T | undefined> {
+  return answer.catch((error: unknown) => {
+    if (error instanceof SkepError && error.code === 'Unauthorized') return undefined;
+    throw error;
+  });
+}
+
 /** None when the server is older and does not tell. */
 export async function straysOf({ client, signal }: Cli, guid: string): Promise<readonly Stray[]> {
-  const { strays = [] } = await client.call('status', {}, { signal });
+  const { strays = [] } = (await ifAllowed(client.call('status', {}, { signal }))) ?? {};
   return strays.filter((stray) => stray.guid === guid && stray.index !== undefined);
 }
 

@@ -38,6 +38,7 @@ ${exitMeanings.map(([code, meaning]) => `  ${code.padEnd(6)}  ${meaning}`).join(
 
 Environment:
   SKEP_CONTEXT     the context to use, as 'skep ctx ls' lists them
+  SKEP_CONTEXT_DATA  a whole context, as 'skep user add NAME --app APP' prints it
   SKEP_SERVER      address of the cluster's API: HOST:PORT or the path of a socket
   SKEP_NO_INPUT    1: never ask anything
   SKEP_REQUEST_ID  the id of this command in events and in the logs of the agents

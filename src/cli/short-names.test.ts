@@ -56,6 +56,7 @@ test.each([
   ['-f ../../other/x.yml ps -o name', ''],
   ['scale web 3 -d -o name', 'shop_web\n'],
   ['history db -o name', '1\n'],
+  ['history -o name', '1\n'],
 ])('skep %s', async (line, out) => {
   expect(await skep(line)).toMatchObject({ code: 0, out });
 });
@@ -79,7 +80,7 @@ test('a name keeps the meaning that it has in other directories', async () => {
     out: 'dbadmin/0\n',
     err: 'db means dbadmin. For the service of this directory, type shop_db.\n',
   });
-  expect((await skep('stop db -d')).code).toBe(2);
+  expect(await skep('scale db 1 -d -o name')).toMatchObject({ code: 0, out: 'shop_db\n' });
   await scene.seedLrp('db', 1);
   expect((await skep('stop db -d')).code).toBe(0);
   expect([lrp('db')?.instances, lrp('shop_db')?.instances]).toEqual([0, 1]);
@@ -101,6 +102,18 @@ test('stop asks, and goes against the dependencies; start brings the numbers of 
   await skep('stop alone db -d');
   await skep('start alone -d');
   expect(['shop_db', 'alone'].map((guid) => lrp(guid)?.instances)).toEqual([0, 1]);
+});
+
+test('start of a service starts what it depends on, and nothing else', async () => {
+  await skep('stop --yes -d');
+  await skep('start db -d');
+  expect(['shop_db', 'shop_web'].map((guid) => lrp(guid)?.instances)).toEqual([1, 0]);
+  await skep('stop db -d');
+  expect((await skep('start web -d')).err).toMatch(/shop_db will have 1 instance.*shop_web will have 2/s);
+});
+
+test('rollback without a name means the application', async () => {
+  expect((await skep('rollback')).err).toContain('no revision of shop before 1 has worked');
 });
 
 test('restart without a name begins one for each service, and --stop ends them', async () => {
@@ -138,7 +151,7 @@ test('down means the application, and refuses a service', async () => {
 test('elsewhere, no name is an error, also beside a file that cannot be read', async () => {
   for (const files of [{ note: '' }, { 'compose.yml': 'name: [' }]) {
     inFolder(files);
-    for (const verb of ['logs', 'stop', 'start', 'restart', 'down'])
+    for (const verb of ['logs', 'stop', 'start', 'restart', 'down', 'history', 'rollback'])
       expect(await skep(`${verb} --yes`)).toMatchObject({
         code: 2,
         err: expect.stringMatching(/NAME is missing/),

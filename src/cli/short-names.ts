@@ -6,7 +6,7 @@ import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { applicationIfAny } from './applications/find.ts';
 import { applicationHere } from './applications/here.ts';
 import { type Cli, runCli } from './cli.ts';
-import { meaningAmong, type NamePlaces, type OtherMeaning, splitName } from './core/short-names.ts';
+import { meaningAmong, type NamePlaces, splitName } from './core/short-names.ts';
 import type { Host } from './io.ts';
 import { listLrps, listTasks } from './lookup.ts';
 
@@ -31,7 +31,7 @@ async function rewrite(cli: Cli, command: Command, places: NamePlaces): Promise<
     const whole = lrpNameOf(application, name ?? '');
     if (name === undefined || !services.includes(whole)) return word;
     if (command.name() === 'top' && name === 'cells') return word;
-    const other = await otherMeaning(cli, name, places.also ?? []);
+    const other = await otherMeaning(cli, name, places);
     if (other !== undefined && other !== whole) {
       cli.note(`${name} means ${other}. For the service of this directory, type ${whole}.`);
       return word;
@@ -61,7 +61,7 @@ const namesOf = (lrps: readonly DesiredLrp[]): string[] =>
 async function otherMeaning(
   cli: Cli,
   name: string,
-  also: readonly OtherMeaning[],
+  { also = [], isWhole }: NamePlaces,
 ): Promise<string | undefined> {
   const { client, signal } = cli;
   if (
@@ -78,7 +78,8 @@ async function otherMeaning(
     name,
     (await listLrps(cli)).map(({ desired }) => desired.guid),
   );
-  if (lrp !== undefined) return lrp === name ? `the LRP ${name}` : lrp;
+  if (lrp === name) return `the LRP ${name}`;
+  if (lrp !== undefined && !isWhole) return lrp;
   const tasks = also.includes('task') ? await listTasks(cli) : [];
   const task = meaningAmong(
     name,

@@ -4,6 +4,7 @@
  */
 import type { Command } from 'commander';
 import { accessVerbs } from './access-verbs.ts';
+import { applicationVerbs } from './application-verbs.ts';
 import type { Host } from './io.ts';
 
 export interface Verb {
@@ -22,45 +23,12 @@ export interface Verb {
 /** Names from other tools, and our command for each. */
 export const otherNames: ReadonlyMap<string, string> = new Map([['delete', 'rm']]);
 
-const applications = 'Applications:';
 const lrps = 'LRPs:';
 const inside = 'Instances:';
 const cluster = 'Cluster:';
 
 export const clusterVerbs: readonly Verb[] = [
-  {
-    name: 'up',
-    summary: 'run or change the application of a Compose file',
-    group: applications,
-    load: async () => (await import('./applications/up.ts')).upCommand,
-  },
-  {
-    name: 'apps',
-    summary: 'list applications, or the services of one',
-    group: applications,
-    reads: true,
-    load: async () => (await import('./applications/apps.ts')).appsCommand,
-  },
-  {
-    name: 'export',
-    summary: 'write the Compose file of an application',
-    group: applications,
-    reads: true,
-    load: async () => (await import('./applications/export.ts')).exportCommand,
-  },
-  {
-    name: 'import',
-    summary: 'write Compose files for what Swarm or Docker runs',
-    group: applications,
-    commands: ['swarm', 'docker'],
-    load: async () => (await import('./applications/import.ts')).importCommand,
-  },
-  {
-    name: 'down',
-    summary: 'remove the services of an application; its volumes stay',
-    group: applications,
-    load: async () => (await import('./applications/down.ts')).downCommand,
-  },
+  ...applicationVerbs,
   {
     name: 'run',
     summary: 'run an image as a long-running process (LRP)',
@@ -306,6 +274,13 @@ export const clusterVerbs: readonly Verb[] = [
     commands: ['scale', 'drain', 'lose', 'rebalance'],
     reads: true,
     load: async () => (await import('./cells/plan.ts')).planCommand,
+  },
+  {
+    name: 'host',
+    summary: 'set up hosts over SSH, and look after them',
+    group: cluster,
+    commands: ['add', 'reboot', 'rm'],
+    load: async () => (await import('./hosts/command.ts')).hostCommand,
   },
   {
     name: 'cell',

@@ -1,5 +1,6 @@
 /** Builds the cell of an agent on Docker, this host and WebSockets. */
 
+import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type Cell, type CellConfig, startCell } from '../agent/cell.ts';
@@ -12,6 +13,7 @@ import type { CreateEmulator } from '../agent/emulator.ts';
 import { hostDevices } from '../agent/host/host-devices.ts';
 import { hostFacts } from '../agent/host/host-facts.ts';
 import { hostPaths } from '../agent/host/host-paths.ts';
+import { hostRebooter } from '../agent/host/host-rebooter.ts';
 import { imageFiles } from '../agent/host/image-files.ts';
 import { imageMemory } from '../agent/host/image-memory.ts';
 import { layerSpool } from '../agent/host/layer-spool.ts';
@@ -98,6 +100,7 @@ export async function runCell(
     metricFiles: metricFiles(config.dataDir),
     witness: procWitness(),
     installer: installerOf(config.dataDir, clock),
+    rebooter: hostRebooter(),
     createEmulator,
     hostShell: config.cell.hostShell ? ptyShell({ clock, log }) : undefined,
     doctor: cellDoctor(context, network?.router),
@@ -193,6 +196,8 @@ function ownerOf(cell: Cell, cellId: string): { readonly clusterId: string; read
 /** The install.sh of the installed release, which lies beside the program. */
 function installerOf(dataDir: string, clock: AgentContext['clock']): Installer | undefined {
   const script = join(dirname(process.argv[1] ?? '/'), 'install.sh');
+  // The npm package has an install.sh too, but no Node beside it.
+  if (!existsSync(join(dirname(script), 'node'))) return undefined;
   return releaseInstaller({ script, folder: join(dataDir, 'upgrade'), clock });
 }
 

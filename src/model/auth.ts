@@ -84,6 +84,8 @@ export const certificateSchema = z.object({
   serial: z.string(),
   name: cellIdSchema,
   roles: z.array(roleSchema),
+  /** Of a user for one application. `roles` is then empty, so that an older release can read the record. */
+  limit: z.object({ role: roleSchema, application: z.string() }).optional(),
   notAfter: z.number(),
   issuedAt: z.number(),
   issuedBy: z.string(),
@@ -121,6 +123,8 @@ export const userSchema = z.object({
   name: cellIdSchema,
   role: z.enum(userRoles),
   console: z.boolean(),
+  /** The role counts only in this application. The certificate says so too, and only that decides. */
+  application: z.string().optional(),
   createdAt: z.number(),
   createdBy: z.string(),
   expiresAt: z.number(),

@@ -125,6 +125,14 @@ export const capabilities = {
     format: newestFormat,
     fields: { event: ['type=alert.changed', 'type=alert.sent'] },
   },
+  // An older server refuses their certificates, and would let a name that they have pushed mean another image.
+  // The certificate decides the rights, so an older release that drops these fields widens none.
+  applicationUsers: {
+    servers: 'application-users',
+    what: 'users for one application',
+    format: 1,
+    fields: { certificate: ['limit', 'roles=deployer', 'roles=observer'], user: ['application'] },
+  },
   // An older cell sends no lines.
   sinks: {
     servers: 'sinks',
@@ -151,6 +159,33 @@ export const capabilities = {
     what: 'tasks with input or with the network rules of a service',
     format: newestFormat,
     fields: { task: ['service', 'interactive'] },
+  },
+  // As the leader, an older server would leave a rebooted host drained.
+  upkeep: {
+    servers: 'upkeep',
+    what: 'skep host reboot and skep host rm',
+    format: newestFormat,
+    fields: { event: ['type=cell.rebooting'] },
+  },
+  // Without the fields a drain is an ordinary one.
+  reboots: {
+    cells: 'reboots',
+    what: 'reboots',
+    format: 1,
+    fields: { presence: ['hostBoot'], cellSpec: ['drain.upkeep'] },
+  },
+  // An older cell would let a copy reach the real services.
+  rehearsals: {
+    servers: 'rehearsals',
+    cells: 'rehearsals',
+    what: 'rehearsals',
+    format: newestFormat,
+    fields: {
+      desired: ['rehearsal', 'watchImage.rehearse'],
+      revision: ['services.lrp.watchImage.rehearse'],
+      volume: ['drill', 'lastDrill'],
+      event: ['type=rehearsal.started', 'type=rehearsal.ended'],
+    },
   },
   copyForward: { cells: 'copy-forward', what: 'skep cp and skep forward', format: 1 },
   logSearch: { cells: 'log-search', what: 'searches in stored logs', format: 1 },

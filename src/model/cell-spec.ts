@@ -8,6 +8,17 @@ import { defaultServiceRange, serviceRangeSchema } from './service.ts';
 
 const who = { by: z.string(), at: z.number(), reason: z.string().default('') };
 
+export const upkeepSchema = z.object({
+  kind: z.enum(['reboot', 'removal']),
+  /** The brain ends the drain when the cell reports another boot of its host. */
+  hostBoot: z.string().optional(),
+  /** `true`: what finds no other place stops now, after its open requests. */
+  isStopping: z.boolean().optional(),
+  /** When the host was told to reboot. */
+  orderedAt: z.number().optional(),
+});
+export type Upkeep = Readonly<z.infer<typeof upkeepSchema>>;
+
 export const drainSchema = z.object({
   ...who,
   /** When instances that still run here are stopped. Absent: never. */
@@ -20,6 +31,8 @@ export const drainSchema = z.object({
   instances: z.number().int().min(0).optional(),
   /** When nothing was left here. The brain sets it. */
   doneAt: z.number().optional(),
+  /** Present when `skep host reboot` or `skep host rm` has begun the drain. */
+  upkeep: upkeepSchema.optional(),
 });
 export type Drain = Readonly<z.infer<typeof drainSchema>>;
 

@@ -35,6 +35,8 @@ export const cellPresenceSchema = z.object({
   cellId: cellIdSchema,
   /** Drawn at random each time the agent starts. */
   bootId: z.string().min(1),
+  /** It changes each time the host boots. Absent: its agent is older. */
+  hostBoot: z.string().max(64).optional(),
   zone: z.string().min(1).max(128).default(defaultZone),
   /** What workloads may use: all that the host has, less its reserve. */
   capacity: resourcesSchema,

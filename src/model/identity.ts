@@ -1,6 +1,6 @@
 /**
  * Who may do what. A certificate, the local socket or a token gives roles, and each route needs one right. The name in
- * a certificate is `skep://CLUSTER/ROLES/NAME`.
+ * a certificate is `skep://CLUSTER/ROLES/NAME`, or `skep://CLUSTER/ROLE/NAME/APPLICATION`.
  */
 import { z } from 'zod';
 import { cellIdSchema } from './ids.ts';
@@ -8,8 +8,18 @@ import { cellIdSchema } from './ids.ts';
 /**
  * `viewer` sees. `operator` also changes workloads and cells. `admin` also changes users, tokens and servers. `console`
  * is separate, because a shell in a container can read secrets that the API never shows. `server` and `cell` are hosts.
+ * `deployer` and `observer` are an operator and a viewer of one application. Older releases refuse both.
  */
-export const roles = ['viewer', 'operator', 'admin', 'console', 'server', 'cell'] as const;
+export const roles = [
+  'viewer',
+  'operator',
+  'admin',
+  'console',
+  'server',
+  'cell',
+  'deployer',
+  'observer',
+] as const;
 export const roleSchema = z.enum(roles);
 export type Role = z.infer<typeof roleSchema>;
 
@@ -28,7 +38,17 @@ const rightsOfRole: Readonly<Record<Role, readonly Right[]>> = {
   // A server has the whole store anyway.
   server: ['server', 'host', 'read'],
   cell: ['cell', 'host'],
+  // No right counts for the whole cluster, so whatever does not know of applications refuses these two.
+  deployer: [],
+  observer: [],
 };
+
+/** The role in the certificate of a user for one application. */
+export const limitedRoles = { viewer: 'observer', operator: 'deployer' } as const;
+
+/** Whether any of the roles has the right for the things of its application. */
+export const mayDoInApplication = (held: readonly Role[], right: Right): boolean =>
+  (['viewer', 'operator'] as const).some((role) => held.includes(limitedRoles[role]) && mayDo([role], right));
 
 /** Whether any of the roles has the right. */
 export function mayDo(held: readonly Role[], right: Right): boolean {
@@ -56,24 +76,32 @@ export interface Identity {
   readonly clusterId: string;
   readonly roles: readonly Role[];
   readonly name: string;
+  /** Of a `deployer` or an `observer`. */
+  readonly application?: string | undefined;
 }
 
 /** `skep://skep-1a2b/server+cell/host-a`. */
-export const identityUri = ({ clusterId, roles, name }: Identity): string =>
-  `skep://${clusterId}/${roles.join('+')}/${name}`;
+export const identityUri = ({ clusterId, roles, name, application }: Identity): string =>
+  `skep://${clusterId}/${roles.join('+')}/${name}${application === undefined ? '' : `/${application}`}`;
 
 /** Undefined for anything that Skep would not write. */
 function parseIdentityUri(uri: string): Identity | undefined {
-  const match = /^skep:\/\/([a-zA-Z0-9._-]{1,128})\/([a-z+]{1,64})\/([a-zA-Z0-9._-]{1,128})$/.exec(uri);
+  const match =
+    /^skep:\/\/([a-zA-Z0-9._-]{1,128})\/([a-z+]{1,64})\/([a-zA-Z0-9._-]{1,128})(?:\/([a-z0-9_-]{1,63}))?$/.exec(
+      uri,
+    );
   if (match === null) return undefined;
-  const [, clusterId = '', rolesText = '', name = ''] = match;
+  const [, clusterId = '', rolesText = '', name = '', application] = match;
   const roles: Role[] = [];
   for (const word of rolesText.split('+')) {
     const role = roleSchema.safeParse(word);
     if (!role.success) return undefined;
     roles.push(role.data);
   }
-  return cellIdSchema.safeParse(name).success ? { clusterId, roles, name } : undefined;
+  const isLimited = roles.includes('deployer') || roles.includes('observer');
+  if (isLimited ? application === undefined || roles.length > 1 : application !== undefined) return undefined;
+  if (!cellIdSchema.safeParse(name).success) return undefined;
+  return { clusterId, roles, name, ...(isLimited && { application }) };
 }
 
 /**

@@ -24,6 +24,8 @@ export const watchImageSchema = z.strictObject({
     .optional(),
   /** The time zone of these hours, such as `Europe/Berlin`. Absent: UTC. */
   timeZone: z.string().min(1).max(64).optional(),
+  /** `true`: Skep updates only after the new image has passed a rehearsal on a copy of the data. */
+  rehearse: z.boolean().optional(),
 });
 export type WatchImage = Readonly<z.infer<typeof watchImageSchema>>;
 

@@ -15,6 +15,10 @@ export const isIpv6 = (text: string): boolean =>
   ipaddr.IPv6.isValid(text) &&
   (!text.includes('.') || isIpv4(text.slice(text.lastIndexOf(':') + 1)));
 
+/** The internet routes it. */
+export const isPublicIpv4 = (text: string): boolean =>
+  isIpv4(text) && ipaddr.IPv4.parse(text).range() === 'unicast';
+
 export const isIp = (text: string): boolean => isIpv4(text) || isIpv6(text);
 
 /** `07` can only mean 7, and records hold such numbers. `010` keeps its zero and is refused: some programs read it as 8. */

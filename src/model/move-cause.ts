@@ -39,6 +39,7 @@ const phrases = {
   'drain-deadline': ({ cellId }) => `the drain of ${cellId} reached its deadline`,
   stays: ({ cellId }) => `it can stay on cell ${cellId}, because no replacement runs yet`,
   empty: () => 'no instance and no task is left on it',
+  rebooted: () => 'its host is back from the reboot',
 
   'volume-held': ({ volume, said }) => `nothing may mount volume ${volume} now: ${said}`,
   'volume-moved': ({ volume, to }) =>

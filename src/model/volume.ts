@@ -114,6 +114,12 @@ export const volumeSchema = z.object({
     )
     .optional(),
   backup: volumeBackupSchema.optional(),
+  /** When drills of its backups begin by themselves. `since`: when somebody set that. */
+  drill: z.object({ schedule: z.string(), timeZone: z.string(), since: z.number() }).optional(),
+  /** `rehearsal` has the report. Absent: the drill could not begin. */
+  lastDrill: z
+    .object({ at: z.number(), hasPassed: z.boolean(), text: z.string(), rehearsal: z.string().optional() })
+    .optional(),
   /** The name under which the repository keeps its backups, if that is an earlier one. */
   backedUpAs: z.object({ domain: domainNameSchema, name: volumeNameSchema }).optional(),
   restored: restoredDataSchema.optional(),

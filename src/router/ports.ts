@@ -23,6 +23,8 @@ export interface Newcomer {
   readonly compartment?: string | undefined;
   /** Absent: it may connect to everything outside the cluster. */
   readonly egress?: readonly EgressRule[] | undefined;
+  /** It reaches only its own application: no published port either, and no name server outside. */
+  readonly isSealed?: boolean | undefined;
   /** Other applications, shared networks and inner networks whose services it may reach. */
   readonly mayReach?: readonly string[] | undefined;
   /** Chosen before the container is made, so that the way to it can be in force before it runs. */

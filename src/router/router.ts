@@ -380,11 +380,11 @@ class HostRouter implements Router {
 }
 
 const asHostContainer = (
-  { instanceGuid, mac, exposed, egress, mayReach }: Newcomer,
+  { instanceGuid, mac, exposed, egress, isSealed, mayReach }: Newcomer,
   address: string,
   bridge: string | undefined,
   namePort: number | undefined,
-): HostContainer => ({ instanceGuid, bridge, address, mac, namePort, exposed, egress, mayReach });
+): HostContainer => ({ instanceGuid, bridge, address, mac, namePort, exposed, egress, isSealed, mayReach });
 
 const tooLate = (): SkepError =>
   new SkepError(

@@ -1,4 +1,5 @@
 /** Only the leader's writes count. A new loop needs a row in `work`. */
+
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { FakeSender } from '../../test/kit/alerts/fake-sender.ts';
 import { buildService, buildShop, knowingCell } from '../../test/kit/applications/application-world.ts';
@@ -27,6 +28,7 @@ import {
 import type { ApiContext, Call } from './context.ts';
 import { operations } from './http/operations.ts';
 import { leaderLoops } from './leader-loops.ts';
+import { rehearsalKey } from './rehearsals/records.ts';
 import type { Issuing } from './routes/https/obtain.ts';
 import { scheduleKey } from './schedules/records.ts';
 import { put, write } from './write.ts';
@@ -52,6 +54,19 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     );
     const body = routes.applyApplication.body.parse({ spec, basis: plan.basis });
     await operations.applyApplication(context, { params, body }, call);
+  },
+  // The server that stored its secrets has died, so it is given up.
+  rehearsals: (context, call) => {
+    const names = {
+      name: 'shop-rehearsal-a',
+      id: 'r1',
+      application: 'shop',
+      purpose: 'up',
+      by: 'ann',
+    } as const;
+    const none = { pauseLimitMs: 1_000, volumes: [], secrets: [], services: [], notes: [] };
+    const times = { at: 0, since: -600_000, phase: 'preparing' } as const;
+    return seed(context, call, rehearsalKey(names), { v: 1, ...names, ...times, ...none });
   },
   // No route needs it, so it is deleted.
   certificates: (context, call) =>

@@ -6,6 +6,7 @@ import { autoscaler } from './autoscale/loop.ts';
 import { callbackSender } from './callbacks/loop.ts';
 import { imageWatcher } from './images/watch/loop.ts';
 import type { LeaderLoop } from './leader-loop.ts';
+import { rehearser } from './rehearsals/loop.ts';
 import { certificateKeeper } from './routes/https/keeper.ts';
 import type { Issuing } from './routes/https/obtain.ts';
 import { scheduleRunner } from './schedules/loop.ts';
@@ -16,6 +17,7 @@ import { volumeJobs } from './volumes/jobs.ts';
 export const leaderLoops: readonly LeaderLoop<Issuing>[] = [
   volumeJobs(jobKinds),
   applier,
+  rehearser,
   certificateKeeper,
   autoscaler,
   secretUpdater,

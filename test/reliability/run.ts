@@ -1,6 +1,6 @@
 /**
  * `npm run reliability -- [ROW…] [--seed N] [--keep] [--out FILE]`: makes five hosts, sets up three servers and two
- * cells on them by the commands of the README, plays the rows of the fault list, and prints what was measured as
+ * cells on them by the commands of the manual, plays the rows of the fault list, and prints what was measured as
  * Markdown. Removes everything it made, unless told to keep it for the next run. Status 1 when a row fell short.
  * The rows of vm/ follow, on one host with a kernel of its own, and then those of engines/.
  */
@@ -23,6 +23,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { releaseFactory } from '../kit/install/release.ts';
 import { engineRows, playEngine } from './engines/rows.ts';
+import { hostAddRow, playHostAdd } from './getting-started/host-add.ts';
 import { gettingStartedRow, playGettingStarted } from './getting-started/rows.ts';
 import { hosts, openCluster, prepareHost, servers } from './hosts/cluster.ts';
 import { followEngines } from './hosts/engines.ts';
@@ -31,12 +32,15 @@ import { clientNetwork, rig, rigFolder, rootOf, tryRig } from './hosts/rig.ts';
 import { currentRevision, watchStore } from './hosts/store-watch.ts';
 import { isolationRow, playIsolation } from './isolation/rows.ts';
 import { longRunRow, playLongRun } from './long-run.ts';
+import { drillRow, playDrill } from './rehearsals/drill.ts';
+import { playRehearsal, rehearsalRow } from './rehearsals/migration.ts';
 import { playRestic, resticRow } from './restic/rows.ts';
 import type { Lab } from './row.ts';
 import { rows, setUp } from './rows/all.ts';
 import { type Played, play } from './session.ts';
 import { playSinks, sinksRow } from './sinks/rows.ts';
 import { isGood, markdown } from './table.ts';
+import { playUpkeep, upkeepRows } from './upkeep/rows.ts';
 import { vmRows } from './vm/rows.ts';
 import { playOnVm } from './vm/session.ts';
 import { playWatchedImages, watchedImagesRow } from './watched-images.ts';
@@ -194,15 +198,19 @@ async function onEngines(): Promise<number> {
   return reportMore(played, 'each engine in namespaces of this machine');
 }
 
-async function onThreeHosts(): Promise<number> {
+const withSystemd = 'hosts with systemd in namespaces of this machine';
+
+async function onSystemdHosts(): Promise<number> {
   const factory = releaseFactory();
   try {
-    const played = await playGettingStarted(factory.whole(manifest.version));
-    return reportMore([played], 'three hosts in namespaces of this machine');
+    const played = await playUpkeep(upkeepRows.filter(isWanted), factory.whole(manifest.version));
+    return reportMore(played, withSystemd);
   } finally {
     factory.remove();
   }
 }
+
+const onTwoHosts = 'two hosts in namespaces of this machine';
 
 /** Each kind of row gets its hosts in turn. Row 0 is the installation of the five. */
 async function everything(): Promise<number> {
@@ -215,8 +223,14 @@ async function everything(): Promise<number> {
     ...(isWanted(isolationRow)
       ? [async () => reportMore([await playIsolation()], 'three hosts in namespaces of this machine')]
       : []),
+    ...(isWanted(rehearsalRow) ? [async () => reportMore([await playRehearsal()], onTwoHosts)] : []),
+    ...(isWanted(drillRow) ? [async () => reportMore([await playDrill()], onTwoHosts)] : []),
     ...(isWanted(longRunRow) ? [async () => reportMore([playLongRun()], 'this machine')] : []),
-    ...(isWanted(gettingStartedRow) ? [onThreeHosts] : []),
+    ...(isWanted(gettingStartedRow)
+      ? [async () => reportMore([await playGettingStarted()], withSystemd)]
+      : []),
+    ...(isWanted(hostAddRow) ? [async () => reportMore([await playHostAdd()], withSystemd)] : []),
+    ...(upkeepRows.some(isWanted) ? [onSystemdHosts] : []),
     ...(isWanted(watchedImagesRow)
       ? [async () => reportMore([await playWatchedImages()], 'this machine')]
       : []),
@@ -234,9 +248,13 @@ if (flags.list) {
     ...vmRows,
     ...engineRows,
     isolationRow,
+    rehearsalRow,
+    drillRow,
     longRunRow,
     gettingStartedRow,
+    hostAddRow,
     watchedImagesRow,
+    ...upkeepRows,
   ])
     process.stdout.write(`${String(id).padStart(2)}  ${fault}\n`);
 } else {

@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import type { Host } from '../../src/cli/io.ts';
 import { verbs } from '../../src/cli/run/all-verbs.ts';
-import { commands, page } from '../reliability/getting-started/page.ts';
+import { commands, page, threeHosts } from '../reliability/getting-started/page.ts';
 import { root } from './sources.ts';
 
 const lines = commands.map(({ command }) => command);
@@ -42,11 +42,12 @@ test.each(['skep launch', 'skep up --now', 'skep volume backup', 'skep https lis
   (line) => expect(parse(line)).rejects.toThrow(),
 );
 
-test('the installer is of this release, and has the options', () => {
+test('the README needs two lines for three hosts', async () => {
+  expect(threeHosts).toHaveLength(2);
+  for (const line of threeHosts) await parse(line);
+});
+
+test('the package is of this release', () => {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
-  expect(new Set(page.match(/skep-[\d.]+-linux/g))).toEqual(new Set([`skep-${version}-linux`]));
-  const help = execFileSync('sh', [join(root, 'install.sh'), '--help'], { encoding: 'utf8' });
-  const used = startingWith('sh').flatMap((line) => line.match(/--[a-z-]+/g) ?? []);
-  expect(used).toContain('--join');
-  expect(help.match(/--[a-z-]+/g)).toEqual(expect.arrayContaining(used));
+  expect(page.match(/skep-[\d.]+tgz/g)).toEqual([`skep-${version}.tgz`]);
 });

@@ -57,6 +57,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
     'src/agent/docker/',
     'src/agent/steps/archive.ts',
     'src/cli/copy/',
+    'src/cli/hosts/archives.ts',
   ],
   yauzl: ['src/agent/steps/archive.ts'],
   systeminformation: ['src/agent/host/'],

@@ -24,6 +24,7 @@ const readers: Readonly<Record<string, string>> = {
   'src/store/core/etcd-': 'what etcd says',
   'src/cli/applications/build-docker.ts': 'what the docker command says',
   'src/cli/copy/read-tar.ts': 'what tar-stream says',
+  'src/cli/hosts/core/ssh-words.ts': 'what ssh and sudo say',
   'src/cli/usage.ts': 'what commander says of an option',
   'src/client/request.ts': 'a server of an older release has only a sentence for a route that it lacks',
   'src/agent/sinks/loki.ts': 'what Loki says about the lines that it refuses',

@@ -19,11 +19,15 @@ export LC_ALL=C
 : "${RIG_DISK:=16G}"             # size of each sparse disk image
 : "${RIG_LIVE_RESTORE:=true}"    # of each dockerd; Swarm wants false
 : "${RIG_SHARE:=}"               # folders of this machine that every host sees, read-only
-export RIG RIG_NET RIG_DIR RIG_DISK RIG_LIVE_RESTORE RIG_SHARE
+: "${RIG_INIT:=}"                # systemd: bare Debian hosts with sshd and without Docker (base.sh)
+: "${RIG_BASE:=/var/tmp/skep-rig-base}" # their system
+export RIG RIG_NET RIG_DIR RIG_DISK RIG_LIVE_RESTORE RIG_SHARE RIG_INIT RIG_BASE
 
 switch=$RIG-sw
 # shellcheck source=/dev/null
 . "$(dirname "${BASH_SOURCE[0]}")/cgroups.sh"
+# shellcheck source=/dev/null
+. "$(dirname "${BASH_SOURCE[0]}")/line.sh"
 
 die() {
   echo "rig: $*" >&2
@@ -36,6 +40,7 @@ list_hosts() { find "$RIG_DIR/hosts" -mindepth 1 -maxdepth 1 -printf '%f\n' 2>/d
 need_host() { [ -d "$(dir_of "${1:-}")/disk" ] || die "no such host: ${1:-} (there are: $(list_hosts | tr '\n' ' '))"; }
 address_of() { cat "$(dir_of "$1")/address"; }
 kind_of() { cat "$(dir_of "$1")/kind"; }
+has_systemd() { [ "$(kind_of "$1")" = systemd ]; }
 
 # One change at a time; the lock is not handed down to what runs on (9>&-).
 lock() {
@@ -103,20 +108,28 @@ switch_up() {
 
 # A fresh namespace at every boot, the same MAC and address.
 net_up() {
-  local netns=$RIG-$1 address mac octets
+  local netns=$RIG-$1 address gateway=$RIG_NET.1 mac octets
   address=$(address_of "$1")
   net_down "$1"
   ip netns add "$netns"
   IFS=. read -ra octets <<<"$address"
   mac=$(printf '02:52:%02x:%02x:%02x:%02x' "${octets[@]}")
-  on_switch link add "$(port_of "$1")" type veth peer name eth0 address "$mac" netns "$netns"
+  case $(line_of "$1") in
+    '') on_switch link add "$(port_of "$1")" type veth peer name eth0 address "$mac" netns "$netns" ;;
+    public) line_up "$1" "$mac" ;;
+    *)
+      line_up "$1" "$mac"
+      address=$(office_of "$1").2 gateway=$(office_of "$1").1
+      ;;
+  esac
   ip -n "$netns" link set lo up
   ip -n "$netns" addr add "$address/24" dev eth0
   ip -n "$netns" link set eth0 up
-  ip -n "$netns" route add default via "$RIG_NET.1"
+  ip -n "$netns" route add default via "$gateway"
   apply_partition "$1"
 }
 net_down() {
+  line_down "$1"
   on_switch link del "$(port_of "$1")" 2>/dev/null
   [ ! -e "/run/netns/$RIG-$1" ] || ip netns del "$RIG-$1"
 }
@@ -141,7 +154,7 @@ loss_rule() { # add|delete HOST PROBABILITY; in the raw table, before Docker's c
 
 # --- boot and death, seen from outside -----------------------------------------------------------------------
 
-define_host() { # NAME ADDRESS host|plain (plain: without Docker)
+define_host() { # NAME ADDRESS host|plain|systemd (plain: without Docker)
   local folder
   folder=$(dir_of "$1")
   mkdir -p "$folder/disk" "$folder/root"
@@ -168,7 +181,12 @@ boot() { # NAME: returns when its PID 1 is there
 
 booted() {
   local pid
-  pid=$(pid_of "$1") && [ -e "/proc/$pid/root/run/rig-booted" ]
+  pid=$(pid_of "$1") || return 1
+  if has_systemd "$1"; then
+    [ -d "/proc/$pid/root/run/sshd" ] && run_in "$1" systemctl is-active --quiet ssh multi-user.target 2>/dev/null
+  else
+    [ -e "/proc/$pid/root/run/rig-booted" ]
+  fi
 }
 
 disk_is_free() { [ -z "$(losetup -j "$(dir_of "$1")/disk.img" 2>/dev/null)" ]; }
@@ -230,7 +248,7 @@ shut_down() {
   local pid
   pid=$(pid_of "$1") || return 0
   touch "$(dir_of "$1")/stop"
-  kill -s TERM "$pid"
+  if has_systemd "$1"; then run_in "$1" systemctl poweroff; else kill -s TERM "$pid"; fi
   within 60 fails supervisor_of "$1" || power_off "$1"
 }
 
@@ -255,11 +273,11 @@ hosts_file() {
 
 read_only() { mount --bind "$1" "$2" && mount -o remount,bind,ro "$2"; }
 
-mount_root() { # FOLDER ROOT
+mount_root() { # FOLDER ROOT LOWER
   mount --make-rprivate /
   mount -o loop,noatime "$1/disk.img" "$1/disk"
   mkdir -p "$1/disk/"{upper,work,docker,containerd}
-  mount -t overlay -o "lowerdir=/,upperdir=$1/disk/upper,workdir=$1/disk/work" rootfs "$2"
+  mount -t overlay -o "lowerdir=$3,upperdir=$1/disk/upper,workdir=$1/disk/work" rootfs "$2"
   mount -t proc proc "$2/proc"
   # One kernel for all: a host may change only what belongs to its network namespace.
   mount --bind "$2/proc/sys" "$2/proc/sys"
@@ -280,6 +298,7 @@ mount_root() { # FOLDER ROOT
 mount_devices() { # ROOT
   local name major minor
   mount -t tmpfs -o mode=755,size=4m tmpfs "$1/dev"
+  mkdir "$1/dev/net"
   while read -r name major minor; do mknod -m 666 "$1/dev/$name" c "$major" "$minor"; done <<END
 null 1 3
 zero 1 5
@@ -288,6 +307,7 @@ random 1 8
 urandom 1 9
 tty 5 0
 fuse 10 229
+net/tun 10 200
 END
   mkdir -p "$1/dev/pts" "$1/dev/shm" "$1/dev/mqueue"
   mount -t devpts -o newinstance,ptmxmode=666,mode=620,gid=5 devpts "$1/dev/pts"
@@ -304,6 +324,15 @@ first_boot() { # NAME ROOT
   rm -f "$2/etc/resolv.conf" "$2/etc/machine-id"
   echo "nameserver $RIG_NET.1" >"$2/etc/resolv.conf"
   echo -n "$RIG-$1" | md5sum | cut -c1-32 >"$2/etc/machine-id"
+  if has_systemd "$1"; then
+    install -m 600 "$RIG_DIR/ssh/$1" "$2/etc/ssh/ssh_host_ed25519_key"
+    install -D -m 600 "$RIG_DIR/ssh/id_ed25519.pub" "$2/root/.ssh/authorized_keys"
+    return
+  fi
+  if [ -d "$RIG_DIR/ssh" ]; then
+    rm -rf "$2/root/.ssh" "$2/root/.config/skep"
+    install -D -m 600 -t "$2/root/.ssh" "$RIG_DIR/ssh/id_ed25519" "$RIG_DIR/ssh/known_hosts"
+  fi
   rm -rf "$2/etc/rig-boot.d"
   mkdir -p "$2/etc/docker" "$2/etc/rig-boot.d"
   printf '{"live-restore": %s, "storage-driver": "overlay2", "log-opts": {"max-size": "10m", "max-file": "2"}}\n' \
@@ -311,13 +340,14 @@ first_boot() { # NAME ROOT
 }
 
 init() {
-  local name=$1 folder root pid share kind
+  local name=$1 folder root pid share kind lower=/
   folder=$(dir_of "$name")
   root=$folder/root
   kind=$(kind_of "$name")
   # /proc is still this machine's: our pid as seen from outside.
   read -r pid _ </proc/self/stat
-  mount_root "$folder" "$root"
+  if has_systemd "$name"; then lower=$RIG_BASE; fi
+  mount_root "$folder" "$root" "$lower"
   mount_devices "$root"
   mount_cgroups "$root"
   mkdir -p "$root/var/lib/docker" "$root/var/lib/containerd"
@@ -341,6 +371,7 @@ init() {
   umount -l /.before
   rmdir /.before 2>/dev/null
   export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root
+  if [ "$kind" = systemd ]; then exec env -i "PATH=$PATH" container=rig /sbin/init; fi
   serve "$kind"
 }
 

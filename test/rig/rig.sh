@@ -4,6 +4,7 @@
 #
 #   rig.sh check                     can it run here? says what is missing
 #   rig.sh up [N]                    hosts h1..hN (3) and "client", which has no Docker
+#   rig.sh up 4 --internet           h1 and h2 are public; h3 and h4 are 60 ms away, each behind a random-nat
 #   rig.sh down                      remove everything
 #   rig.sh leftovers                 what of this rig still exists; status 1 if something does
 #   rig.sh status                    one line a host
@@ -25,24 +26,31 @@
 #   rig.sh heal [HOST [HOST]]        undo; without a name all of it
 #   rig.sh loss HOST PERCENT         of incoming packets; 0: none
 #   rig.sh rate HOST RATE            of outgoing bytes, such as 1mbit; none: no limit
+#   rig.sh line HOST KIND            public, nat (keeps ports) or random-nat, as a line of its own; reboots the host
+#   rig.sh delay HOST MS             what that line adds to a round trip
+#   rig.sh mtu HOST BYTES            that line drops larger packets, and tells nobody
+#   rig.sh block HOST PORT           a firewall drops UDP to that port of the host, until "heal" without a name
+#   rig.sh capture [FILTER...]       everything that crosses the switch, as pcap on stdout, until it is killed
 #   rig.sh freeze|thaw HOST          every process hangs; the kernel still answers pings and TCP SYNs
 #   rig.sh stop-docker|kill-docker|start-docker|restart-docker HOST
 #
 # What is executable in a host's /etc/rig-boot.d is started at every boot: the place for an agent. Environment: RIG
-# (name), RIG_NET (10.77.0), RIG_DIR, RIG_DISK, RIG_LIVE_RESTORE, RIG_SHARE; see host.sh. Two rigs at once need
+# (name), RIG_NET (10.77.0), RIG_DIR, RIG_DISK, RIG_LIVE_RESTORE, RIG_SHARE, RIG_INIT; see host.sh. Two rigs at once need
 # different names; their addresses may be the same.
 set -uo pipefail
 here=$(dirname "$(readlink -f "$0")")
 # shellcheck source=/dev/null
 . "$here/host.sh"
-: "${switch:?}"
+# shellcheck source=/dev/null
+. "$here/base.sh"
+: "${switch:?}" "${RIG_NET:?}"
 
 image=skep-test/busybox:1
 
 docker_hosts() {
   local name
   for name in $(list_hosts); do
-    if [ "$(kind_of "$name")" = host ]; then echo "$name"; fi
+    if [ "$(kind_of "$name")" != plain ]; then echo "$name"; fi
   done
 }
 
@@ -58,6 +66,7 @@ check() {
   obstacle=$(cgroups_obstacle)
   [ -z "$obstacle" ] || die "$obstacle"
   losetup -f >/dev/null 2>&1 || die 'there is no free loop device'
+  case $RIG_INIT in '' | systemd) ;; *) die "RIG_INIT is systemd or empty, not $RIG_INIT" ;; esac
   [ ${#RIG} -le 6 ] || die "the name $RIG is too long: 6 letters at most"
 }
 
@@ -86,15 +95,22 @@ up() {
   mkdir -p "$RIG_DIR/program"
   # scripts/sweep.sh takes the hosts down when the run of tests that made them ends too early.
   [ -f "$RIG_DIR/run" ] || echo "${TMPDIR:-}" >"$RIG_DIR/run"
-  for name in host.sh cgroups.sh docker-service.sh; do
+  for name in host.sh cgroups.sh line.sh delay.py docker-service.sh; do
     [ -f "$RIG_DIR/program/$name" ] || cp "$here/$name" "$RIG_DIR/program/$name"
   done
   switch_up
   define_host client "$RIG_NET.3" plain
-  for index in $(seq 1 "$count"); do define_host "h$index" "$RIG_NET.$((10 + index))" host; done
+  for index in $(seq 1 "$count"); do define_host "h$index" "$RIG_NET.$((10 + index))" "${RIG_INIT:-host}"; done
+  if [ -n "$RIG_INIT" ]; then make_base && make_ssh_keys; fi
+  if [ "${2:-}" = --internet ]; then
+    for index in $(seq 3 "$count"); do
+      set_line "h$index" random-nat
+      echo 60 >"$(dir_of "h$index")/delay"
+    done
+  fi
   for name in $(list_hosts); do boot "$name"; done
   for name in $(list_hosts); do wait_for_boot "$name"; done
-  share_image
+  [ -n "$RIG_INIT" ] || share_image
   note "up: $(docker_hosts | wc -l) hosts on $RIG_NET.0/24"
 }
 
@@ -104,7 +120,10 @@ down() {
   local name netns
   [ -d "$RIG_DIR" ] || return 0
   lock
-  for name in $(list_hosts); do power_off "$name"; done
+  for name in $(list_hosts); do
+    power_off "$name"
+    line_down "$name"
+  done
   for netns in $(ip netns list | awk -v prefix="$RIG-" 'index($1, prefix) == 1 { print $1 }'); do ip netns del "$netns"; done
   remove_cgroups
   rm -rf "$RIG_DIR"
@@ -120,7 +139,7 @@ leftovers() {
     grep -sF "$RIG_DIR/" /proc/mounts
     if [ -d "$RIG_DIR" ]; then echo "folder $RIG_DIR"; fi
     for process in /proc/[0-9]*; do
-      if tr '\0' ' ' 2>/dev/null <"$process/cmdline" | grep -qF "$RIG_DIR/program/host.sh __"; then echo "process ${process#/proc/}"; fi
+      if tr '\0' ' ' 2>/dev/null <"$process/cmdline" | grep -qF -e "$RIG_DIR/program/host.sh __" -e "$RIG_DIR/program/delay.py"; then echo "process ${process#/proc/}"; fi
     done
   )
   [ -z "$found" ] || {
@@ -137,14 +156,14 @@ status() {
     if is_up "$name"; then
       state=up
       if is_frozen "$name"; then state=frozen; fi
-      if [ "$state" = up ] && [ "$(kind_of "$name")" = host ]; then
+      if [ "$state" = up ] && [ "$(kind_of "$name")" != plain ]; then
         docker=down
         if DOCKER_HOST=$(socket_of "$name") timeout 3 docker version >/dev/null 2>&1; then docker=up; fi
       fi
     fi
     printf '%-8s %-15s %-7s %-7s %s\n' "$name" "$(address_of "$name")" "$state" "$docker" "$(cat "$(dir_of "$name")/partition" 2>/dev/null)"
   done
-  ip netns exec "$switch" ebtables -L FORWARD 2>/dev/null | awk '/DROP/ { print "cut:", $2, "->", $4 }'
+  ip netns exec "$switch" ebtables -L FORWARD 2>/dev/null | awk '/^-i .*DROP/ { print "cut:", $2, "->", $4 }'
 }
 
 root_of() {
@@ -221,6 +240,18 @@ rate() { # HOST RATE
   [ "$2" = none ] || ip netns exec "$RIG-$1" tc qdisc add dev eth0 root tbf rate "$2" burst 64kbit latency 200ms
 }
 
+set_line() { # HOST KIND
+  local command
+  case $2 in public | nat | random-nat) ;; *) die "a line is public, nat or random-nat, not $2" ;; esac
+  for command in python3 nft; do command -v "$command" >/dev/null || die "a line needs $command"; done
+  echo "$2" >"$(dir_of "$1")/line"
+}
+
+tune_line() { # delay|mtu HOST NUMBER
+  [ -n "$(line_of "$2")" ] || die "$2 has no line of its own: rig.sh line $2 public"
+  echo "${3:?$1 needs a number}" >"$(dir_of "$2")/$1"
+}
+
 usage() { sed -n '2,/^set -u/p' "$0" | sed '$d; s/^# \{0,1\}//'; }
 
 command=${1:-help}
@@ -234,6 +265,7 @@ case $command in
   hosts) docker_hosts ;;
   weigh) weigh_hosts "${1:?weigh needs a number}" ;;
   heal) heal "$@" ;;
+  capture) exec ip netns exec "$switch" tcpdump -i br0 -n -U -Z root -B 32768 -w - "$@" ;;
   load)
     file=$1
     shift
@@ -255,6 +287,9 @@ case $command in
       partition) partition "$@" ;;
       loss) loss "$@" ;;
       rate) rate "$@" ;;
+      line) lock && set_line "$1" "${2:-}" && shut_down "$1" && power_on "$1" ;;
+      delay | mtu) tune_line "$command" "$@" ;;
+      block) ip netns exec "$switch" ebtables -A FORWARD -o "$(port_of "$1")" -p IPv4 --ip-proto udp --ip-dport "$2" -j DROP ;;
       ip) address_of "$1" ;;
       pid) pid_of "$1" || die "$1 is down" ;;
       sock) socket_of "$1" ;;

@@ -17,6 +17,7 @@ import {
 } from '../../src/store/core/keys.ts';
 import type { Cluster } from './cluster.ts';
 import { laterFeed } from './images.ts';
+import { rehearsalProblems } from './rehearsal-work.ts';
 import { scheduleProblems } from './schedule-workload.ts';
 
 function read<T>({ store }: Cluster, key: string): T | undefined {
@@ -53,6 +54,7 @@ export function applicationProblems(cluster: Cluster): string[] {
     certificateProblems,
     scheduleProblems,
     callbackProblems,
+    rehearsalProblems,
   ].flatMap((of) => of(cluster));
 }
 

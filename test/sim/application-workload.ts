@@ -2,6 +2,7 @@
  * Operators who give work to the leader's loops. They apply and change the application `shop` with its routes, set the
  * secret of the LRP `reader`, move the CPU target of the LRP `busy`, and let Skep update the image of `feed`.
  */
+
 import { routes } from '../../src/api/endpoints.ts';
 import { pause } from '../../src/base/clock.ts';
 import { intBetween } from '../../src/base/core/rng.ts';
@@ -13,6 +14,7 @@ import { desiredKey } from '../../src/store/core/keys.ts';
 import { hasFailedApply, hasFailedSecret } from './application-liveness.ts';
 import type { Client } from './client.ts';
 import { checkedPort, tcpCheck } from './images.ts';
+import { bringUpLab, rehearseLab } from './rehearsal-work.ts';
 
 const hosts = ['a', 'b', 'c', 'd'].map((name) => `${name}.shop.internal`);
 const size = { memoryMb: 64, diskMb: 100, stopGraceMs: 1_000 };
@@ -42,6 +44,7 @@ export class ApplicationWorkload {
       const chance = rng.next();
       if (chance < 0.2 && !this.#has('feed')) this.#run('feed', { image: 'feed:1.1', watchImage });
       if (chance > 0.6 && chance < 0.7) this.#callBack();
+      if (chance > 0.3 && chance < 0.6) this.#rehearse(chance < 0.5 ? 'job' : 'failing-job');
       if (chance < 0.4) this.#up(this.#nextShop());
       else if (chance < 0.65) this.#setToken();
       else if (chance < 0.85) this.#setTarget();
@@ -103,6 +106,11 @@ export class ApplicationWorkload {
       const body = routes.applyApplication.body.parse({ spec, basis });
       this.#client.call('apply', (next, again) => operations.applyApplication(next, { params, body }, again));
     });
+  }
+
+  #rehearse(migration: string): void {
+    if (this.#has('lab_db')) this.#client.call(`up lab --rehearse with ${migration}`, rehearseLab(migration));
+    else this.#client.call('up lab', bringUpLab);
   }
 
   #down(): void {

@@ -1,6 +1,9 @@
 /** The disk with a host's volumes. It outlives agents. Each call takes time, so an agent can die between any two. */
+
 import type { CellOptions } from '../../src/agent/cell.ts';
+import type { VolumeFiles } from '../../src/agent/volumes/backups/ports.ts';
 import type { VolumeFolders } from '../../src/agent/volumes/folders.ts';
+import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../src/base/core/rng.ts';
 import { fakeCopier } from '../kit/volumes/fake-copier.ts';
 import {
@@ -25,7 +28,7 @@ export class SimDisk {
     this.folders.state.canSnapshot = this.#rng.next() < 0.7;
   }
 
-  portsFor(process: SimProcess): Pick<CellOptions, 'volumeFolders' | 'hostPaths' | 'copier'> {
+  portsFor(process: SimProcess): Pick<CellOptions, 'volumeFolders' | 'hostPaths' | 'copier' | 'backupTools'> {
     const { folders } = this;
     const slow =
       <A extends unknown[], R>(work: (...all: A) => Promise<R>) =>
@@ -49,6 +52,22 @@ export class SimDisk {
     const copier = fakeCopier(folders, process.clock);
     // From a moment to longer than a short limit of the pause.
     copier.state.runMs = Math.round(10 * 200 ** this.#rng.next());
-    return { volumeFolders, hostPaths: fakeHostPaths(), copier };
+    const idOf = (path: string): string => path.split('/').at(-2) ?? '';
+    const lacking = (): never => {
+      throw new SkepError('InvalidConfig', 'a simulated cell copies volumes, and makes no backups');
+    };
+    const files: VolumeFiles = {
+      flush: slow(async () => process.clock.now()),
+      mirror: (from, to) => async (_isLive, signal) => {
+        await process.clock.sleep(copier.state.runMs, signal);
+        await volumeFolders.copy(idOf(from), idOf(to), { isSnapshot: false, signal });
+      },
+      markWritten: lacking,
+      hidesChanges: lacking,
+      pack: lacking,
+      unpack: lacking,
+    };
+    const backupTools = { files, repositories: { open: lacking } };
+    return { volumeFolders, hostPaths: fakeHostPaths(), copier, backupTools };
   }
 }

@@ -14,6 +14,8 @@ export interface ActualChange {
   readonly taken: readonly ActualLrp[];
   /** The cell of the record before has no presence, or is drained. */
   readonly isLost: boolean;
+  /** Its LRP is meant to end. */
+  readonly isOneShot?: boolean;
   readonly now: number;
 }
 
@@ -62,9 +64,15 @@ function replacedFault(
   return isLost ? undefined : 'replaced although its cell is present';
 }
 
-function movedFault({ isLost, now }: ActualChange, before: ActualLrp, after: ActualLrp): string | undefined {
+function movedFault(
+  { isLost, isOneShot, now }: ActualChange,
+  before: ActualLrp,
+  after: ActualLrp,
+): string | undefined {
   const move = `${before.state} → ${after.state}`;
   const same = before.instanceGuid === after.instanceGuid && before.cellId === after.cellId;
+  if (isOneShot && holds(before) && (after.state === 'COMPLETED' || after.state === 'CRASHED'))
+    return undefined;
   switch (move) {
     case 'UNCLAIMED → UNCLAIMED':
     case 'UNCLAIMED → CLAIMED':

@@ -52,7 +52,7 @@ describe('the simulation', () => {
   });
 
   test('has problems that last long enough to be owed to a channel', async () => {
-    const { failure, lines } = await simulate({ seed: firstApplicationSeed + 1_013, minutes: 3 });
+    const { failure, lines } = await simulate({ seed: firstApplicationSeed + 1_015, minutes: 3 });
     expect(failure).toBeUndefined();
     for (const sign of ['is owed', 'to steady: firing', 'to moody: resolved'])
       expect(

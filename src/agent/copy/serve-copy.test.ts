@@ -18,18 +18,19 @@ const pieces = Array.from({ length: 12 }, () => randomBytes(300_000));
 const whole = Buffer.concat(pieces);
 const directory: PathStat = { kind: 'directory', size: 0, modifiedAt: '' };
 
-function copy(request: Partial<CopyRequest>, { freeBytes = 2 ** 40, growsBy = 0 } = {}) {
+function copy(request: Partial<CopyRequest>, { freeBytes = 2 ** 40, growsBy = 0, inMemory = '/run' } = {}) {
   const engine = { written: [] as Buffer[], hasRead: false };
   const stats: Record<string, PathStat> = {
     '/var': directory,
     '/var/run': { ...directory, kind: 'file', linkTarget: '/run' },
     '/run': directory,
     '/run/data': directory,
+    '/site.conf': { kind: 'file', size: 1, modifiedAt: '' },
     '/var/log': { kind: 'file', size: whole.length, modifiedAt: '' },
   };
   const files: ContainerFiles = {
     stat: async (path) => stats[path],
-    mounts: async () => ({ tmpfs: ['/run', '/var/cache/'], others: ['/run/data'] }),
+    mounts: async () => ({ tmpfs: [inMemory, '/var/cache/'], others: ['/run/data', '/site.conf'] }),
     async *read() {
       yield* pieces;
       stats['/var/log'] = { kind: 'file', size: whole.length + growsBy, modifiedAt: '' };
@@ -112,6 +113,17 @@ test.each(['/run/a', '/var/run', '/var/run/a', '/var/cache/a', '/dev/shm/a'])(
 
 test('a volume inside a tmpfs is no tmpfs', async () => {
   expect(await copy({ kind: 'copyOut', path: '/var/run/data' }).received()).toMatchObject({ isWhole: true });
+});
+
+test('when the root is in memory, only volumes can be copied', async () => {
+  const out = (path: string) => copy({ kind: 'copyOut', path }, { inMemory: '/' });
+  await expect(out('/var/log').served).rejects.toThrow('/ is in the memory of the container');
+  expect(await out('/run/data').received()).toMatchObject({ isWhole: true });
+});
+
+test('a mounted file can be read, and not replaced', async () => {
+  await expect(copy({ path: '/site.conf' }).served).rejects.toThrow('/site.conf is a mounted file');
+  expect(await copy({ kind: 'copyOut', path: '/site.conf' }).received()).toMatchObject({ isWhole: true });
 });
 
 test('a missing path is named', async () => {

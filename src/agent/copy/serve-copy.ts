@@ -33,7 +33,11 @@ const writeChunkBytes = 2 ** 20;
 
 export async function serveCopy(copy: Copy, request: CopyRequest): Promise<void> {
   const follows = request.kind === 'copyIn' || request.followLink;
-  const { found, stat } = await find(copy, request.path, follows);
+  const { found, stat, isMount } = await find(copy, request.path, follows);
+  if (request.kind === 'copyIn' && isMount && found.kind === 'file')
+    throw new SkepError('InvalidRequest', `${found.path} is a mounted file, which a copy cannot replace`, {
+      hint: 'change its source, and run skep up or skep file set',
+    });
   await (request.kind === 'copyIn' ? copyIn(copy, found) : copyOut(copy, request.path, found, stat));
 }
 
@@ -65,7 +69,7 @@ async function find({ files, signal }: Copy, typed: string, follows: boolean) {
   }
   const below = tmpfs.filter((one) => isIn(one, path));
   const found: FoundPath = { path, kind: stat?.kind ?? 'missing', size: stat?.size ?? 0, tmpfs: below };
-  return { found, stat };
+  return { found, stat, isMount: path === mount };
 }
 
 async function copyOut(copy: Copy, typed: string, found: FoundPath, before?: PathStat): Promise<void> {

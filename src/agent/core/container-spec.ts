@@ -83,7 +83,8 @@ export function lrpSpec(
   // In a Compose file these names mean nothing special, so its own values stay.
   const env = lrp.dockerDefaults ? lastWins([...told, ...lrp.env]) : told;
   const { guid, stopGraceMs } = lrp;
-  const identity = { kind: 'lrp', guid, ...names, definition: definitionOf(lrp), stopGraceMs } as const;
+  const own = { definition: definitionOf(lrp), stopGraceMs, ...(lrp.rehearsal && { isCopy: true }) };
+  const identity = { kind: 'lrp', guid, ...names, ...own } as const;
   // The address of the host may be that of a VPN. On loopback, several cells share one machine.
   const isOpen = lrp.fixedPorts.length > 0 && isIpv4(owner.address) && !isLoopback(owner.address);
   const open = isOpen && { openPorts: lrp.fixedPorts };

@@ -33,6 +33,8 @@ export interface ContainerIdentity {
   readonly domain?: string | undefined;
   /** It had egress rules when it was made. */
   readonly isLimited?: boolean | undefined;
+  /** It belongs to a rehearsal. It reaches only the other copies, and none of its data is kept. */
+  readonly isCopy?: boolean | undefined;
   /** The MAC address to which the kernel binds it. Absent: it is not bound. */
   readonly mac?: string | undefined;
   /** The data of volumes that it mounts. Absent: none. */

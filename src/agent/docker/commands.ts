@@ -15,7 +15,7 @@ interface Config {
 }
 
 /** Podman would put `localhost/` before a shorter name. */
-const empty = { repo: 'localhost/skep-empty', tag: '1' };
+const empty = 'localhost/skep-empty:1';
 
 export function dockerCommands({ dockerHost, clock, log }: DockerRuntimeOptions): Commands {
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
@@ -23,13 +23,14 @@ export function dockerCommands({ dockerHost, clock, log }: DockerRuntimeOptions)
   return {
     emptyImage: (signal) =>
       imports.run(async () => {
-        if ((await findImage(engine, `${empty.repo}:${empty.tag}`, signal)) === undefined)
+        if ((await findImage(engine, empty, signal)) === undefined)
           await engine.call({ what: 'make an empty image', signal }, async (docker, abortSignal) => {
             // Two blocks of zeros are a tar archive without files.
             const archive = Readable.from([Buffer.alloc(1_024)]);
-            await text(await docker.importImage(archive, { ...empty, abortSignal }));
+            // Podman 4 ignores the parameter `tag`, so the tag is part of the name.
+            await text(await docker.importImage(archive, { repo: empty, abortSignal }));
           });
-        return `${empty.repo}:${empty.tag}`;
+        return empty;
       }, signal),
     async ofImage(image, signal) {
       const found = await findImage(engine, image, signal);

@@ -35,7 +35,10 @@ export function containerFiles(engine: Engine, id: string, lock: () => () => voi
       );
       const pathsOf = (isTmpfs: boolean) =>
         Mounts.filter(({ Type }) => (Type === 'tmpfs') === isTmpfs).map(({ Destination }) => Destination);
-      return { tmpfs: [...Object.keys(HostConfig.Tmpfs ?? {}), ...pathsOf(true)], others: pathsOf(false) };
+      // gVisor keeps changes of the root to itself, so the engine would copy the files of the image.
+      const root = /runsc|gvisor/i.test(HostConfig.Runtime ?? '') ? ['/'] : [];
+      const tmpfs = [...root, ...Object.keys(HostConfig.Tmpfs ?? {}), ...pathsOf(true)];
+      return { tmpfs, others: pathsOf(false) };
     },
     async *read(path, signal) {
       const what = `read ${path}`;

@@ -21,6 +21,7 @@ const names = {
   application: 'skep.application',
   domain: 'skep.domain',
   isLimited: 'skep.egress',
+  isCopy: 'skep.rehearsal',
   mac: 'skep.mac',
   /** `VOLUME:SET:EPOCH:rw`, with spaces between them. */
   volumes: 'skep.volumes',
@@ -51,6 +52,7 @@ export function labelsOf(identity: ContainerIdentity): Record<string, string> {
     ...(identity.stopGraceMs === undefined ? {} : { [names.stopGraceMs]: String(identity.stopGraceMs) }),
     ...(identity.application === undefined ? {} : { [names.application]: identity.application }),
     ...(identity.domain === undefined ? {} : { [names.domain]: identity.domain }),
+    ...(identity.isCopy === true ? { [names.isCopy]: 'copy' } : {}),
     ...(identity.isLimited === true ? { [names.isLimited]: 'limited' } : {}),
     ...(identity.mac === undefined ? {} : { [names.mac]: identity.mac }),
     ...(identity.volumes === undefined ? {} : { [names.volumes]: identity.volumes.map(setText).join(' ') }),
@@ -139,6 +141,7 @@ export function identityOf(
     ...(/^\d{1,9}$/.test(grace) ? { stopGraceMs: Number(grace) } : {}),
     ...(application ? { application } : {}),
     ...(domain ? { domain } : {}),
+    ...(labels[names.isCopy] ? { isCopy: true } : {}),
     ...(labels[names.isLimited] ? { isLimited: true } : {}),
     ...(/^[\da-f]{2}(:[\da-f]{2}){5}$/.test(mac) ? { mac } : {}),
     ...(volumes ? { volumes: setsOf(volumes) } : {}),

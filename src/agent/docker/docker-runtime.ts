@@ -29,6 +29,7 @@ import { findLogPlace } from './log-place.ts';
 import { MemoryKills } from './memory-kills.ts';
 import { prepareMounts } from './mounts.ts';
 import { withFreeOpenPorts } from './open-ports.ts';
+import { PauseGate } from './pause-gate.ts';
 import type { CreateHelper } from './podman-mounts.ts';
 import { testSource } from './registry-sources.ts';
 import { RegistryTags } from './registry-tags.ts';
@@ -55,6 +56,7 @@ export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions):
   const kills = new MemoryKills();
   const ports = new ExposedPorts(engine);
   const tags = new RegistryTags(engine);
+  const gate = new PauseGate(engine);
   return {
     ...swarm,
     ...copying(engine),
@@ -99,17 +101,14 @@ export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions):
         // Podman 4 has no status for a container that has ended.
         if (!(error instanceof SkepError && error.code === 'NotRunning')) throw error;
       }),
-    pause: (id, { signal }) =>
-      onContainer(engine, { what: 'pause', id, signal, harmless: [] }, (c, abortSignal) =>
-        c.pause({ abortSignal }),
-      ),
+    pause: (id, { signal }) => gate.pause(id, signal, () => pauseContainer(engine, id, signal)),
     unpause: (id, { signal }) => unpauseContainer(engine, id, signal),
     remove: (id, { signal, keepsVolumes = false }) => removeContainer(engine, id, !keepsVolumes, signal),
     volumes: engineVolumes(engine, info),
     events: (owner, onEvent) => followEvents(engine, owner, onEvent),
     logs: (id, logOptions) => readLogs(engine, id, logOptions, info),
     logPlace: async (id, { signal }) => findLogPlace(engine, id, await info(), signal),
-    exec: (id, execOptions) => execIn(engine, id, execOptions),
+    exec: (id, execOptions) => gate.exec(id, () => execIn(engine, id, execOptions)),
     endExecs: (id, endOptions) => endLeftExecs(engine, id, endOptions),
     attach: (id, attachOptions) => attachTo(engine, id, attachOptions),
     readFile: (id, path, readOptions) => readContainerFile(engine, id, path, readOptions),
@@ -244,6 +243,11 @@ function unpauseContainer(engine: Engine, id: string, signal: AbortSignal): Prom
     },
   );
 }
+
+const pauseContainer = (engine: Engine, id: string, signal: AbortSignal): Promise<void> =>
+  onContainer(engine, { what: 'pause', id, signal, harmless: [] }, (c, abortSignal) =>
+    c.pause({ abortSignal }),
+  );
 
 /** If another call is removing the container, this waits for it, so that the name and the ports are free afterwards. */
 function removeContainer(engine: Engine, id: string, v: boolean, signal: AbortSignal): Promise<void> {

@@ -8,6 +8,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { setPriority } from 'node:os';
+import { dirname, join } from 'node:path';
 import { ReadStream } from 'node:tty';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -27,7 +28,8 @@ import { type HostCommand, hostCommand } from './host-shell-command.ts';
  */
 async function sessionMembers(leader: number, hasLeaderEnded: boolean): Promise<number[]> {
   const members: number[] = [];
-  for (const name of await readdir('/proc')) {
+  // The terminal UI runs its commands through this too, and a Mac has no /proc.
+  for (const name of existsSync('/proc') ? await readdir('/proc') : []) {
     const pid = Number(name);
     if (Number.isInteger(pid) && (await sessionOf(pid)) === leader) members.push(pid);
   }
@@ -81,23 +83,25 @@ interface Pty {
 
 /** Throws `Unavailable` when there is no such file for this host. */
 function loadPty(): Pty {
-  const native = loadNative();
+  const { native, helper } = loadNative();
   return {
     fork({ file, args, env, folder }, { columns, rows }, onExit) {
       const pairs = Object.entries(env).map(([name, value]) => `${name}=${value}`);
       const ended = (code: number, signal: number): void => onExit(signal > 0 ? 128 + signal : code);
-      return native.fork(file, args, pairs, folder, columns, rows, -1, -1, true, '', ended);
+      return native.fork(file, args, pairs, folder, columns, rows, -1, -1, true, helper, ended);
     },
     resize: (fd, { columns, rows }) => native.resize(fd, columns, rows),
   };
 }
 
-function loadNative(): NativePty {
+/** On macOS, node-pty starts programs through a helper that lies beside it. */
+function loadNative(): { native: NativePty; helper: string } {
   const load = createRequire(import.meta.url);
-  const released = fileURLToPath(new URL(`./pty-linux-${process.arch}.node`, import.meta.url));
+  const kind = `${process.platform}-${process.arch}`;
+  const released = fileURLToPath(new URL(`./pty-${kind}.node`, import.meta.url));
   try {
-    const path = existsSync(released) ? released : `@lydell/node-pty-linux-${process.arch}/pty.node`;
-    return load(path) as NativePty;
+    const path = existsSync(released) ? released : load.resolve(`@lydell/node-pty-${kind}/pty.node`);
+    return { native: load(path) as NativePty, helper: join(dirname(path), 'spawn-helper') };
   } catch (error) {
     throw new SkepError('Unavailable', `this host has no pseudo-terminals for Skep: ${messageOf(error)}`, {
       hint: 'install the release for the CPU of this host, or use ssh',

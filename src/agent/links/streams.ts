@@ -25,6 +25,7 @@ import { takenBesideSwarm } from '../core/swarm.ts';
 import type { Witness } from '../host.ts';
 import type { CellLogs } from '../logs/cell-logs.ts';
 import { shownLines } from '../logs/shown-lines.ts';
+import { answerReboot, type RebootParts } from '../reboots.ts';
 import type { ProcessStream, Runtime } from '../runtime.ts';
 import type { CellSecrets } from '../secrets/cell-secrets.ts';
 import { type ServerRole, serveOrder } from '../server-role.ts';
@@ -40,7 +41,7 @@ const hangUpGraceMs = 2_000;
 /** More streams at once are refused. */
 const maxStreams = 256;
 
-export interface StreamsOptions {
+export interface StreamsOptions extends RebootParts {
   readonly runtime: Runtime;
   readonly dial: Dial;
   readonly clock: Clock;
@@ -164,6 +165,8 @@ async function serveKind(
       return await options.consoles.serve(socket, request, signal);
     case 'upgrade':
       return await options.upgrades.serve(socket, request, signal);
+    case 'reboot':
+      return await sendData(socket, await answerReboot(options, request));
     case 'serve':
       return await serveOrder(options.serverRole, options.log, socket, request);
     case 'doctor':

@@ -99,15 +99,21 @@ async function joinVolume(mounting: ImageMounting, target: string, left: NotedVo
   const below = target.slice(above.target.length + 1);
   const mark = await onDisk(() => files.markOf(above.source, below));
   const isSole = isSoleUser(assigned, user, use, cell.config.cellId);
+  // The data of a rehearsal has the mark of the real instance.
+  const { of = user.guid } = assigned.lrps.get(starting.instanceGuid)?.desired.rehearsal ?? {};
   // What has joined stays with its instance when others come to share the volume. A task sees it too.
-  const isMarked = mark !== undefined && (mark.owner === userText(user) || user.kind === 'task');
+  const isMarked =
+    mark !== undefined && (mark.owner === userText({ ...user, guid: of }) || user.kind === 'task');
   if (!isSole && !isMarked && left?.joins === undefined) return false;
   if (left?.sets.includes(use.setId) === true && (!isMarked || left.joins !== undefined)) {
     starting.onWait(`its data in ${target} is being copied into the volume above it`);
     const joins = { volumeId: use.volumeId, setId: use.setId, subpath: use.mount.subpath, below };
     if (!(await cell.imageVolumes.tryJoin(left.name, joins))) return false;
   } else {
-    if (!isMarked) await onDisk(() => files.mark(above.source, below, { ...mark, owner: userText(user) }));
+    if (!isMarked)
+      await onDisk(() =>
+        files.mark(above.source, below, { ...mark, owner: userText({ ...user, guid: of }) }),
+      );
   }
   const { source, isEmpty } = await mounting.folderIn(above.source, below);
   const mount = { kind: 'folder', source, target, isReadOnly: above.isReadOnly, isFilled: isEmpty } as const;

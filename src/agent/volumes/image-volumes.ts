@@ -66,7 +66,7 @@ export class ImageVolumes {
 
   /** Takes in what the engine has said about a container. */
   saw(container: Container | undefined): void {
-    if (container?.imageVolumes === undefined) return;
+    if (container?.imageVolumes === undefined || container.identity.isCopy) return;
     for (const note of notesOf(container, this.#notes, this.#options.clock.now())) {
       if (this.#adopted.has(note.name)) continue;
       this.#put({ ...note, joins: note.joins ?? this.#joinOf(note) });
@@ -127,7 +127,8 @@ export class ImageVolumes {
     const { runtime, volumes, logs, signal, clock } = this.#options.cell();
     if (logs !== undefined) await logs.beforeRemove(id);
     const container = this.#options.imageFiles && (await runtime.inspect(id, { signal }));
-    if (container?.imageVolumes === undefined) return await runtime.remove(id, { signal });
+    if (container?.imageVolumes === undefined || container.identity.isCopy)
+      return await runtime.remove(id, { signal });
     this.saw(container);
     await this.#save();
     await runtime.remove(id, { signal, keepsVolumes: true });

@@ -99,6 +99,8 @@ const servicePlanSchema = z.object({
   deletes: z.array(z.string()),
   /** `VOLUME`s of the image whose data stays where the new instances do not look. The client then asks for the name. */
   startsWithout: z.array(z.string()).optional(),
+  /** Files that its cells rewrite while the instances stay, and the signal that those then get. */
+  reloads: z.array(z.object({ path: z.string(), signal: z.string() })).optional(),
   /** Its ports that other services dial. */
   dialled: z.array(z.object({ port: z.number().int(), by: z.string() })),
 });

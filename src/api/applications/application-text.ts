@@ -21,8 +21,8 @@ type Entry = readonly [sign: string, title: string, ...details: string[]];
 /** `unchanged` names the other services, or is empty. */
 export function planEntries(plan: ApplicationPlan): { entries: Entry[]; unchanged: string } {
   const { services, routes, secrets, volumes } = plan;
-  const isChanged = ({ action, differences }: ServicePlan): boolean =>
-    action !== 'keep' || differences.length > 0;
+  const isChanged = ({ action, differences, reloads }: ServicePlan): boolean =>
+    action !== 'keep' || differences.length > 0 || reloads !== undefined;
   const entries: Entry[] = [
     ...services.filter(isChanged).map(serviceEntry),
     ...routes.map(
@@ -87,6 +87,9 @@ function serviceEntry(service: ServicePlan): Entry {
     signs[action],
     `service ${name}${isFirst === true ? ' (first, because another service gets its port, name or volume)' : ''}`,
     ...differences.map(changeText),
+    ...(service.reloads ?? []).map(
+      ({ path, signal }) => `gets ${signal} for a new ${path}, and keeps its instances`,
+    ),
     ...[...Map.groupBy(action === 'keep' ? [] : dialled, ({ port }) => port)].map(
       ([port, all]) => `opens port ${port} for ${listed(all.map(({ by }) => by))}`,
     ),

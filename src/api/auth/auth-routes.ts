@@ -1,5 +1,7 @@
 /** The routes about access: joining, tokens, users, certificates and CAs. */
 import { z } from 'zod';
+import { applicationNameSchema } from '../../model/application.ts';
+import { grantListsSchema } from '../../model/grants.ts';
 import { paths } from '../paths.ts';
 import {
   certificateViewSchema,
@@ -59,6 +61,19 @@ export const authRoutes = {
   listUsers: { ...paths.listUsers, response: z.object({ rows: z.array(userViewSchema) }) },
   /** Ends the access of a user at once. */
   revokeUser: { ...paths.revokeUser, params: z.object({ name: z.string() }), response: written },
+  /** What the users of one application may use beyond its own things. */
+  getGrants: {
+    ...paths.getGrants,
+    params: z.object({ name: applicationNameSchema }),
+    response: z.object({ grants: grantListsSchema }),
+  },
+  /** Gives grants, and takes them back. What runs stays. */
+  changeGrants: {
+    ...paths.changeGrants,
+    params: z.object({ name: applicationNameSchema }),
+    body: z.strictObject({ add: grantListsSchema.prefault({}), remove: grantListsSchema.prefault({}) }),
+    response: z.object({ grants: grantListsSchema }),
+  },
   /** Certificates that the cluster has signed. */
   listCertificates: {
     ...paths.listCertificates,

@@ -1,5 +1,6 @@
 /** Input and output of the routes about access. */
 import { z } from 'zod';
+import { applicationNameSchema } from '../../model/application.ts';
 import { certificateSchema, tokenRoles, tokenSchema, trustPhases, userSchema } from '../../model/auth.ts';
 import { roleSchema, userRoles } from '../../model/identity.ts';
 import { cellIdSchema } from '../../model/ids.ts';
@@ -56,6 +57,8 @@ export const userRequestSchema = z.strictObject({
   name: cellIdSchema,
   role: z.enum(userRoles),
   console: z.boolean(),
+  /** Limits a viewer or an operator to this application. */
+  application: applicationNameSchema.optional(),
   ttlMs: z
     .number()
     .int()
@@ -119,5 +122,7 @@ export type Rotation = z.infer<typeof rotationSchema>;
 export const whoSchema = z.object({
   name: z.string(),
   roles: z.array(roleSchema),
+  /** Of a user for one application. */
+  application: z.string().optional(),
   how: z.enum(['certificate', 'socket', 'open', 'nothing']),
 });

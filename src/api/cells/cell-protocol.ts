@@ -17,6 +17,7 @@ import { certificateRequest } from '../../model/route-certificate.ts';
 import { secretRequest } from '../../model/secret.ts';
 import { taskSchema } from '../../model/task.ts';
 import { upgradeActionSchema } from '../auth/server-shapes.ts';
+import { rebootRequest } from '../hosts/reboot-question.ts';
 import { imageMaxChars, imageQuestions, sourcesRequest } from '../images/image-shapes.ts';
 import { logSearchRequestSchema } from '../logs/log-search.ts';
 import { historyAskSchema } from '../metrics/history-shapes.ts';
@@ -305,6 +306,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   ...copyForwardRequests,
   callbackRequestSchema,
   sinkTestRequest,
+  rebootRequest,
   /** `list`: one frame that says which of the images the cell has. The others move one image: see base/image-wire.ts. */
   z.object({
     kind: z.literal('imageCopy'),

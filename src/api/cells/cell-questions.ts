@@ -5,6 +5,7 @@
 
 import { z } from 'zod';
 import { adoptedSetSchema, engineSurveySchema, type ForeignAsk } from '../applications/foreign-shapes.ts';
+import { rebootAnswerSchema } from '../hosts/reboot-question.ts';
 import { copiesSchema } from '../images/image-copies.ts';
 import { storedImageSchema } from '../images/image-list-routes.ts';
 import { heldAnswerSchema, imageNewsSchema, registryImageSchema } from '../images/image-shapes.ts';
@@ -92,6 +93,9 @@ export const cellQuestions = {
   requests: { request: ownKind('requests'), answer: openRequestsSchema },
   /** Why an edge host cannot take a public address. */
   address: { request: ownKind('address'), answer: z.object({ obstacle: z.string().max(500).optional() }) },
+
+  /** The cell refuses an order that it cannot obey. */
+  reboot: { request: ownKind('reboot'), answer: rebootAnswerSchema },
 
   sinkTest: { request: ownKind('sinkTest'), answer: sinkTestAnswerSchema },
 

@@ -9,7 +9,10 @@ export const hoursText = ({ autoUpdate, timeZone = 'UTC' }: WatchImage): string 
 
 export function watchText(watch: WatchImage | undefined): string {
   if (watch === undefined) return 'off';
-  const what = watch.autoUpdate === undefined ? 'report new images' : `update at ${hoursText(watch)}`;
+  const what =
+    watch.autoUpdate === undefined
+      ? 'report new images'
+      : `${watch.rehearse ? 'rehearse and ' : ''}update at ${hoursText(watch)}`;
   return watch.everyMs === undefined ? what : `${what}, ask every ${spanOf(watch.everyMs)}`;
 }
 

@@ -133,8 +133,16 @@ const kinds = {
   'cell.draining': {
     subject: 'host',
     list: 'cells',
+    coveredBy: ['host.upkeep'],
     warning: 'cells are being drained',
     means: 'the cell is being drained, and still has work',
+  },
+  'host.upkeep': {
+    subject: 'host',
+    list: 'cells',
+    age: 'oldest',
+    warning: 'hosts are out of service',
+    means: 'its reboot or its removal has begun and has not ended, so it is drained',
   },
   'task.failed': {
     subject: 'task',
@@ -178,6 +186,10 @@ const kinds = {
     means: 'a later image has written to it than the restored store knows, so the earlier one does not start',
   },
   'volume.backup': { ...volumeError, means: 'its last backup failed' },
+  'volume.drill': {
+    ...volumeError,
+    means: 'the last drill of its backups failed. It ends with the next that passes',
+  },
   'volume.backup-late': {
     ...volumeWarning,
     means: 'its backup is an hour late, or six hours if it has begun',

@@ -57,6 +57,14 @@ export const backupAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('import'), set }),
   /** Marks the set as complete, if no container here uses the volume. With `mustBeWhole`, only if it lacks nothing. */
   z.object({ action: z.literal('completeSet'), set, joined, mustBeWhole: z.boolean().optional() }),
+  /** Answers `measuredSchema`. */
+  z.object({ action: z.literal('measure'), volumes: z.array(volume) }),
+  /** Fills each set from its volume, all in one pause, and leaves them incomplete. Answers `copiedSchema`. */
+  z.object({
+    action: z.literal('copyVolumes'),
+    copies: z.array(z.object({ volume, set })),
+    pauseLimitMs: z.number(),
+  }),
   /** Answers a tar. */
   z.object({ action: z.literal('export'), volume, pauseLimitMs: z.number() }),
 ]);
@@ -80,6 +88,18 @@ export const madeSchema = z.object({
   afterFailure: z.string().optional(),
 });
 export type Made = z.infer<typeof madeSchema>;
+
+export const measuredSchema = z.object({
+  /** In the order of the question. */
+  sets: z.array(z.object({ bytes: z.number(), canSnapshot: z.boolean() })),
+  freeBytes: z.number(),
+  totalBytes: z.number(),
+});
+export type Measured = z.infer<typeof measuredSchema>;
+
+/** `snapshots`: the sets that share their blocks with the volume. */
+export const copiedSchema = z.object({ pauseMs: z.number(), snapshots: z.array(z.string()) });
+export type Copied = z.infer<typeof copiedSchema>;
 
 /** A cell says something this often, so whoever waits can tell it from a dead one. */
 export const heartbeatMs = 10_000;

@@ -28,7 +28,7 @@ const keepText = (keep: Retention): string =>
     .flatMap(([unit, count]) => (count ? [`${unit}=${count}`] : []))
     .join(',');
 
-export function backupLine({ backup }: Volume, now: number): string {
+export function backupLine({ backup, drill, lastDrill }: Volume, now: number): string {
   if (backup === undefined) return '';
   const { last, verifiedAt, target, schedule, timeZone, keep, before, after } = backup;
   return [
@@ -40,6 +40,10 @@ export function backupLine({ backup }: Volume, now: number): string {
     `keeps ${keepText(keep)}`,
     ...(before ? [`before: ${before}`] : []),
     ...(after ? [`after: ${after}`] : []),
+    ...(drill ? [`drills ${drill.schedule} (${drill.timeZone})`] : []),
+    ...(lastDrill
+      ? [`a drill ${lastDrill.hasPassed ? 'passed' : 'failed'} ${roughSpan(now - lastDrill.at)} ago`]
+      : []),
   ].join('; ');
 }
 

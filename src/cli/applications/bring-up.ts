@@ -9,7 +9,9 @@ import type { CellId } from '../../model/ids.ts';
 import { fullImageName } from '../../model/image-name.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { type RehearseFlags, rehearseWish } from '../rehearsals/rehearse.ts';
 import { type ApplyFlags, type Besides, planAndApply } from './apply.ts';
 import { dueBackups, setBackups, withBackups } from './backups.ts';
 import { buildImages } from './build.ts';
@@ -21,7 +23,8 @@ import { warnOfOld } from './old-scene.ts';
 import { defaultLines, missingSettings } from './plan-end.ts';
 import { takeOver } from './take-over.ts';
 
-export interface UpFlags extends ApplyFlags {
+export interface UpFlags extends ApplyFlags, RehearseFlags {
+  readonly rehearse?: boolean;
   readonly pull?: boolean;
   readonly adopt?: readonly string[];
   readonly empty?: readonly string[];
@@ -48,6 +51,10 @@ export async function bringUp(cli: Cli, whole: Loaded, flags: UpFlags): Promise<
   const { spec, warnings } = await buildImages(cli, loaded, flags, whole.builds);
   const empty = flags.empty?.map((typed) => volumeNamed(typed, reading, spec));
   const wish = { spec, only, keep, pull: flags.pull, refill, adopt: choicesOf(flags.adopt), empty };
+  if (flags.rehearse === true) {
+    for (const warning of warnings) cli.warn(escapeText(`Warning: ${warning}`));
+    return await rehearseWish(cli, spec.name, wish, flags);
+  }
   const backups = await dueBackups(cli, spec.name, loaded.backups);
   const besides: Besides = {
     amend: (plan) => withBackups({ ...plan, warnings: [...plan.warnings, ...warnings] }, backups),

@@ -18,7 +18,7 @@ import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { pushAll } from '../images/push.ts';
-import { allPages } from '../lookup.ts';
+import { allPages, ifAllowed } from '../lookup.ts';
 import { commandWarning, runBuildCommand } from './build-command.ts';
 import { madeHere, runBuild } from './build-docker.ts';
 import { type Inputs, inputsOf, type Workshop } from './build-inputs.ts';
@@ -213,10 +213,10 @@ async function cellsOf({ client, signal }: Cli): Promise<BuildCell[]> {
   );
   // With one CPU architecture it does not matter which cells are servers.
   const isMixed = new Set(views.map(({ presence }) => presence.arch)).size > 1;
-  const servers = isMixed ? (await client.call('status', {}, { signal })).servers : [];
+  const servers = isMixed ? (await ifAllowed(client.call('status', {}, { signal })))?.servers : [];
   return views.map(({ presence, spec }) => ({
     ...presence,
     labels: cellLabels(presence, spec),
-    isServer: servers.some(({ server }) => server === presence.cellId),
+    isServer: servers?.some(({ server }) => server === presence.cellId) ?? presence.serving?.is === true,
   }));
 }

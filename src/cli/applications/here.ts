@@ -7,7 +7,7 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import type { Cli } from '../cli.ts';
 import type { Host } from '../io.ts';
 import { directoriesUp } from './directories.ts';
-import { applicationIfAny, findApplication, ifAny } from './find.ts';
+import { applicationIfAny, findApplication, ifAny, type KindFlags, meantApplication } from './find.ts';
 
 type Place = Pick<Host, 'io' | 'project'>;
 
@@ -35,6 +35,17 @@ export async function requireApplicationHere(cli: Cli, otherwise: string): Promi
   throw new SkepError('InvalidRequest', 'NAME is missing', {
     hint: `${otherwise}; in the directory of a Compose file that Skep can read, no name means its application`,
   });
+}
+
+/** For a command that takes an LRP or an application. Throws like `requireApplicationHere`. */
+export async function meantHere(
+  cli: Cli,
+  name: string | undefined,
+  flags: KindFlags,
+): Promise<ApplicationView | string> {
+  if (name !== undefined && name !== here) return (await meantApplication(cli, name, flags)) ?? name;
+  const own = await requireApplicationHere(cli, 'name an LRP or an application');
+  return (await meantApplication(cli, own, { ...flags, app: true })) ?? own;
 }
 
 /** The application, if the names mean a whole one: no name, `.`, or a name that no LRP has. */

@@ -7,6 +7,7 @@ import { refuseUnseenData, type Scene, titleOf } from '../../compose/take-over/r
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
+import { ifAllowed } from '../lookup.ts';
 import type { ApplyFlags, Besides, Wish } from './apply.ts';
 import { applicationIfAny } from './find.ts';
 import { OldServices } from './old-services.ts';
@@ -74,5 +75,5 @@ export async function warnOfOld(cli: Cli, move: Move): Promise<void> {
       `Docker still runs ${names.join(', ') || `the stack ${spec.name}`}. Without --take-over both would run, and a new service waits while an old one has its volume.`,
     ),
   );
-  if (names.length > 0) await sceneOf(cli, move, found);
+  if (names.length > 0) await ifAllowed(sceneOf(cli, move, found));
 }

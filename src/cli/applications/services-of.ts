@@ -4,6 +4,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Cli } from '../cli.ts';
 import { listLrps } from '../lookup.ts';
+import { applicationIfAny } from './find.ts';
 
 /**
  * In the order of their dependencies. A one-shot service that has completed is left out, so that it does not run again.
@@ -23,4 +24,18 @@ export async function servicesOf(
   return services.flatMap(({ guid, wanted, completed }) =>
     completed > 0 && completed >= wanted ? [] : (lrps.get(guid) ?? []),
   );
+}
+
+/** The stopped services that this one depends on, also through others. None while its application is not at rest. */
+export async function stoppedNeeds(cli: Cli, { guid, domain }: DesiredLrp): Promise<DesiredLrp[]> {
+  const view = await applicationIfAny(cli, domain);
+  const own = view?.services.find((one) => one.guid === guid);
+  if (view === undefined || own === undefined || (view.state !== 'up' && view.state !== 'failed')) return [];
+  // A loop over a set also visits what it adds.
+  const needed = new Set([own.name]);
+  for (const name of needed)
+    for (const { kind, from, to } of view.connections)
+      if (kind === 'depends' && from === name) needed.add(to);
+  const services = view.services.filter((one) => one !== own && needed.has(one.name));
+  return (await servicesOf(cli, { ...view, services })).filter(({ instances }) => instances === 0);
 }

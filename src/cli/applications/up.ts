@@ -1,6 +1,9 @@
 /** `skep up`: runs what Compose files describe. */
+
 import { Command, Option } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect } from '../lrps/spec-flags.ts';
@@ -31,6 +34,7 @@ Examples:
   $ skep up web worker
   $ skep up -f compose.yml -f production.yml shop --yes
   $ skep up --plan
+  $ skep up --rehearse --keep 30m
   $ skep up -f docker-stack.yml shop --take-over
   $ skep up --check -f compose.yml -o json`;
 
@@ -48,6 +52,17 @@ export function upCommand(host: Host): Command {
     .option('--check', 'print what was read, without a cluster; status 0 when all of it can be honoured')
     .option('--plan', 'show what would change, and change nothing; status 0 for nothing, 11 for changes')
     .option('--pull', 'ask the registries for newer images with the same names, and build again')
+    .option('--rehearse', 'try it under another name on a copy of the data, and change nothing')
+    .addOption(
+      new Option('--keep [duration]', 'with --rehearse: leave the copy running for so long')
+        .preset('1h')
+        .argParser((text) => parseWithin('--keep', text, '7d')),
+    )
+    .option(
+      '--pause-limit <time>',
+      'with --rehearse: fail rather than pause for longer (default: 15s)',
+      (text) => parseWithin('--pause-limit', text, '1h'),
+    )
     .option('--message <text>', 'a note for the history')
     .option('--refill <volume>', 'replace the data of this volume by its directory; may be repeated', collect)
     .option('--take-over', 'stop what Swarm or Compose runs of this application, one service at a time')
@@ -86,7 +101,24 @@ function projectOf({ project }: Cli, flags: Flags): Partial<Flags> {
   };
 }
 
+function parseWithin(flag: string, text: string, most: string): number {
+  const ms = parseDurationMs(flag, text);
+  if (ms >= 1_000 && ms <= parseDurationMs(flag, most)) return ms;
+  throw new SkepError('InvalidRequest', `${flag} takes a time from 1s to ${most}`, { field: flag });
+}
+
+function refuseMix({ rehearse, keep, pauseLimit, takeOver, adopt, refill, check }: Flags): void {
+  if (rehearse !== true && (keep ?? pauseLimit) !== undefined)
+    throw new SkepError('InvalidRequest', '--keep and --pause-limit need --rehearse');
+  if (rehearse === true && (takeOver ?? adopt ?? refill ?? check) !== undefined)
+    throw new SkepError(
+      'InvalidRequest',
+      '--rehearse does not go with --take-over, --adopt, --refill or --check',
+    );
+}
+
 async function up(cli: Cli, flags: Flags): Promise<number> {
+  refuseMix(flags);
   // The global flag --no-input has this name too.
   const loaded = await loadApplication(cli, { ...flags, input: undefined });
   if (flags.check === true) return await printCheck(cli, loaded);

@@ -9,11 +9,15 @@ import { formatAge, formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { grantCommand } from './grant.ts';
 
 const manual = `
 A viewer sees everything that the API shows. An operator also changes workloads, cells and
 settings. An admin also manages users, tokens and certificates. --console lets a person
 enter containers, whatever their role is.
+
+With --app the user has only that application: an operator plans, applies and rolls it back,
+pushes its images and reads its logs. 'skep user grant' gives it host names, ports and more.
 
 Without --ttl the certificate is valid for 90 days, and renews itself in the last 30 days if
 the person uses it. With --ttl the access ends after that time.
@@ -23,6 +27,7 @@ Send it in a safe way. The person types 'skep ctx add FILE'.
 
 Examples:
   $ skep user add alice --role operator --console --file alice.json
+  $ skep user add ci --app shop
   $ skep user ls
   $ skep user revoke alice`;
 
@@ -32,33 +37,40 @@ export function userCommand(host: Host): Command {
     .description('Adds, lists and revokes users: people with a certificate of their own.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(addCommand(host))
+    .addCommand(grantCommand(host))
     .addCommand(listCommand(host))
     .addCommand(revokeCommand(host))
     .addHelpText('after', manual);
 }
 
 interface AddFlags {
-  readonly role: UserRole;
+  readonly role?: UserRole;
+  readonly app?: string;
   readonly console?: boolean;
   readonly ttl?: number;
-  readonly file: string;
+  readonly file?: string;
 }
 
 const defaultTtlMs = 90 * 24 * 60 * 60 * 1_000;
+const variableTtlMs = 365 * 24 * 60 * 60 * 1_000;
 
 function addCommand(host: Host): Command {
   const command = new Command('add')
     .summary('add a user and write the file that lets them in')
     .description('Makes a key, lets the cluster sign it, and writes a context file that only you can read.')
     .argument('<name>', 'name of the user')
-    .addOption(choiceOption('--role <role>', 'what they may do', userRoles).makeOptionMandatory())
+    .addOption(choiceOption('--role <role>', 'what they may do (default with --app: operator)', userRoles))
+    .option('--app <name>', 'limit them to this application')
     .option('--console', 'they may enter containers')
     .option(
       '--ttl <time>',
       'end the access after this time: 30d, 8h (default: no end while the person uses it)',
       (text) => parseDurationMs('--ttl', text),
     )
-    .requiredOption('--file <file>', 'write the context of the user to this new file')
+    .option(
+      '--file <file>',
+      'write the context of the user to this new file (default with --app: print it for a CI system)',
+    )
     .action((name: string, flags: AddFlags) => runCli(host, command, (cli) => add(cli, name, flags)));
   return withGlobals(command);
 }
@@ -75,26 +87,42 @@ async function add(cli: Cli, name: string, flags: AddFlags): Promise<undefined> 
       },
     );
   }
-  if (io.exists(flags.file)) {
-    throw new SkepError('ResourceExists', `${flags.file} exists already`, {
+  const { app, file, role = app === undefined ? undefined : 'operator' } = flags;
+  if (role === undefined || (file ?? app) === undefined) {
+    const flag = role === undefined ? '--role' : '--file';
+    throw new SkepError('InvalidRequest', `${flag} is missing`, {
+      field: flag,
+      hint: 'for a person: --role ROLE --file FILE. For a CI job: --app NAME',
+    });
+  }
+  // A CI system cannot store a renewed certificate.
+  const ttlMs = flags.ttl ?? (file === undefined ? variableTtlMs : undefined);
+  if (file !== undefined && io.exists(file)) {
+    throw new SkepError('ResourceExists', `${file} exists already`, {
       hint: 'name a file that does not exist',
     });
   }
   const { key, request } = await io.makeRequest(name);
   const body = {
     name: checked.data,
-    role: flags.role,
+    role,
+    application: app,
     console: flags.console === true,
-    ttlMs: flags.ttl ?? defaultTtlMs,
-    renews: flags.ttl === undefined,
+    ttlMs: ttlMs ?? defaultTtlMs,
+    renews: ttlMs === undefined,
     request,
   };
   const answer = await client.call('addUser', { body }, { signal });
   const context: Context = { v: 1, user: name, ...answer, key };
-  io.writeSecret(flags.file, `${JSON.stringify(context, null, 2)}\n`);
-  cli.note(
-    `${flags.file} gives ${name} access ${until(flags.ttl)}. The user types: skep ctx add ${flags.file}`,
-  );
+  if (file === undefined) {
+    cli.print(Buffer.from(JSON.stringify(context)).toString('base64'));
+    cli.note(
+      `This line gives ${name} access to ${app} ${until(ttlMs)}. Store it as the secret variable SKEP_CONTEXT_DATA.`,
+    );
+    return undefined;
+  }
+  io.writeSecret(file, `${JSON.stringify(context, null, 2)}\n`);
+  cli.note(`${file} gives ${name} access ${until(ttlMs)}. The user types: skep ctx add ${file}`);
   return undefined;
 }
 
@@ -114,7 +142,11 @@ function listCommand(host: Host): Command {
         await printListing(cli, {
           columns: [
             { title: 'NAME', cell: (row) => row.name },
-            { title: 'ROLE', cell: (row) => row.role },
+            {
+              title: 'ROLE',
+              cell: ({ role, application }) =>
+                application === undefined ? role : `${role} of ${application}`,
+            },
             { title: 'CONSOLE', cell: (row) => (row.console ? 'yes' : 'no') },
             {
               title: 'EXPIRES',

@@ -10,9 +10,12 @@ export interface NamePlaces {
   readonly also?: readonly OtherMeaning[];
   /** Only `NAME:PATH` counts, because a word without a colon is a file of this machine. */
   readonly needsColon?: true;
+  /** No release took the beginning of another LRP's name here, so the service counts first. */
+  readonly isWhole?: true;
 }
 
 const first = { argument: 0 };
+const whole = { ...first, isWhole: true } as const;
 
 export const namePlaces: Readonly<Record<string, NamePlaces | undefined>> = {
   'alert mute': first,
@@ -20,28 +23,28 @@ export const namePlaces: Readonly<Record<string, NamePlaces | undefined>> = {
   attach: first,
   console: { ...first, also: ['task'] },
   'console ls': first,
-  cp: { needsColon: true },
+  cp: { needsColon: true, isWhole: true },
   diff: first,
   events: { ...first, also: ['event'] },
   exec: first,
-  forward: first,
+  forward: whole,
   history: { ...first, also: ['application'] },
   logs: first,
   'plan scale': first,
   ps: first,
-  restart: first,
-  rm: first,
-  rollback: { ...first, also: ['application'] },
+  restart: whole,
+  rm: whole,
+  rollback: { ...whole, also: ['application'] },
   'route add': { argument: 1 },
   'route set': { argument: 1 },
   routes: { flags: ['lrp'] },
-  scale: first,
+  scale: whole,
   'schedule add': { flags: ['like', 'in'] },
-  start: first,
-  stop: first,
+  start: whole,
+  stop: whole,
   'task run': { flags: ['like'] },
   top: first,
-  update: first,
+  update: whole,
   'volume backup': { flags: ['in'] },
   why: { ...first, also: ['task'] },
 };

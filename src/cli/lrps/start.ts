@@ -5,7 +5,7 @@ import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { applicationIfAny } from '../applications/find.ts';
 import { wholeApplication } from '../applications/here.ts';
-import { servicesOf } from '../applications/services-of.ts';
+import { servicesOf, stoppedNeeds } from '../applications/services-of.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
@@ -18,8 +18,8 @@ const manual = `
 A service gets as many instances as the last 'skep up' gave it, and another LRP gets one. For
 another number: skep scale NAME N. What runs already stays as it is.
 
-Without NAME it starts the application of this directory, each service after those that it
-depends on.
+Each service starts after those that it depends on. Without NAME it starts the application of
+this directory.
 
 Examples:
   $ skep start hello
@@ -42,7 +42,8 @@ async function start(cli: Cli, names: readonly string[], flags: WaitFlags): Prom
   for (const name of new Set(application === undefined ? names : [])) {
     const { desired } = await findLrp(cli, name);
     requireWholeName(name, desired.guid);
-    lrps.push(desired);
+    for (const one of [...(await stoppedNeeds(cli, desired)), desired])
+      if (!lrps.some(({ guid }) => guid === one.guid)) lrps.push(one);
   }
   for (const [at, desired] of lrps.entries()) {
     const code = await startOne(cli, desired, flags);

@@ -10,6 +10,7 @@ export interface WatchFlags {
   readonly watchImageEvery?: number;
   readonly autoUpdate?: string | false;
   readonly timeZone?: string;
+  readonly rehearseImage?: boolean;
 }
 
 export function withWatchFlags(command: Command): Command {
@@ -19,29 +20,38 @@ export function withWatchFlags(command: Command): Command {
       parseDurationMs('--watch-image-every', text),
     )
     .option('--auto-update <hours>', 'also update to a newer image, within hours such as 02:00-05:00')
+    .option('--rehearse-image', 'update only after the newer image has passed a rehearsal')
     .option('--time-zone <zone>', 'of these hours, such as Europe/Berlin (default: that of this machine)');
 }
 
 export function withWatchResets(command: Command): Command {
   return command
     .option('--no-watch-image', 'stop watching the image')
+    .addOption(new Option('--no-rehearse-image').hideHelp())
     .addOption(new Option('--no-auto-update').hideHelp());
 }
 
 /** The setting with what the flags change. Undefined: they name nothing. Null: none from now on. */
 export function watchImageOf(flags: WatchFlags, before?: WatchImage): WatchImage | null | undefined {
   const { watchImage, watchImageEvery, autoUpdate = before?.autoUpdate, timeZone } = flags;
-  const hasOptions = Boolean(watchImageEvery ?? timeZone) || typeof flags.autoUpdate === 'string';
+  const hasOptions =
+    Boolean(watchImageEvery ?? timeZone ?? flags.rehearseImage) || typeof flags.autoUpdate === 'string';
   if (watchImage === false && hasOptions)
     throw new SkepError('InvalidRequest', '--no-watch-image takes no options', { field: '--no-watch-image' });
   if (watchImage === false) return null;
-  if (watchImage === undefined && !hasOptions && (flags.autoUpdate === undefined || before === undefined))
+  if (
+    watchImage === undefined &&
+    !hasOptions &&
+    ((flags.autoUpdate ?? flags.rehearseImage) === undefined || before === undefined)
+  )
     return undefined;
   const everyMs = watchImageEvery ?? before?.everyMs;
   if (autoUpdate === undefined || autoUpdate === false) {
-    if (timeZone === undefined) return { everyMs };
-    throw new SkepError('InvalidRequest', '--time-zone needs --auto-update', { field: '--time-zone' });
+    if (timeZone === undefined && flags.rehearseImage !== true) return { everyMs };
+    const field = timeZone === undefined ? '--rehearse-image' : '--time-zone';
+    throw new SkepError('InvalidRequest', `${field} needs --auto-update`, { field });
   }
   const own = before?.autoUpdate === undefined ? new Intl.DateTimeFormat().resolvedOptions() : before;
-  return { everyMs, autoUpdate, timeZone: timeZone ?? own.timeZone };
+  const rehearse = flags.rehearseImage ?? before?.rehearse;
+  return { everyMs, autoUpdate, timeZone: timeZone ?? own.timeZone, ...(rehearse && { rehearse }) };
 }

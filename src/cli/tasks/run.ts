@@ -234,7 +234,7 @@ export async function awaitTask(
     case 'unplaced':
       cli.warn(`${guid} cannot be placed: ${escapeText(taskReason(end.task))}`);
       cli.warn(
-        `Skep has accepted it and starts it as soon as there is room. To take it back: skep task cancel ${guid}`,
+        `Skep has accepted it and starts it as soon as there is room: skep why ${guid}. To take it back: skep task cancel ${guid}`,
       );
       return exitCodes.unplaced;
     case 'gone':

@@ -4,7 +4,8 @@ import { Command } from 'commander';
 import type { LrpView } from '../../api/endpoints.ts';
 import type { DefinitionView } from '../../api/updates/rollout-routes.ts';
 import { containersOf } from '../../model/sidecar-use.ts';
-import { type KindFlags, meantApplication, withKindFlags } from '../applications/find.ts';
+import { type KindFlags, withKindFlags } from '../applications/find.ts';
+import { meantHere } from '../applications/here.ts';
 import { printRevisions } from '../applications/revisions.ts';
 import { printListing, runCli } from '../cli.ts';
 import { formatAge } from '../core/format.ts';
@@ -29,13 +30,13 @@ export function historyCommand(host: Host): Command {
   const command = new Command('history')
     .summary('list what an LRP has run')
     .description('Lists the definitions of an LRP, or the revisions of an application, the newest first.')
-    .argument('<name>', 'NAME of an LRP or an application');
+    .argument('[name]', 'NAME of an LRP or an application; none for the application of this directory');
   withKindFlags(command)
     .addHelpText('after', manual)
-    .action((name: string, flags: KindFlags) =>
+    .action((typed: string | undefined, flags: KindFlags) =>
       runCli(host, command, async (cli) => {
-        const application = await meantApplication(cli, name, flags);
-        if (application !== undefined) return await printRevisions(cli, application);
+        const name = await meantHere(cli, typed, flags);
+        if (typeof name !== 'string') return await printRevisions(cli, name);
         const { lrp, definitions } = await readHistory(cli, name);
         await printListing(cli, {
           columns: columnsOf(lrp, cli.io.clock.now()),

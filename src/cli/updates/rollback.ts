@@ -1,7 +1,8 @@
 /** `skep rollback`: returns an LRP to an earlier definition, or an application to an earlier revision. */
 import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
-import { type KindFlags, meantApplication, withKindFlags } from '../applications/find.ts';
+import { type KindFlags, withKindFlags } from '../applications/find.ts';
+import { meantHere } from '../applications/here.ts';
 import { rollBackApplication } from '../applications/revisions.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -41,13 +42,13 @@ export function rollbackCommand(host: Host): Command {
   const command = new Command('rollback')
     .summary('return to what an LRP ran before')
     .description('Returns an LRP to an earlier definition, or an application to an earlier revision.')
-    .usage('[OPTIONS] NAME [NUMBER]')
-    .argument('<name>', 'NAME of an LRP or an application')
+    .usage('[OPTIONS] [NAME [NUMBER]]')
+    .argument('[name]', 'NAME of an LRP or an application; . or none for the application of this directory')
     .argument('[number]', 'the definition or revision, from `skep history`', parseNumber)
     .option('--data', 'also return the data of its volumes to the time before the update');
   withPolicyFlags(withKindFlags(command))
     .addHelpText('after', manual)
-    .action((name: string, number: number | undefined, flags: RollbackFlags) =>
+    .action((name: string | undefined, number: number | undefined, flags: RollbackFlags) =>
       runCli(host, command, (cli) => rollBack(cli, name, number, flags)),
     );
   return withGlobals(command);
@@ -55,12 +56,12 @@ export function rollbackCommand(host: Host): Command {
 
 async function rollBack(
   cli: Cli,
-  name: string,
+  typed: string | undefined,
   number: number | undefined,
   flags: RollbackFlags,
 ): Promise<number> {
-  const application = await meantApplication(cli, name, flags);
-  if (application !== undefined) return await rollBackApplication(cli, application, number, flags);
+  const name = await meantHere(cli, typed, flags);
+  if (typeof name !== 'string') return await rollBackApplication(cli, name, number, flags);
   const history = await readHistory(cli, name);
   const { desired, rollout } = history.lrp;
   const { guid, generation } = desired;

@@ -17,6 +17,9 @@ agent and a server, so it needs no SSH. On each host install.sh checks the file,
 and restarts the agent. If that fails, the host rolls back to its old release by itself.
 Containers run on.
 
+Without a file, the hosts get the release of this command. That is for a cluster that 'skep
+host add' made: the command logs in to a server with ssh, and signs with the key there.
+
 Hosts that are only cells come first, --cells of them at a time. Then the servers follow,
 one at a time, the leader last. After each step the command waits until agent, engine,
 instances and servers are well. At the first problem it stops and says why. Type the same
@@ -28,6 +31,7 @@ the cluster has records that the older release cannot read, and names them. --lo
 only this host and asks no other.
 
 Examples:
+  $ skep upgrade
   $ skep upgrade skep-0.2.0-linux-x64.run --check
   $ skep upgrade skep-0.2.0-linux-x64.run --cells 5
   $ skep upgrade skep-0.2.0-linux-x64.run --rollback`;
@@ -40,13 +44,14 @@ interface Flags {
   readonly rollback?: boolean;
   readonly force?: boolean;
   readonly local?: boolean;
+  readonly via?: readonly string[];
 }
 
 export function upgradeCommand(host: Host): Command {
   const command = new Command('upgrade')
     .summary('upgrade the hosts, one after the other')
     .description('Upgrades the hosts of the cluster, one after the other. Containers run on.')
-    .argument('<files...>', 'a release file; name one for each CPU architecture')
+    .argument('[files...]', 'a release file for each CPU architecture (default: the release of this command)')
     .option(
       '--cells <n>',
       'how many cells to upgrade at the same time; servers always go one by one',
@@ -57,6 +62,11 @@ export function upgradeCommand(host: Host): Command {
     .option('--rollback', "take hosts that run the file's version back to their previous release")
     .option('--force', 'with --rollback: roll back although that release cannot read all records')
     .option('--local', 'this host only')
+    .option(
+      '--via <host>',
+      'without a file: how to log in to a server',
+      (text, before: readonly string[] | undefined) => [...(before ?? []), text],
+    )
     .addHelpText('after', manual)
     .action((files: string[], flags: Flags) => runCli(host, command, (cli) => upgrade(cli, files, flags)));
   return withGlobals(command);
@@ -66,14 +76,20 @@ async function upgrade(cli: Cli, paths: readonly string[], flags: Flags): Promis
   const action: HostAction =
     flags.check === true ? 'check' : flags.rollback === true ? 'rollback' : 'install';
   const files = await Promise.all(paths.map(openReleaseFile));
-  const version = oneVersion(files);
+  const version = files.length === 0 ? cli.io.version : oneVersion(files);
   const isForced = flags.force === true;
   if (isForced && action !== 'rollback')
     throw new SkepError('InvalidRequest', '--force works only with --rollback', { hint: 'leave it out' });
   if (flags.local !== true) {
     if (action === 'rollback') await refuseNewerRecords(cli, version, isForced);
-    return await upgradeCluster(cli, { files, version, action, cellsAtOnce: flags.cells });
+    const send = (some: readonly ReleaseFile[]): Promise<number> =>
+      upgradeCluster(cli, { files: some, version, action, cellsAtOnce: flags.cells });
+    if (files.length > 0 || action === 'rollback') return await send(files);
+    const { withOwnRelease } = await import('./own-release.ts');
+    return await withOwnRelease(cli, flags.via ?? [], send);
   }
+  if (files.length === 0)
+    throw new SkepError('InvalidRequest', '--local needs a release file', { field: 'FILE' });
   const own = files.find(({ arch }) => arch === process.arch);
   if (own !== undefined) return await upgradeHere(cli, action, own.path, isForced);
   throw new SkepError('InvalidRequest', `this host is linux-${process.arch}, and no file is for that`, {

@@ -23,7 +23,12 @@ export async function upgradeHere(
   isForced: boolean,
 ): Promise<number> {
   const script = join(dirname(process.argv[1] ?? '/'), 'install.sh');
-  if (!io.exists(script) || process.argv[1]?.endsWith('skep.mjs') !== true) {
+  // The npm package has an install.sh too, but no Node beside it.
+  if (
+    !io.exists(script) ||
+    !io.exists(join(dirname(script), 'node')) ||
+    process.argv[1]?.endsWith('skep.mjs') !== true
+  ) {
     throw new SkepError('InvalidStateTransition', 'install.sh did not install this skep', {
       hint: `install the release file on this host: sudo sh ${file}`,
     });

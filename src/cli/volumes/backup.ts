@@ -29,6 +29,7 @@ import {
   withKeyFlags,
   withSourceFlags,
 } from './backup-flags.ts';
+import { drill } from './drill.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { isDone, timeText } from './new-data.ts';
 
@@ -44,6 +45,7 @@ interface BackupFlags extends KeyFlags {
   readonly pauseLimit?: number | undefined;
   readonly verify?: boolean;
   readonly off?: boolean;
+  readonly drill?: boolean;
   readonly detach?: boolean;
 }
 
@@ -56,7 +58,8 @@ Examples:
   $ skep volume backup data --to sftp:bak@nas:/srv/data --ssh-key id --host-key nas.pub
   $ skep volume backup data --schedule 'daily 02:30' --keep daily=14,monthly=12
   $ skep volume backup data --before 'pg_dumpall -U postgres > $PGDATA/dump.sql'
-  $ skep volume backup data --verify`;
+  $ skep volume backup data --verify
+  $ skep volume backup data --drill --schedule 'sunday 05:00'`;
 
 export function volumeBackupCommand(host: Host): Command {
   const command: Command = withKeyFlags(
@@ -81,6 +84,7 @@ export function volumeBackupCommand(host: Host): Command {
     .option('--in <lrp>', 'where the commands run, if several LRPs write to the volume')
     .option('--pause-limit <time>', 'fail rather than pause for longer (default: 15s)', parsePauseLimit)
     .option('--verify', 'back up, then read the whole repository')
+    .option('--drill', 'run its services on a copy from the newest backup; with --schedule: when to do that')
     .option('--off', 'make no more backups, and forget the target and its password')
     .option('-d, --detach', 'do not wait for the backup')
     .addHelpText('after', manual)
@@ -92,19 +96,10 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
   const { client, signal } = cli;
   const params = parseVolume(text);
   const { to, schedule, timeZone, keep, before, after, pauseLimit, passwordStdin, sshKey, hostKey } = flags;
-  const isSetting = [
-    to,
-    schedule,
-    timeZone,
-    keep,
-    before,
-    after,
-    flags.in,
-    pauseLimit,
-    passwordStdin,
-    sshKey,
-    hostKey,
-  ].some((one) => one !== undefined);
+  const isGiven = (...all: unknown[]): boolean => all.some((one) => one !== undefined);
+  const hasOthers = isGiven(to, keep, before, after, flags.in, pauseLimit, passwordStdin, sshKey, hostKey);
+  if (flags.drill) return await drill(cli, text, flags, hasOthers || isGiven(flags.off, flags.verify));
+  const isSetting = hasOthers || isGiven(schedule, timeZone);
   if (flags.off && (isSetting || flags.verify))
     throw new SkepError('InvalidRequest', '--off takes no other option');
   const volume = await findVolume(cli, text);

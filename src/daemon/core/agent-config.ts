@@ -159,6 +159,8 @@ const cellSchema = z.strictObject({
   backupFolders: z.array(absolutePath).max(64).default(['/var/backups/skep']),
   /** `true`: users with the roles `admin` and `console` may open a root shell on this host. */
   hostShell: z.boolean().default(false),
+  /** `true`: users with the role `admin` may reboot this host with `skep host reboot`. */
+  allowReboot: z.boolean().default(false),
 });
 
 const backupsSchema = z.strictObject({

@@ -13,6 +13,7 @@ const reloadable = [
   'allowReadOnlyFolders',
   'allowDockerSocket',
   'allowAdopting',
+  'allowReboot',
   'devices',
   'logDays',
   'logDiskPercent',

@@ -169,6 +169,13 @@ describe('who may connect', () => {
     expect(Object.keys(table.of('may-also-reach'))).toEqual(['"skep-2" . 198.19.129.7 . 198.19.1.5']);
   });
 
+  test('the copy of a rehearsal gets no published port, and no name server while its view has none', () => {
+    const copy = container('x', '198.19.128.5', { egress: [], isSealed: true });
+    const table = tableOf(facts([], { networks, containers: [copy] }));
+    expect(table.chains.get('egress-198.19.128.5')).toEqual(['goto refuse']);
+    expect(table.of('name-ports')).toEqual({ '"skep-1" . 198.19.128.5': '9' });
+  });
+
   test('a container that takes over an address gets its own rights only', () => {
     const rules = new HostRules();
     const old = container('old', '198.19.128.5', { mayReach: ['bank'] });

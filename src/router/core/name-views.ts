@@ -30,13 +30,15 @@ export interface Asker {
   readonly instanceGuid: string;
   readonly application: string;
   readonly resolver?: Resolver | undefined;
+  /** Its questions never leave the host. */
+  readonly isSealed?: boolean | undefined;
   /** The rules cannot tell it from its host, so it has no view. */
   readonly isOnHost?: boolean | undefined;
 }
 
-export function viewOf({ application, resolver = {} }: Asker, range: string): View {
+export function viewOf({ application, resolver = {}, isSealed }: Asker, range: string): View {
   const zones = zonesOf(application, resolver);
-  const refusesOthers = ownServers(range, resolver) !== undefined;
+  const refusesOthers = isSealed === true || ownServers(range, resolver) !== undefined;
   return { key: `${zones.join(' ')}${refusesOthers ? ' (and no other names)' : ''}`, zones, refusesOthers };
 }
 

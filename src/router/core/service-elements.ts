@@ -30,6 +30,8 @@ export interface HostContainer {
     readonly protocol: Protocol;
   }[];
   readonly egress?: readonly EgressRule[] | undefined;
+  /** It reaches only its own application. */
+  readonly isSealed?: boolean | undefined;
   /** Other applications, shared networks and inner networks whose services it may reach. */
   readonly mayReach?: readonly string[] | undefined;
   /** Of the name server that knows its plain names. */
@@ -168,9 +170,11 @@ export function publishedElements(port: PublishedPort, service: ListedService, v
   return all;
 }
 
+const discardPort = 9;
+
 /** How other hosts reach a container, and where it may connect to. */
 export function containerElements(container: HostContainer, host: string, subnet?: string): Elements {
-  const { bridge, address, mac, exposed, egress } = container;
+  const { bridge, address, mac, exposed, egress, isSealed } = container;
   if (!isIpv4(address)) return new Map();
   const all = new Map(mac === undefined || subnet === undefined ? [] : bindingElements(mac, address, subnet));
   for (const { protocol, hostPort, containerPort } of exposed) {
@@ -179,10 +183,12 @@ export function containerElements(container: HostContainer, host: string, subnet
     all.set(`${protocol}-endpoints ${host} . ${hostPort} . 0`, `${address} . ${containerPort}`);
   }
   if (bridge === undefined) return all;
-  if (container.namePort !== undefined)
-    all.set(`name-ports "${bridge}" . ${address}`, `${container.namePort}`);
-  all.set(`sources "${bridge}" . ${address}`, egress === undefined ? 'accept' : `goto egress-${address}`);
-  if (egress !== undefined) all.set(`chain egress-${address}`, egressChain(egress).join('\n'));
+  // The name servers of the host would pass its questions on.
+  const namePort = container.namePort ?? (isSealed ? discardPort : undefined);
+  if (namePort !== undefined) all.set(`name-ports "${bridge}" . ${address}`, `${namePort}`);
+  const chain = isSealed ? ['goto refuse'] : egress && egressChain(egress);
+  all.set(`sources "${bridge}" . ${address}`, chain === undefined ? 'accept' : `goto egress-${address}`);
+  if (chain !== undefined) all.set(`chain egress-${address}`, chain.join('\n'));
   return all;
 }
 

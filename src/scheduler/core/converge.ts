@@ -17,7 +17,7 @@ import { isLost } from './cell-watch.ts';
 import { type ConvergeContext, convergeIndex } from './converge-lrp.ts';
 import { convergeTask, surplusFailures } from './converge-task.ts';
 import type { Decision } from './decision.ts';
-import { createDrainTurns, finishedDrain } from './drain.ts';
+import { createDrainTurns, drainOfPastBoot, finishedDrain } from './drain.ts';
 import { stepEveryCell } from './every-cell.ts';
 import { stepRebalance } from './rebalance-step.ts';
 import { type Scope, wholeLrp } from './scope.ts';
@@ -118,6 +118,11 @@ const withTurns = (marked: ReadonlySet<number>, turns: readonly number[]): Reado
   turns.length === 0 ? marked : new Set([...marked, ...turns]);
 
 function convergeCell(state: ClusterState, cellId: CellId, into: Collected): void {
+  const rebooted = drainOfPastBoot(state, cellId);
+  if (rebooted !== undefined) {
+    into.decisions.push({ kind: 'undrain', spec: rebooted, because: { code: 'rebooted' } });
+    return;
+  }
   const spec = finishedDrain(state, cellId);
   if (spec === undefined) return;
   into.decisions.push({ kind: 'finishDrain', spec, because: { code: 'empty' } });

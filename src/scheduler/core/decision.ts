@@ -89,8 +89,11 @@ export type TaskDecision = Because & { readonly task: Versioned<Task> } & (
     | { readonly kind: 'deleteTask' }
   );
 
-/** Nothing is left on a drained cell. */
-export type CellDecision = Because & { readonly kind: 'finishDrain'; readonly spec: Versioned<CellSpec> };
+/** `finishDrain`: nothing is left on a drained cell. `undrain`: it was drained for a reboot, and is back. */
+export type CellDecision = Because & { readonly spec: Versioned<CellSpec> } & (
+    | { readonly kind: 'finishDrain' }
+    | { readonly kind: 'undrain' }
+  );
 
 /** Some moves of the rebalance have ended. `moves` are left. */
 export type RebalanceDecision = Because & {

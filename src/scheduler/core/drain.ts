@@ -125,3 +125,11 @@ export function finishedDrain(state: ClusterState, cellId: CellId): Versioned<Ce
   const holds = state.claimsByCell.has(cellId) || state.tasksByCell.has(cellId);
   return holds ? undefined : spec;
 }
+
+/** The spec of a cell that was drained for a reboot, and is back. The command may have run on that very host. */
+export function drainOfPastBoot(state: ClusterState, cellId: CellId): Versioned<CellSpec> | undefined {
+  const spec = state.cellSpecs.get(cellId);
+  const before = spec?.value.drain?.upkeep?.hostBoot;
+  const now = state.cells.get(cellId)?.value.hostBoot;
+  return before !== undefined && now !== undefined && now !== before ? spec : undefined;
+}

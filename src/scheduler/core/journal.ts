@@ -10,7 +10,7 @@ import { moveText } from '../../model/move-cause.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import { isBound } from '../../model/trouble.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
-import type { Decision, DecisionOf, TaskDecision } from './decision.ts';
+import type { CellDecision, Decision, DecisionOf, TaskDecision } from './decision.ts';
 
 /** What happened to one instance or task, before equal lines are joined. */
 interface Line {
@@ -66,12 +66,9 @@ function linesOf(decision: Decision): Line[] {
     }
     case 'remind':
       return [actualLine('instance.stuck', decision.record, `has not stopped: ${because}`)];
-    case 'finishDrain': {
-      const { cellId } = decision.spec.value;
-      return [
-        { type: 'cell.drained', guid: cellId, index: undefined, text: `is drained: ${because}`, cellId },
-      ];
-    }
+    case 'finishDrain':
+    case 'undrain':
+      return [drainLine(decision, because)];
     case 'progressRebalance': {
       if (decision.moves.length > 0) return [];
       const text = `the rebalance that ${decision.rebalance.value.by} asked for has ended`;
@@ -333,3 +330,12 @@ function rangesText(indexes: readonly number[]): string {
 }
 
 const clipped = (parts: readonly string[]): string => someOf(parts, listedMax);
+
+function drainLine({ kind, spec }: CellDecision, because: string): Line {
+  const { cellId } = spec.value;
+  const [type, what] =
+    kind === 'undrain'
+      ? (['cell.undrained', 'is no longer drained'] as const)
+      : (['cell.drained', 'is drained'] as const);
+  return { type, guid: cellId, index: undefined, text: `${what}: ${because}`, cellId };
+}

@@ -136,6 +136,11 @@ const handlers: Handlers = {
     const value = encode('cellSpec', { ...spec.value, drain: { ...drain, doneAt: now } });
     return { compare: [asRead(spec)], puts: [{ key: spec.key, value }] };
   },
+  undrain({ spec }) {
+    const { drain: _ended, ...rest } = spec.value;
+    if ((rest.cordon ?? rest.labels) === undefined) return remove(spec);
+    return { compare: [asRead(spec)], puts: [{ key: spec.key, value: encode('cellSpec', rest) }] };
+  },
   progressRebalance({ rebalance, moves }) {
     if (moves.length === 0) return remove(rebalance);
     const value = encode('rebalance', { ...rebalance.value, moves: [...moves] });

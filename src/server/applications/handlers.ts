@@ -12,8 +12,8 @@ import { encode } from '../../store/core/codec.ts';
 import { applicationKey, revisionKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { prepareFor } from '../limits/prepare-for.ts';
 import { routeViewer } from '../routes/view.ts';
-import { authorizeJob } from '../schedules/handlers.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 import { adoptVolumes } from './adopt.ts';
 import { runningBasis } from './basis.ts';
@@ -21,7 +21,7 @@ import { askedFor, withoutKeptVolumes } from './kept.ts';
 import { noteEmptied } from './known-data.ts';
 import { afterApply, afterDown } from './next-record.ts';
 import { planAnswer } from './plan.ts';
-import { type Prepared, prepare, specOf } from './prepare.ts';
+import { type Prepared, specOf } from './prepare.ts';
 import { existingApplication, ownLrp, readRevision } from './records.ts';
 import { withLiveSchedules } from './schedules.ts';
 import { storeSecrets } from './secrets.ts';
@@ -84,14 +84,8 @@ function asItRuns(state: ClusterState, spec: ApplicationSpec): ApplicationSpec {
   return { ...spec, services, secrets: [...secrets.values()], routes: [...routes.values()] };
 }
 
-/** A file gives nobody more rights than the commands do. */
-function authorized(prepared: Prepared, call: Call): Prepared {
-  for (const { after } of prepared.schedules) if (after !== undefined) authorizeJob(call, after.job);
-  return prepared;
-}
-
 export const planApplication: Handler<'planApplication'> = async (context, { params, body }, call) =>
-  await planAnswer(context, authorized(await prepare(context, params.name, body, call.signal), call), call);
+  await planAnswer(context, await prepareFor(context, params.name, body, call), call);
 
 const changedMeanwhile = (name: string): SkepError =>
   new SkepError(
@@ -114,7 +108,7 @@ export const applyApplication: Handler<'applyApplication'> = async (
   { params: { name }, body },
   call,
 ) => {
-  const prepared = authorized(await prepare(context, name, body, call.signal), call);
+  const prepared = await prepareFor(context, name, body, call);
   const { state } = context.replica;
   const { application, target, services, secrets, basis } = prepared;
   if (basis !== body.basis) throw changedMeanwhile(name);

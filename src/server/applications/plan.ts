@@ -4,7 +4,7 @@ import type { ApplicationPlan, ServicePlan } from '../../api/applications/applic
 import { lostLoginTexts } from '../../api/routes/route-text.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { imagePort, routeName } from '../../model/route.ts';
-import { usesOf } from '../../model/secret-use.ts';
+import { pathOf, usesOf } from '../../model/secret-use.ts';
 import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import type { ApiContext, Call } from '../context.ts';
 import type { ImageOutlook } from '../images/core/image-outlook.ts';
@@ -46,6 +46,7 @@ export async function planAnswer(
         unplaced: of(played?.unplaced, service),
         stopFirst: of(played?.stopFirst, service),
         deletes: [...(outlooks[place]?.deletes ?? [])],
+        reloads: reloadsOf(service, prepared),
       };
     }),
     routes: routes.map(({ isFirst: _isFirst, ...route }) => route),
@@ -115,4 +116,13 @@ function portWarnings({ replica }: ApiContext, { target }: Prepared): string[] {
     if (moved === undefined) return [];
     return `the route ${routeName(route)} gets port ${moved.port} when ${moved.guid} is updated. If the new version does not answer on the old port, clients get errors until then`;
   });
+}
+
+function reloadsOf({ before, next, update }: ServiceChange, { secrets }: Prepared): ServicePlan['reloads'] {
+  if (before === undefined || next === undefined || update !== undefined) return undefined;
+  const reloads = usesOf(next).flatMap((use) => {
+    const { change } = secrets.find(({ kind, name }) => kind === use.kind && name === use.name) ?? {};
+    return use.signal === undefined || change === undefined ? [] : { path: pathOf(use), signal: use.signal };
+  });
+  return reloads.length === 0 ? undefined : reloads;
 }

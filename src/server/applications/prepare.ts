@@ -223,7 +223,8 @@ async function digestsOf(
     if (pull || before?.image !== lrp.image || before.pull !== lrp.pull)
       return await pinImage(context, context.replica.state, before, lrp, signal);
     return (
-      (isExact(lrp.image) ? undefined : await pushedId(context, lrp.image, signal)) ?? before.imageDigest
+      (isExact(lrp.image) ? undefined : await pushedId(context, lrp.image, signal, lrp.domain)) ??
+      before.imageDigest
     );
   };
   const found = await Promise.all(services.map(async ({ lrp }) => [lrp.guid, await digestOf(lrp)] as const));

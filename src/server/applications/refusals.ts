@@ -32,6 +32,7 @@ export function refuseForm(state: ClusterState, name: string, spec: ApplicationS
   const problem =
     spec.name === name ? specProblem(spec) : `the path names ${name}, and the body ${spec.name}`;
   if (problem !== undefined) throw new SkepError('InvalidRequest', problem, { field: 'spec' });
+  if (state.rehearsals.has(name)) throw taken(`${name} is the name of a rehearsal`, 'choose another name');
   const bytes = utf8Length(JSON.stringify({ ...spec, secrets: [] }));
   if (bytes > applicationLimits.specBytes) {
     const message = `${name} has ${bytes} bytes without its secrets and files, and the limit is ${applicationLimits.specBytes}`;

@@ -69,6 +69,7 @@ test('a service of the release before changes at its next plan, which says why',
 test.each<[Partial<CellPresence>, string, RegExp | undefined]>([
   [{}, '', undefined],
   [{ bindsAddresses: undefined }, '', /^NET_RAW stays off on b,/],
+  [{ bindsAddresses: undefined, rootless: { unlimited: [] } }, '', undefined],
   [{ bindsAddresses: undefined }, 'cap_drop: [ALL]', undefined],
   [{ bindsAddresses: undefined }, 'network_mode: none', undefined],
   [{}, 'network_mode: host', /^NET_RAW stays off for web,/],

@@ -26,7 +26,7 @@ export function asHostsKnowIt(
   return { spec, warnings: spec === asked ? [] : [heldBackText(older)] };
 }
 
-/** An instance may move to any cell later, so all cells count. */
+/** An instance may move to any cell later, so all cells count. One without root runs no instances. */
 export function rightsWarnings(state: ClusterState, services: readonly ServiceChange[]): string[] {
   const starting = services.flatMap(({ name, action, next, update }) =>
     next?.dockerDefaults && !next.privileged && (action === 'create' || update) ? [{ name, lrp: next }] : [],
@@ -35,7 +35,9 @@ export function rightsWarnings(state: ClusterState, services: readonly ServiceCh
   const cellsThat = (is: (cell: CellPresence) => boolean): string[] =>
     [...state.cells.values()]
       .flatMap(({ value }) =>
-        cellKnows(value, capabilities.dockerDefaults) && is(value) ? value.cellId : [],
+        cellKnows(value, capabilities.dockerDefaults) && value.rootless === undefined && is(value)
+          ? value.cellId
+          : [],
       )
       .sort();
   const isStrict = ({ allowed }: CellPresence): boolean => allowed?.allowDockerRights !== true;

@@ -8,6 +8,7 @@ import {
   buildShop,
 } from '../../../test/kit/applications/application-world.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
+import { planEntries } from '../../api/applications/application-text.ts';
 import { emptyDigest } from '../../model/application.ts';
 import { pushedImageKey } from '../../store/core/keys.ts';
 import type { CellContext } from '../cell-report.ts';
@@ -35,6 +36,21 @@ test('after a password has failed, the export keeps the one that runs', async ()
   await world.up((await world.call('getApplicationSpec', { params })).spec);
   expect(world.lrp('db')).toMatchObject({ generation: 1, secrets: [{ version: 1 }] });
   expect((await world.plan({ to: 3 })).services).toMatchObject([{ action: 'keep' }]);
+});
+
+test('the plan names the service that reloads a changed file', async () => {
+  const world = await ApplicationWorld.begin();
+  const reloading = (value: string) =>
+    buildShop([buildService('db', { secrets: [{ name, signal: 'SIGHUP' }] })], {
+      secrets: [buildSecret(name, value)],
+    });
+  await world.up(reloading('old'));
+  expect(planEntries(await world.plan(reloading('old'))).unchanged).toBe('db');
+  expect(planEntries(await world.plan(reloading('new'))).entries[0]).toEqual([
+    '~',
+    'service db',
+    'gets SIGHUP for a new /run/secrets/shop_password, and keeps its instances',
+  ]);
 });
 
 test('a rollback does not change a secret that somebody else has stored', async () => {

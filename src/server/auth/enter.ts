@@ -22,7 +22,7 @@ const challenge: Handler<'challenge'> = async (context, _input, call) => {
 
 const whoAmI: Handler<'whoAmI'> = async (_context, _input, call) => {
   const { name = call.actor, roles = [], how = 'open' } = call.caller ?? {};
-  return { name, roles: [...roles], how };
+  return { name, roles: [...roles], how, application: call.caller?.application };
 };
 
 const passLifeMs = 24 * 3_600_000;

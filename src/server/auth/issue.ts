@@ -13,6 +13,7 @@ import { trustedText } from './core/rotation.ts';
 export interface Wanted {
   readonly name: CellId;
   readonly roles: readonly Role[];
+  readonly application?: string | undefined;
   readonly addresses: readonly string[];
   readonly request: string;
   readonly lifeMs: number;
@@ -27,16 +28,18 @@ export async function issueCertificate(
   wanted: Wanted,
 ): Promise<{ readonly certificate: string; readonly record: CertificateRecord }> {
   const now = clock.now();
-  const { name, roles, addresses, request } = wanted;
+  const { name, roles, application, addresses, request } = wanted;
   const validity = validityFrom(now, wanted.lifeMs);
-  const uri = identityUri({ clusterId: authorities.clusterId, roles, name });
+  const uri = identityUri({ clusterId: authorities.clusterId, roles, name, application });
   const subject = { name, uri, addresses, hostNames: [] };
   const { certificate, serial }: Issued = await maker.issue(authorities.cluster, request, subject, validity);
   const record: CertificateRecord = {
     v: 1,
     serial,
     name,
-    roles: [...roles],
+    ...(application === undefined || roles[0] === undefined
+      ? { roles: [...roles] }
+      : { roles: [], limit: { role: roles[0], application } }),
     notAfter: validity.notAfter,
     issuedAt: now,
     issuedBy: wanted.by,

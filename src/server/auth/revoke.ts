@@ -50,7 +50,11 @@ const listCertificates: Handler<'listCertificates'> = async (context, _input, ca
     const isRenewed = isHost(row) || renewing.has(row.name);
     return {
       ...row,
-      roles: isCell ? row.roles.filter((role) => role !== 'server') : row.roles,
+      roles: isCell
+        ? row.roles.filter((role) => role !== 'server')
+        : row.limit
+          ? [row.limit.role]
+          : row.roles,
       ...(revokedAt === undefined ? {} : { revokedAt }),
       ...(isRenewed ? { renewsAt } : {}),
       isReplaced: newest.get(holderOf(row)) !== row.serial,

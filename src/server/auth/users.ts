@@ -4,10 +4,13 @@
  */
 import { SkepError } from '../../base/core/errors.ts';
 import { type User, userSchema } from '../../model/auth.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import { limitedRoles, type Role } from '../../model/identity.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
 import { authoritiesKey, revokedKey, userPrefix } from '../../store/core/keys.ts';
-import type { Handler } from '../context.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import { currentState, type Handler, type HandlerInput } from '../context.ts';
 import { journal, write } from '../write.ts';
 import { byOf, issueCertificate, makerOf, personal } from './issue.ts';
 import {
@@ -24,13 +27,29 @@ import {
 import { isOfUser, revocationPuts } from './revoke.ts';
 import { serversOf } from './tokens.ts';
 
+function rolesOf({ role, console, application }: HandlerInput<'addUser'>['body']): Role[] {
+  if (application === undefined) return console ? [role, 'console'] : [role];
+  if (role !== 'admin' && !console) return [limitedRoles[role]];
+  throw new SkepError(
+    'InvalidRequest',
+    'a user for one application is an operator or a viewer, without console',
+    {
+      field: console ? 'console' : 'role',
+      hint: `leave out ${console ? '--console' : '--role admin'}, or --app`,
+    },
+  );
+}
+
 const addUser: Handler<'addUser'> = async (context, { body }, call) => {
-  const { name, role, console, ttlMs } = body;
+  const { name, role, console, application, ttlMs } = body;
   const authorities = await readAuthorities(context, call.signal);
-  const roles = console ? ([role, 'console'] as const) : ([role] as const);
+  const roles = rolesOf(body);
+  if (application !== undefined)
+    refuseOlderHosts(await currentState(context, call.signal), capabilities.applicationUsers);
   const { certificate, record } = await issueCertificate(context, makerOf(context), authorities, {
     name,
     roles,
+    application,
     request: body.request,
     by: byOf(call),
     addresses: [],
@@ -42,13 +61,14 @@ const addUser: Handler<'addUser'> = async (context, { body }, call) => {
     name,
     role,
     console,
+    application,
     createdAt: now,
     createdBy: byOf(call),
     expiresAt: record.notAfter,
     renews: body.renews,
   };
   const old = await allCertificates(context, call.signal);
-  const message = `added user ${name}: ${roles.join('+')}, certificate ${record.serial}`;
+  const message = `added user ${name}: ${roles.join('+')}${application === undefined ? '' : ` of ${application}`}, certificate ${record.serial}`;
   await write(context, call, [userKey(name), authoritiesKey], ([found, current]) => {
     assertUnchanged(current, authorities);
     const known = parseUser(found);
@@ -125,6 +145,7 @@ const renewUser: Handler<'renewUser'> = async (context, { body }, call) => {
   const { certificate, record } = await issueCertificate(context, makerOf(context), authorities, {
     name,
     roles: caller.roles,
+    application: caller.application,
     request: body.request,
     by: byOf(call),
     addresses: [],

@@ -87,7 +87,7 @@ const getCell: Handler<'getCell'> = async (context, { params }, call) => {
 
 const cordonCell: Handler<'cordonCell'> = async (context, { params, body }, call) => {
   const told = { type: 'cell.cordoned', message: `is cordoned${because(body.reason)}` } as const;
-  return change(context, call, params.id, (spec) => {
+  return changeSpec(context, call, params.id, (spec) => {
     const cordon = { by: call.actor, at: context.clock.now(), reason: body.reason };
     return { spec: { ...spec, cordon }, ...told };
   });
@@ -95,7 +95,7 @@ const cordonCell: Handler<'cordonCell'> = async (context, { params, body }, call
 
 /** Changes nothing when the cell is not cordoned. Throws `InvalidStateTransition` while it is drained. */
 const uncordonCell: Handler<'uncordonCell'> = async (context, { params }, call) =>
-  change(context, call, params.id, ({ cordon, ...spec }) => {
+  changeSpec(context, call, params.id, ({ cordon, ...spec }) => {
     if (spec.drain !== undefined) {
       const message = `cell ${params.id} is drained, so nothing is placed there`;
       const hint = `to end the drain: skep cell undrain ${params.id}`;
@@ -112,7 +112,7 @@ const drainCell: Handler<'drainCell'> = async (context, { params, body }, call) 
   if (!body.force && !body.anyway && !isDraining) {
     await mustFit(context, state, [params.id, ...body.alongside], call);
   }
-  return change(context, call, params.id, (spec) => {
+  return changeSpec(context, call, params.id, (spec) => {
     const now = context.clock.now();
     const drain = {
       by: call.actor,
@@ -130,7 +130,7 @@ const drainCell: Handler<'drainCell'> = async (context, { params, body }, call) 
 
 /** Changes nothing when the cell is not drained. */
 const undrainCell: Handler<'undrainCell'> = async (context, { params }, call) =>
-  change(context, call, params.id, ({ drain, ...spec }) =>
+  changeSpec(context, call, params.id, ({ drain, ...spec }) =>
     drain === undefined
       ? undefined
       : { spec, type: 'cell.undrained', message: 'is no longer drained; what has moved stays where it is' },
@@ -143,7 +143,7 @@ const labelCell: Handler<'labelCell'> = async (context, { params: { id }, body }
   const state = await currentState(context, call.signal);
   refuseOlderHosts(state, capabilities.definitions, 'labels that operators set on cells');
   let labels: Record<string, string> = {};
-  const { revision } = await change(context, call, id, ({ labels: before = {}, ...spec }) => {
+  const { revision } = await changeSpec(context, call, id, ({ labels: before = {}, ...spec }) => {
     const missing = body.remove.find((name) => !Object.hasOwn(before, name));
     if (missing !== undefined) throw noSuchLabel(state, id, missing);
     const kept = Object.entries(before).filter(([name]) => !body.remove.includes(name));
@@ -182,7 +182,7 @@ interface Change {
   readonly message: string;
 }
 
-async function change(
+export async function changeSpec(
   context: ApiContext,
   call: Call,
   cellId: CellId,
@@ -209,7 +209,7 @@ async function change(
 }
 
 /** A cell that is away can be cordoned or drained too. This counts when it comes back. */
-function isKnown(state: ClusterState, cellId: CellId): boolean {
+export function isKnown(state: ClusterState, cellId: CellId): boolean {
   const { cells, cellSpecs, claimsByCell, roster } = state;
   if (cells.has(cellId) || cellSpecs.has(cellId) || claimsByCell.has(cellId)) return true;
   return roster?.value.cells[cellId] !== undefined;

@@ -6,15 +6,16 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
-import { authorize, seesValues } from '../../api/access.ts';
+import { authorize, authorizeLimited, seesValues } from '../../api/access.ts';
 import { type RouteName, routes } from '../../api/endpoints.ts';
 import { withoutValues } from '../../api/lrps/hidden-values.ts';
-import { requestIdHeader, staleHeader, trustHeader } from '../../api/paths.ts';
+import { type Limit, limitOf, requestIdHeader, staleHeader, trustHeader } from '../../api/paths.ts';
 import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Right } from '../../model/identity.ts';
 import type { Handler } from '../context.ts';
 import { AskingDesk } from '../images/images.ts';
+import { limitedCall } from '../limits/limited-call.ts';
 import { ViewHub } from '../views/hub.ts';
 import { serveBackup } from './backup.ts';
 import { errorAnswers, parseBodies, translate } from './errors.ts';
@@ -61,8 +62,8 @@ export function createApi(composed: ApiOptions): Api {
   app.addHook('onRequest', async (request, reply) => {
     reply.header(requestIdHeader, assignRequestId(request.raw));
     refuseBrowsers(request.raw);
-    const { right = 'read' } = request.routeOptions.config as { right?: Right };
-    authorize(options.identify(request.raw), right);
+    const { right = 'read', limit } = request.routeOptions.config as { right?: Right; limit?: Limit };
+    (limit === undefined ? authorize : authorizeLimited)(options.identify(request.raw), right);
   });
   logRequests(app, options);
   parseBodies(app);
@@ -99,7 +100,7 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
   app.route({
     method: routes[name].method,
     url: routes[name].path,
-    config: { right: routes[name].right },
+    config: { right: routes[name].right, limit: limitOf(name) },
     bodyLimit: largeBodies.includes(name) ? largeBodyMaxBytes : bodyMaxBytes,
     handler: async (request, reply) => {
       if (!alwaysAnswered.includes(name)) {
@@ -112,7 +113,7 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
       reply.raw.once('close', () => gone.abort(new SkepError('Cancelled', 'the client went away')));
       const caller = options.identify(request.raw);
       const call = { actor: caller.actor, caller, requestId: requestIdOf(request.raw), signal: gone.signal };
-      const answer = await handler(options, input, call);
+      const answer = await limitedCall(name, handler, options, input, call);
       // `status` says itself that its answer may be old.
       const stale = name === 'status' ? undefined : options.replica.staleReason;
       const trust = options.replica.state.trust?.value.epoch;

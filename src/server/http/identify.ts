@@ -104,12 +104,21 @@ function tlsCaller(options: IdentifyOptions, socket: TLSSocket, address: string)
       `the certificate is for cluster ${identity.clusterId}, and this is cluster ${options.clusterId}`,
     );
   }
-  const { name } = identity;
+  const { name, application } = identity;
   const revocation = options.replica.state.revoked.get(certificate.serialNumber)?.value;
   const roles = identity.roles.filter((role) => revocation === undefined || role !== 'server');
-  const actor = `${name} (${roles.join('+')}, certificate) from ${address}`;
+  const actor = `${name} (${roles.join('+')}${application === undefined ? '' : ` of ${application}`}, certificate) from ${address}`;
   const lost = revocation && whyNoServer(revocation);
-  return { name, roles, how: 'certificate', serial: certificate.serialNumber, address, actor, lost };
+  return {
+    name,
+    roles,
+    application,
+    how: 'certificate',
+    serial: certificate.serialNumber,
+    address,
+    actor,
+    lost,
+  };
 }
 
 /** The server certificate of a removed server is still valid for a cell. */

@@ -15,8 +15,11 @@ import { cellHandlers } from '../cells/cells.ts';
 import { drainHandlers } from '../cells/drain.ts';
 import { usageHandlers } from '../cells/usage.ts';
 import type { Handler } from '../context.ts';
+import { rebootHandlers } from '../hosts/reboot.ts';
+import { removalHandlers } from '../hosts/removal.ts';
 import { imageHandlers } from '../images/handlers.ts';
 import { registryHandlers } from '../images/registries.ts';
+import { grantHandlers } from '../limits/grant-handlers.ts';
 import { domainHandlers } from '../lrps/domains.ts';
 import { instanceHandlers } from '../lrps/instances.ts';
 import { lrpHandlers } from '../lrps/lrps.ts';
@@ -25,6 +28,7 @@ import { metricHandlers } from '../metrics/history.ts';
 import { newerRecordHandlers } from '../quorum/newer-records.ts';
 import { serverHandlers } from '../quorum/servers.ts';
 import { storeHandlers } from '../quorum/store.ts';
+import { rehearsalHandlers } from '../rehearsals/handlers.ts';
 import { addressHandlers } from '../routes/address-handlers.ts';
 import { routeHandlers } from '../routes/handlers.ts';
 import { httpsHandlers } from '../routes/https/handlers.ts';
@@ -56,15 +60,19 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...sinkHandlers,
   ...foreignHandlers,
   ...applicationHandlers,
+  ...rehearsalHandlers,
   ...enterHandlers,
   ...joiningHandlers,
   ...revokeHandlers,
   ...rotationHandlers,
   ...tokenHandlers,
   ...userHandlers,
+  ...grantHandlers,
   ...brainHandlers,
   ...cellHandlers,
   ...drainHandlers,
+  ...rebootHandlers,
+  ...removalHandlers,
   ...usageHandlers,
   ...metricHandlers,
   ...storyHandlers,

@@ -6,9 +6,9 @@
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import {
-  authorize,
   authorizeCell,
   authorizeHostShell,
+  authorizeLimited,
   type Caller,
   may,
   mayEnterHost,
@@ -35,6 +35,7 @@ import { connectSockets, serveWithArguments, tellEntered } from '../connect-sock
 import { type Call, currentState } from '../context.ts';
 import { serveCopy } from '../images/copy.ts';
 import { servePush } from '../images/push.ts';
+import { limitedSocket } from '../limits/sockets.ts';
 import { noteSeen } from '../lrps/tasks.ts';
 import type { ViewHub } from '../views/hub.ts';
 import { serveView } from '../views/serve.ts';
@@ -77,14 +78,15 @@ export function callerOfSocket(
   refuseBrowsers(request);
   const caller = { ...options.identify(request), requestId: assignRequestId(request) };
   const isCell = isForCells(urlOf(request));
-  authorize(caller, isCell ? 'cell' : 'read');
+  // `limitedSocket` decides about a user for one application.
+  authorizeLimited(caller, isCell ? 'cell' : 'read');
   refuseNoWebSocket(request);
   return { caller, isCell };
 }
 
 /** Throws the refusal. */
 export async function prepareSocket(
-  options: ApiOptions,
+  whole: ApiOptions,
   views: ViewHub,
   request: IncomingMessage,
   caller: Caller,
@@ -92,9 +94,9 @@ export async function prepareSocket(
 ): Promise<Prepared> {
   signal.throwIfAborted();
   const url = urlOf(request);
-  const notReady = options.ready();
-  if (notReady !== undefined) throw starting(options.server, notReady);
-  const query = queryOf(url);
+  const notReady = whole.ready();
+  if (notReady !== undefined) throw starting(whole.server, notReady);
+  const { context: options, query } = await limitedSocket(whole, url.pathname, queryOf(url), caller, signal);
   switch (url.pathname) {
     case socketPaths.watch: {
       const checked = validate(watchQuerySchema, query, 'query');
@@ -117,7 +119,7 @@ export async function prepareSocket(
       return listening(serve);
     }
     case socketPaths.push: {
-      authorize(caller, 'change');
+      authorizeLimited(caller, 'change');
       const checked = validate(pushQuerySchema, query, 'query');
       return {
         serve: (socket) => servePush(options, checked, caller, socket),
@@ -201,7 +203,7 @@ async function prepareStream(
   const { arg } = query;
   const lists = typeof arg === 'string' ? { ...query, arg: [arg] } : query;
   const checked = validate(streamQuerySchema, lists, 'query');
-  authorize(who, streamRights[checked.kind]);
+  authorizeLimited(who, streamRights[checked.kind]);
   if (checked.kind === 'console' && checked.cell !== undefined) authorizeHostShell(who);
   const state = await currentState(options, signal);
   const seen = seeing(options, checked, who);

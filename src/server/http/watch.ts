@@ -14,6 +14,7 @@ import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
 import { instanceWithPull, lrpsTouched, startingOn, tasksTouched, taskWithPull } from '../images/pulls.ts';
+import { ownInstances } from '../limits/sockets.ts';
 import { cellView, lrpView } from '../rows.ts';
 import { createOutbox } from './outbox.ts';
 
@@ -37,14 +38,15 @@ export async function serveWatch(
   const isShown = seesValues(caller) || query.kind === 'instances';
   const send = (message: WatchMessage): void => outbox.push(isShown ? message : withoutValues(message));
   const onCell = cellFilter(query);
+  const shown = ownInstances(context, caller);
   const sendSnapshot = (): void => {
-    const rows = onCell(view.all(replica.state, query.guid), true);
+    const rows = onCell(shown(view.all(replica.state, query.guid)), true);
     for (const message of snapshotMessages(replica.state, rows)) send(message);
   };
   sendSnapshot();
   const unsubscribe = replica.subscribe((touched, state) => {
     if (touched.all) return sendSnapshot();
-    const rows = [...onCell(view.changed(state, touched, query.guid), false)];
+    const rows = [...onCell(shown(view.changed(state, touched, query.guid)), false)];
     if (rows.length > 0) send({ type: 'change', revision: state.revision, rows });
   });
   let toldStale = '';

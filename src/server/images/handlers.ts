@@ -29,9 +29,13 @@ const namedMax = 8;
 const listImages: Handler<'listImages'> = (context, { query }, { signal }) =>
   imagesOfCells(context, query.cell, signal);
 
-const getPushedImage: Handler<'getPushedImage'> = async (context, { query: { image } }, { signal }) => {
+const getPushedImage: Handler<'getPushedImage'> = async (
+  context,
+  { query: { image } },
+  { signal, caller },
+) => {
   const state = await currentState(context, signal);
-  const [pushed] = await readPushed(context.bbs, [image], signal);
+  const [pushed] = await readPushed(context.bbs, [image], signal, caller?.application);
   if (pushed === undefined) return { isOnCells: false };
   const { id } = pushed;
   const exact = `${splitImage(image).name}@${id}`;

@@ -52,6 +52,11 @@ const noCell = 'no cell is ready to ask it';
 /** Others may wait for the same answer, so a question ends only by its deadline. */
 const forAll = new AbortController().signal;
 
+/** The names that its users have pushed count first. */
+export interface OfApplication {
+  readonly domain?: string | undefined;
+}
+
 type Asking = Pick<ApiContext, 'clock' | 'dispatcher' | 'bbs' | 'vault'>;
 
 /**
@@ -62,7 +67,7 @@ export async function pinImage(
   context: ApiContext,
   state: ClusterState,
   before: Pick<Defined, 'image' | 'imageDigest'> | undefined,
-  { image, pull }: Pick<Defined, 'image' | 'pull'>,
+  { image, pull, domain }: Pick<Defined, 'image' | 'pull'> & OfApplication,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { images, clock } = context;
@@ -75,7 +80,7 @@ export async function pinImage(
   const asked = mayAsk ? images?.held(cells, image, signal, firstAnswerMs) : undefined;
   // It fails only when the signal aborts, and a pushed image never waits for it.
   asked?.catch(() => undefined);
-  const pushed = await pushedId(context, image, signal);
+  const pushed = await pushedId(context, image, signal, domain);
   if (pushed !== undefined) return pushed;
   if (pull === 'always' || isBuiltName(image)) return undefined;
   if (asked === undefined || images === undefined) return digestToPin(image, before, { reason: 'not asked' });
@@ -102,7 +107,7 @@ export function pinNotes(
 export async function pinWished(
   context: ApiContext,
   state: ClusterState,
-  before: Defined,
+  before: Defined & OfApplication,
   { change }: UpdateWish,
   signal: AbortSignal,
 ): Promise<string | undefined> {
@@ -113,7 +118,7 @@ export async function pinWished(
     context,
     state,
     before,
-    { image: image ?? before.image, pull: pull ?? undefined },
+    { image: image ?? before.image, pull: pull ?? undefined, domain: before.domain },
     signal,
   );
 }

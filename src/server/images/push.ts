@@ -1,5 +1,6 @@
 /** Takes an image from a client to cells. Its name counts as pushed once a cell has it. */
 
+import type { Caller } from '../../api/access.ts';
 import { type PushCell, type PushQuery, pushTargets } from '../../api/images/image-copies.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { ImageWire, offered, pieceDeadlineMs } from '../../base/image-wire.ts';
@@ -9,7 +10,7 @@ import type { CellId } from '../../model/ids.ts';
 import type { ImageContent } from '../../model/image-content.ts';
 import { repositoryOf } from '../../model/image-name.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
-import { type ApiContext, type Call, currentState } from '../context.ts';
+import { type ApiContext, currentState } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { batchesOf, cellsRunning } from './holders.ts';
 import { notePushed } from './pushed.ts';
@@ -19,7 +20,7 @@ import { type Receiver, relay } from './relay.ts';
 export async function servePush(
   context: ApiContext,
   query: PushQuery,
-  { actor, requestId }: Pick<Call, 'actor' | 'requestId'>,
+  { actor, requestId, application }: Pick<Caller, 'actor' | 'requestId' | 'application'>,
   socket: Socket,
 ): Promise<void> {
   const client = new ImageWire(socket, 'the client', context.clock);
@@ -29,15 +30,22 @@ export async function servePush(
     const content = offered(await client.receive(['offer'], pieceDeadlineMs));
     const { id, platform } = content;
     const cells: CellId[] = [];
+    // A cell gives the image its tag, unless the name is exact. That tag would count for every application.
+    const onCells = application === undefined ? image : `${image}@${id}`;
     for (const batch of batchesOf(pushTargets(await pushCells(context, query, signal), query, platform))) {
-      for (const [cellId, { bytes, error }] of await pushTo(context, batch, client, image, content)) {
+      for (const [cellId, { bytes, error }] of await pushTo(context, batch, client, onCells, content)) {
         if (error === undefined) cells.push(cellId);
         const reason = error === undefined ? undefined : messageOf(error);
         await client.send({ kind: 'cell', cellId, bytes, error: reason }, pieceDeadlineMs);
       }
     }
     if (cells.length > 0)
-      await notePushed(context, { actor, requestId, signal }, { v: 1, image, id, platform, cells });
+      await notePushed(
+        context,
+        { actor, requestId, signal },
+        { v: 1, image, id, platform, cells },
+        application,
+      );
     await client.send({ kind: 'done' }, pieceDeadlineMs);
   };
   await client

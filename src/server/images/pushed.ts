@@ -1,6 +1,9 @@
 /**
  * Which images were pushed. Each has a record under its tag, which the next push replaces, and one under `NAME@ID`, which
  * is what definitions pin. These records are seldom read, so they are not in the replica.
+ *
+ * What a user for one application pushes has both records below that application. Only `NAME@ID` is also written for all,
+ * because cells ask by it, and the id proves the content.
  */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
@@ -40,27 +43,42 @@ export async function readPushed(
   bbs: Bbs,
   images: readonly string[],
   signal: AbortSignal,
+  application?: string,
 ): Promise<(PushedImage | undefined)[]> {
-  return (await bbs.read(images.map(pushedImageKey), { signal })).records.map(pushedOf);
+  return (
+    await bbs.read(
+      images.map((image) => pushedImageKey(image, application)),
+      { signal },
+    )
+  ).records.map(pushedOf);
 }
 
-/** The id of what was last pushed under a name. Without a majority it fails as soon as a change does. */
+/** The id of what was last pushed under a name, first for this application. Without a majority it fails as soon as a change does. */
 export async function pushedId(
   context: ApiContext,
   image: string,
   signal: AbortSignal,
+  application: string | undefined,
 ): Promise<string | undefined> {
   if (isExact(image)) return undefined;
-  return pushedOf(await readBeforeWrite(context, pushedImageKey(image), signal))?.id;
+  const keys = new Set([pushedImageKey(image, application), pushedImageKey(image)]);
+  const records = await Promise.all([...keys].map((key) => readBeforeWrite(context, key, signal)));
+  return pushedOf(records.find((record) => record !== undefined))?.id;
 }
 
-export async function notePushed(context: ApiContext, call: Call, pushed: PushedImage): Promise<void> {
+export async function notePushed(
+  context: ApiContext,
+  call: Call,
+  pushed: PushedImage,
+  application?: string,
+): Promise<void> {
   const { image, id } = pushed;
   const cells = pushed.cells.slice(0, notedCells);
-  const message = `pushed ${id.slice(7, 19)} to ${someOf(pushed.cells, notedCells)}`;
+  const message = `pushed ${id.slice(7, 19)} to ${someOf(pushed.cells, notedCells)}${application === undefined ? '' : `, for ${application} only`}`;
   const value = JSON.stringify({ ...pushed, cells });
   const puts = [
-    ...[image, `${image}@${id}`].map((name) => ({ key: pushedImageKey(name), value })),
+    ...[image, `${image}@${id}`].map((name) => ({ key: pushedImageKey(name, application), value })),
+    ...(application === undefined ? [] : [{ key: pushedImageKey(`${image}@${id}`), value }]),
     journal(context, call, { type: 'image.pushed', subject: image, message }),
   ];
   await write(context, call, [], () => ({ puts, result: undefined }));

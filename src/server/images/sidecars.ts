@@ -10,10 +10,10 @@ import type { Sidecar } from '../../model/sidecar.ts';
 import { unmounted } from '../../model/volume-use.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ApiContext } from '../context.ts';
-import { cellsWithout, pinImage, pinNotes } from './images.ts';
+import { cellsWithout, type OfApplication, pinImage, pinNotes } from './images.ts';
 import { pushedId } from './pushed.ts';
 
-interface Work {
+interface Work extends OfApplication {
   readonly sidecars?: readonly Sidecar[] | null | undefined;
 }
 
@@ -26,7 +26,7 @@ interface Work {
 export async function pinSidecars(
   context: ApiContext,
   before: Work | undefined,
-  { sidecars }: Work,
+  { sidecars, domain = before?.domain }: Work,
   signal: AbortSignal,
   keeps = false,
 ): Promise<{ sidecars?: Sidecar[] }> {
@@ -39,8 +39,8 @@ export async function pinSidecars(
     const { imageDigest } = sidecar;
     // Who edits a definition and names another image may leave the old digest in it.
     if (imageDigest !== undefined && (isSame || imageDigest !== old?.imageDigest)) return imageDigest;
-    if (keeps && isSame) return (await pushedId(context, sidecar.image, signal)) ?? old.imageDigest;
-    return await pinImage(context, state, old, sidecar, signal);
+    if (keeps && isSame) return (await pushedId(context, sidecar.image, signal, domain)) ?? old.imageDigest;
+    return await pinImage(context, state, old, { ...sidecar, domain }, signal);
   };
   const pinned = sidecars.map(async (sidecar) => {
     const { imageDigest: _sent, ...rest } = sidecar;

@@ -45,6 +45,14 @@ export function specLike(state: ClusterState, like: Like): LikeSpec {
   const { guid, service, index: named, change = {} } = like;
   const desired = state.desired.get(service)?.value;
   if (desired === undefined || desired.removedAt !== undefined) throw unknownService(state, service);
+  if (desired.rehearsal !== undefined)
+    throw new SkepError(
+      'InvalidRequest',
+      `${service} belongs to a rehearsal, and a task could reach beyond it`,
+      {
+        hint: `run the command inside it: skep exec ${service}`,
+      },
+    );
   if (named !== undefined && named > 0 && !isWanted(desired, named))
     throw noSuchInstance(state, service, named);
   const index = named ?? firstIndex(state, desired);

@@ -84,7 +84,10 @@ export async function admitTask(context: ApiContext, body: TaskSpec, signal: Abo
   if (body.pull !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.definitions, 'a pull policy');
   await admitNewVolumes(context, body, undefined, signal);
-  const image = imageToRun({ ...body, imageDigest: await pushedId(context, body.image, signal) });
+  const image = imageToRun({
+    ...body,
+    imageDigest: await pushedId(context, body.image, signal, body.domain),
+  });
   return { ...body, image };
 }
 

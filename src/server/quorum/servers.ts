@@ -58,17 +58,28 @@ const addServer: Handler<'addServer'> = async (context, { params: { server } }, 
 };
 
 export const removeServer: Handler<'removeServer'> = async (context, { params: { server }, body }, call) => {
+  const row = await removableServer(context, server, body.force, call);
+  const reason = row.isReachable ? 'asked for' : 'asked for; it does not answer';
+  return await ask(context, call, { kind: 'remove', server, reason });
+};
+
+/** Throws why the server must stay. */
+export async function removableServer(
+  context: ApiContext,
+  server: string,
+  force: boolean,
+  call: Call,
+): Promise<ServerRow> {
   const state = await currentState(context, call.signal);
   const { rows, voters } = await seenServers(context, state, call);
   const row = rowNamed(server, rows);
   const settings = state.settings?.value ?? defaultBrainSettings;
   const isSurplus = voters.length > settings.wantedServers;
   const isCovered = settings.autoServers && (isSurplus || heirOf(state, rows));
-  refuseRemoving({ server, voters, isLearner: row.role === 'learner', force: body.force, isCovered });
-  if (!body.force) await refuseLastHolder(context, server, call);
-  const reason = row.isReachable ? 'asked for' : 'asked for; it does not answer';
-  return await ask(context, call, { kind: 'remove', server, reason });
-};
+  refuseRemoving({ server, voters, isLearner: row.role === 'learner', force, isCovered });
+  if (!force) await refuseLastHolder(context, server, call);
+  return row;
+}
 
 const defragServer: Handler<'defragServer'> = async (context, { params: { server } }, call) => {
   const state = await currentState(context, call.signal);
@@ -134,7 +145,7 @@ interface Seen {
 }
 
 /** All members: what each one says, and what the state knows about it. */
-async function seenServers(context: ApiContext, state: ClusterState, { signal }: Call): Promise<Seen> {
+export async function seenServers(context: ApiContext, state: ClusterState, { signal }: Call): Promise<Seen> {
   const members = membersOf(context);
   const asked =
     context.memberStatuses?.({ signal, checksVotes: true }) ??

@@ -8,6 +8,7 @@ import { alertProblems } from '../alerts/problems.ts';
 import { diskProblems, hostProblems } from '../cells/core/host-problems.ts';
 import { drainProblems, lostCellProblems, reachProblems, zoneProblems } from '../cells/problems.ts';
 import type { ApiContext } from '../context.ts';
+import { upkeepProblems } from '../hosts/problems.ts';
 import { watchProblems } from '../images/watch/view.ts';
 import {
   callbackProblems,
@@ -19,6 +20,7 @@ import {
 } from '../lrps/problems.ts';
 import { storeBackupProblems, storeFullProblems } from '../quorum/problems.ts';
 import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/server-health.ts';
+import { withoutCopies } from '../rehearsals/problems.ts';
 import { addressProblems, certificateProblems, loginProblems } from '../routes/problems.ts';
 import { scheduleProblems } from '../schedules/problems.ts';
 import { loopbackProblems } from '../services/service-lacks.ts';
@@ -28,7 +30,10 @@ import { updateProblems } from '../updates/problems.ts';
 import { allVolumeProblems } from '../volumes/problems.ts';
 
 /** Causes come before their effects. It asks nobody, so it also works without a majority. */
-export function findProblems(
+export const findProblems = (context: ApiContext, state: ClusterState, health: ServerHealth, now: Millis) =>
+  withoutCopies(state, (real) => allProblems(context, real, health, now));
+
+function allProblems(
   { server, replica, figures, dispatcher, troubledHosts, monitor }: ApiContext,
   state: ClusterState,
   { servers, statuses, reason }: ServerHealth,
@@ -60,6 +65,7 @@ export function findProblems(
     ...updateProblems(state),
     ...watchProblems(state, now),
     ...drainProblems(state),
+    ...upkeepProblems(state),
     ...instanceProblems(state),
     ...lrpProblems(state, now),
     ...memoryProblems(state, figures),

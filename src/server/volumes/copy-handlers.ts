@@ -20,7 +20,7 @@ import { ensureVolume } from './admit.ts';
 import { changeVolumes } from './change.ts';
 import { existingVolume } from './lookup.ts';
 import { refuseTarget } from './move.ts';
-import { hasSet, refuseFixed, togetherWith } from './targets.ts';
+import { hasSet, refuseFixed, togetherWith, whyOtherOwners } from './targets.ts';
 
 const refusal = (message: string, hint: string) => new SkepError('InvalidStateTransition', message, { hint });
 
@@ -126,6 +126,11 @@ const setStandby: Handler<'setStandby'> = async (context, { params, body: { now,
     throw new SkepError('InvalidRequest', `${wish.cell} is the home of ${volumeText(volume)}`, {
       field: 'cell',
       hint: 'choose another cell for the copy',
+    });
+  const owners = wish.cell ? whyOtherOwners(state, volume, wish.cell) : undefined;
+  if (owners !== undefined)
+    throw new SkepError('InvalidStateTransition', owners, {
+      hint: 'choose a cell with the same userns-remap',
     });
   const old = volume.standby || standbySettingSchema.parse({});
   const setting = {

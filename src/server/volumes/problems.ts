@@ -96,6 +96,17 @@ function lateBackupProblems(volume: Volume, now: Millis): VolumeProblem[] {
   ];
 }
 
+function drillProblems(volume: Volume): VolumeProblem[] {
+  const { backup, lastDrill } = volume;
+  if (backup === undefined || lastDrill?.hasPassed !== false) return [];
+  const report =
+    lastDrill.rehearsal === undefined
+      ? ''
+      : `read the report: skep rehearsal show ${lastDrill.rehearsal}. Then `;
+  const hint = `${report}try again: skep volume backup ${volumeText(volume)} --drill`;
+  return [{ severity: 'error', text: `the last drill of its backups failed: ${lastDrill.text}`, hint }];
+}
+
 /** The worst first. */
 function codedProblems(
   state: ClusterState,
@@ -111,6 +122,7 @@ function codedProblems(
     ...coded('volume.changed', returnProblems(state, volume)),
     ...coded('volume.incomplete', outsideProblems(state, volume)),
     ...coded('volume.standby', standbyProblems(state, volume, now)),
+    ...coded('volume.drill', drillProblems(volume)),
     ...coded('volume.backup-late', lateBackupProblems(volume, now)),
     ...backupProblems(volume, address).map(
       (one) => [one.severity === 'error' ? 'volume.backup' : 'volume.backup-target', one] as const,
@@ -165,6 +177,7 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
 const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>> = {
   'volume.newer': (volume) => `${volume} is newer than its service`,
   'volume.backup': (volume) => `backup of ${volume} failed`,
+  'volume.drill': (volume) => `drill of ${volume} failed`,
   'volume.backup-late': (volume) => `backup of ${volume} is late`,
   'volume.backup-target': (volume) => `backups of ${volume} need another place`,
   'volume.incomplete': (volume) => `backups of ${volume} lack data`,

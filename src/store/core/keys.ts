@@ -134,7 +134,8 @@ export function turnKey(name: string): string {
 }
 
 /** What was pushed under a name. `parseKey` does not know these keys. */
-export const pushedImageKey = (image: string): string => `${root}image/${fullImageName(image)}`;
+export const pushedImageKey = (image: string, application?: string): string =>
+  `${root}image/${application === undefined ? '' : `@${application}/`}${fullImageName(image)}`;
 
 export const eventPrefix = `${root}event/`;
 

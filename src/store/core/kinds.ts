@@ -10,11 +10,13 @@ import { type BrainSettings, brainSettingsSchema, cellSpecSchema } from '../../m
 import { definitionSchema } from '../../model/definition.ts';
 import { type DesiredLrp, desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { journalEventSchema } from '../../model/event.ts';
+import { grantsSchema } from '../../model/grants.ts';
 import { imageWatchSchema } from '../../model/image-watch.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
 import { publicAddressesSchema } from '../../model/public-address.ts';
 import { quorumSchema } from '../../model/quorum.ts';
 import { rebalanceSchema } from '../../model/rebalance.ts';
+import { rehearsalSchema } from '../../model/rehearsal.ts';
 import { restoredSchema, strayEndSchema, straysSchema } from '../../model/restored.ts';
 import { rolloutSchema } from '../../model/rollout.ts';
 import { rosterSchema } from '../../model/roster.ts';
@@ -125,6 +127,9 @@ export const recordKinds = {
     state: 'applications',
     touches: 'applications',
   },
+  rehearsal: { path: 'rehearsal/:name', schema: rehearsalSchema, state: 'rehearsals', touches: 'rehearsals' },
+  /** What the users of one application may use beyond its own things. */
+  grants: { path: 'grants/:application', schema: grantsSchema, state: 'grants' },
   alertChannel: {
     path: 'alert/channel/:name',
     schema: alertChannelSchema,

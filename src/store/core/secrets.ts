@@ -28,7 +28,7 @@ const highestIn = (users: readonly SecretUser[], id: SecretId): number =>
  * that somebody rolled back, does not begin again.
  */
 export function dueSecrets(state: ClusterState, desired: DesiredLrp): Secret[] {
-  if (desired.removedAt !== undefined) return [];
+  if (desired.removedAt !== undefined || desired.rehearsal !== undefined) return [];
   const due = usesOf(desired).flatMap((use) => {
     const secret = secretOf(state, use);
     const offered = offeredTo(desired.guid, secret)?.number ?? 0;

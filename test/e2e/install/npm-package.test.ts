@@ -1,7 +1,17 @@
 /** The package that `npm pack` makes, installed outside of the checkout: `skep dev` from it, driven by its own command. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -9,6 +19,7 @@ import { ensureTestImage } from '../../kit/cells/docker.ts';
 import { run, testImage } from '../../kit/e2e-cluster.ts';
 import { checkout, otherCheckout } from '../../kit/install/install.ts';
 import { portsInARow } from '../../kit/ports.ts';
+import { openTerminal } from '../../kit/tui/pty.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skep-npm-'));
 const installed = join(folder, 'node_modules/skep');
@@ -43,10 +54,57 @@ afterAll(async () => {
 
 it('has the program and its texts, and neither sources nor tests', () => {
   expect(readdirSync(installed).sort()).toEqual(['LICENSE', 'README.md', 'bin', 'dist', 'package.json']);
-  expect(existsSync(join(installed, 'dist/install.sh'))).toBe(false);
+  expect(existsSync(join(installed, 'dist/install.sh'))).toBe(true);
 });
 
-it('runs a cluster with containers, whatever Node the host has', async () => {
+/**
+ * The nearest to a Mac that Linux offers: `uname` and Node say so, there is no /proc and no /sys, and npm has brought
+ * no Node. The pseudo-terminals of Linux stand in for those of macOS.
+ */
+function macCommand(): [string, ...string[]] {
+  const mac = join(folder, 'mac');
+  for (const name of ['bin', 'node_modules/@lydell']) mkdirSync(join(mac, name), { recursive: true });
+  cpSync(installed, join(mac, 'node_modules/skep'), { recursive: true });
+  const pty = (system: string): string => `node_modules/@lydell/node-pty-${system}-${process.arch}`;
+  symlinkSync(join(checkout, pty('linux')), join(mac, pty('darwin')));
+  symlinkSync(process.execPath, join(mac, 'bin/node'));
+  writeFileSync(join(mac, 'bin/uname'), '#!/bin/sh\necho Darwin\n', { mode: 0o755 });
+  writeFileSync(join(mac, 'mac.cjs'), "Object.defineProperty(process, 'platform', { value: 'darwin' });");
+  const start = `mount -t tmpfs none /proc; mount -t tmpfs none /sys; cd ${mac}
+    HOME=${mac} PATH=${mac}/bin:$PATH NODE_OPTIONS='-r ${mac}/mac.cjs' exec node_modules/skep/bin/skep "$@"`;
+  return ['unshare', '--mount', 'sh', '-ec', start, 'skep'];
+}
+
+async function tryAsMac(port: number): Promise<void> {
+  expect(JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8'))).toMatchObject({
+    os: ['linux', 'darwin'],
+  });
+  const mac = macCommand();
+  const own = { ...env, SKEP_SERVER: `127.0.0.1:${port}` };
+  writeFileSync(join(folder, 'mac/compose.yaml'), `services:\n  api:\n    image: ${testImage}\n`);
+  for (const [words, status, said] of [
+    ['exec web/0 -- echo inside', 0, 'inside'],
+    ['cp compose.yaml web/0:/tmp/', 0, ''],
+    ['up --plan', 11, 'api'],
+    ['host add --help', 0, 'ssh'],
+  ] as const) {
+    const { code, stdout, stderr } = await run(mac[0], [...mac.slice(1), ...words.split(' ')], {
+      env: own,
+      deadlineMs: 90_000,
+    });
+    expect([code, stdout], stderr).toEqual([status, expect.stringContaining(said)]);
+  }
+  const terminal = openTerminal(mac, { columns: 100, rows: 30, env: own });
+  try {
+    await terminal.untilScreen(/web/);
+    terminal.type(':version\r');
+    await terminal.untilScreen(/server .*API/);
+  } finally {
+    await terminal.close();
+  }
+}
+
+it('runs a cluster with containers, whatever Node the host has, and its client needs nothing of Linux', async () => {
   const skep = join(folder, 'node_modules/.bin/skep');
   const port = await portsInARow();
   dev = spawn(skep, ['dev', '--cells', '1', '--port', String(port)], { env, cwd: '/', stdio: 'pipe' });
@@ -64,6 +122,7 @@ it('runs a cluster with containers, whatever Node the host has', async () => {
   await call('run', 'web', testImage, '-m', '32', '--', 'sleep', '100000');
   expect(await call('ps')).toMatch(/^web +1\/1 +running/m);
   expect(await call('exec', 'web/0', '--', 'echo', 'from inside')).toBe('from inside\n');
+  await tryAsMac(port);
   dev.kill('SIGINT');
   expect(await once(dev, 'exit')).toEqual([0, null]);
 });

@@ -30,6 +30,7 @@ import {
 import { operations } from '../../../src/server/http/operations.ts';
 import { AskingDesk } from '../../../src/server/images/images.ts';
 import { imageWatcher } from '../../../src/server/images/watch/loop.ts';
+import { rehearser } from '../../../src/server/rehearsals/loop.ts';
 import { scheduleRunner } from '../../../src/server/schedules/loop.ts';
 import { secretUpdater } from '../../../src/server/secrets/updater.ts';
 import { encode } from '../../../src/store/core/codec.ts';
@@ -226,6 +227,7 @@ export class ApplicationWorld {
     void secretUpdater.run(this.#context, signal);
     void scheduleRunner.run(this.#context, signal);
     void imageWatcher.run(this.#context, signal);
+    void rehearser.run(this.#context, signal);
   }
 
   /** Calls a handler as the HTTP server would. */

@@ -3,6 +3,7 @@
  * it. A new field must be added to one of the two lists.
  */
 import type { z } from 'zod';
+import { grantKinds } from '../../../src/api/auth/grant-flags.ts';
 import { applicationNameSchema } from '../../../src/model/application.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../../../src/model/ids.ts';
 import { secretNameSchema } from '../../../src/model/secret.ts';
@@ -33,6 +34,8 @@ export const hiddenFields = words({
 
 /** Names, addresses, public keys, and what docs/security.md says that viewers see. */
 export const shownFields = words({
+  rebootHost: 'hostBoot',
+  changeGrants: grantKinds.flatMap((kind) => [`add.${kind}`, `remove.${kind}`]).join(' '),
   work: `image action.dir action.user env.name secrets.path secrets.mode
     secrets.env secrets.ref files.path files.mode files.env files.ref mounts.subpath mounts.path
     mounts.source capAdd capDrop dockerDefaults.unsetEnv stopSignal ulimits.name sysctls.name sysctls.value hostname tmpfs.path
@@ -105,8 +108,8 @@ const groups: readonly (readonly [RegExp, string])[] = [
   [/^(plan|startUpdate):/, 'update:'],
   [/^createVolume:|^\w+:spec\.volumes\./, 'volume:'],
   [/^(add|change)Route:|^\w+:spec\.routes\./, 'route:'],
-  [/^setVolumeBackup:|^(listVolumeBackups|restoreVolume):(from\.(keys\.)?)?/, 'backup:'],
-  [/^(plan|apply)Application:/, 'application:'],
+  [/^(setVolumeBackup|setDrill):|^(listVolumeBackups|restoreVolume):(from\.(keys\.)?)?/, 'backup:'],
+  [/^((plan|apply)Application|(plan|start)Rehearsal):/, 'application:'],
 ];
 
 function fieldOf(route: string, path: readonly string[]): string {

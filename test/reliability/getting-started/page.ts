@@ -12,7 +12,12 @@ export const [composeFile = ''] = blocksOf('yaml');
 export const commands = blocksOf('sh')
   .flatMap((block) => block.trimEnd().split('\n'))
   .map((line) => {
-    const [, place, command] = /^(checkout|host-[abc])[$#] (.+)$/.exec(line) ?? [];
+    const [, place, command] = /^(checkout|laptop)\$ (.+)$/.exec(line) ?? [];
     if (place === undefined || command === undefined) throw new Error(`this line has no prompt: ${line}`);
     return { place, command };
   });
+
+const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
+
+/** The lines below the README's "Three hosts". */
+export const threeHosts = (/## Three hosts[^]*?```sh\n([^]*?)\n```/.exec(readme)?.[1] ?? '').split('\n');

@@ -1,85 +1,78 @@
-/** Row 81: the commands of docs/getting-started.md, typed on three bare hosts. The caller makes the release file. */
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
-import { messageOf } from '../../../src/base/core/errors.ts';
+/** Row 81: the commands of docs/getting-started.md, typed on a laptop that has the npm package, for three bare hosts. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { eventually } from '../../kit/e2e-cluster.ts';
-import { Notes } from '../notes.ts';
+import { checkout, otherCheckout } from '../../kit/install/install.ts';
+import type { Notes } from '../notes.ts';
 import type { Played } from '../session.ts';
-import { commands, composeFile } from './page.ts';
-import { authorise, fileOn, hostOf, makeWorld, rig, rootFile, usePebble } from './world.ts';
+import { commands } from './page.ts';
+import {
+  authorise,
+  checkCluster,
+  fileOn,
+  inWorld,
+  laptop,
+  loadImages,
+  rig,
+  type,
+  usePebble,
+} from './world.ts';
 
 export const gettingStartedRow = {
   id: 81,
-  fault: 'none: the commands of "Getting started" on three bare hosts',
+  fault: 'none: the commands of "Getting started" for three bare hosts',
 };
 
-export async function playGettingStarted(release: string): Promise<Played> {
-  process.stderr.write(`\nrow ${gettingStartedRow.id}: ${gettingStartedRow.fault}\n`);
-  const notes = new Notes();
-  let failure: string | undefined;
-  const interrupt = (): void => void rig.attempt(['down']);
-  process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
-  try {
-    await rig.run(['down']);
-    await makeWorld(release);
-    writeFileSync(fileOn('h1', 'root/compose.yaml'), composeFile);
-    for (const { place, command } of commands)
-      if (place !== 'checkout') await follow(notes, hostOf(place), command);
+export const playGettingStarted = (): Promise<Played> =>
+  inWorld(gettingStartedRow, async (notes) => {
+    await installPackage();
+    for (const { place, command } of commands) if (place === 'laptop') await follow(notes, command);
     await checkCluster(notes);
     await checkRestore(notes);
-  } catch (error) {
-    failure = messageOf(error);
-    notes.say(`BROKE OFF ${failure}`);
+  });
+
+/** The laptop reaches no registry, so npm takes what the package depends on from this checkout. */
+async function installPackage(): Promise<void> {
+  const [copy, folder] = [otherCheckout(), fileOn(laptop, 'root/npm')];
+  try {
+    mkdirSync(folder);
+    execFileSync('npm', ['pack', '--offline', '--pack-destination', folder], { cwd: copy, stdio: 'pipe' });
   } finally {
-    await rig.run(['down']);
-    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+    rmSync(copy, { recursive: true });
   }
-  const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
-  return { ...gettingStartedRow, seconds, figures: notes.figures, verdict: undefined, failure };
+  const own = [`node-linux-${process.arch}`, `@lydell/node-pty-linux-${process.arch}`];
+  const packages = [
+    `./${readdirSync(folder)[0]}`,
+    ...own.map((name) => join(checkout, 'node_modules', name)),
+  ];
+  const install = `npm install --offline --no-audit --install-links ${packages.join(' ')}`;
+  await rig.must(
+    laptop,
+    `cd npm; PATH=${process.env['PATH']} ${install} && ln -sf $PWD/node_modules/.bin/skep /usr/local/bin/`,
+  );
 }
 
-async function type(notes: Notes, host: string, command: string): Promise<string> {
-  const line = `exec 2>&1; export CURL_CA_BUNDLE=${rootFile}; ${command}`;
-  const { code, stdout } = await rig.shell(host, line, 600_000);
-  notes.say(`${host}# ${command}\n${stdout.trimEnd()}`);
-  if (code !== 0) throw new Error(`${command}: status ${code}: ${stdout.slice(-1_000)}`);
-  return stdout;
-}
-
-/** The row itself does the work of scp and ssh-copy-id, which would ask for passwords. */
-async function follow(notes: Notes, host: string, command: string): Promise<unknown> {
-  const [, file, to] = /^scp (\S+) (host-.):$/.exec(command) ?? [];
-  if (to !== undefined) return cpSync(fileOn(host, `root/${file}`), fileOn(hostOf(to), `root/${file}`));
+/** The row itself does the work of ssh-copy-id, which would ask for a password. */
+async function follow(notes: Notes, command: string): Promise<unknown> {
   const [, key] = /^ssh-copy-id -i (\S+) bak@nas$/.exec(command) ?? [];
-  if (key !== undefined) return authorise(readFileSync(fileOn(host, `root/${key}.pub`), 'utf8').trim());
-  if (command.startsWith('skep up')) await type(notes, host, usePebble);
-  // The reader waits for the certificate too.
-  if (command.startsWith('curl ')) return eventually(command, 120_000, () => type(notes, host, command));
-  return type(notes, host, command);
-}
-
-async function checkCluster(notes: Notes): Promise<void> {
-  for (const host of ['h1', 'h2', 'h3']) {
-    const ask = `curl -sS --resolve shop.example.com:443:${rig.addressOf(host)} https://shop.example.com`;
-    const answer = await eventually(ask, 30_000, () => type(notes, 'h1', ask));
-    notes.holds(`${host} serves web with the certificate of the CA`, answer === 'nginx', answer);
+  if (key !== undefined)
+    return authorise(readFileSync(fileOn(laptop, `root/shop/${key}.pub`), 'utf8').trim());
+  if (command.startsWith('skep up')) {
+    await loadImages();
+    await type(notes, usePebble);
   }
-  const dialled = await rig.shell('h1', `skep exec shop_web/0 -- sh -c 'nc -w 5 db 5432 </dev/null'`);
-  notes.holds('web reaches db:5432', dialled.code === 0, dialled.stderr);
-  const { servers, problems } = JSON.parse(await rig.must('h1', 'skep status -o json')) as {
-    servers: { health: string }[];
-    problems: string[];
-  };
-  const voters = servers.filter(({ health }) => health === 'leader' || health === 'follower');
-  notes.count('servers that vote', voters.length, 3, true);
-  notes.holds('skep status has no problems', problems.length === 0, problems.join('; '));
+  // The reader waits for the certificate too.
+  if (command.startsWith('curl ')) return eventually(command, 120_000, () => type(notes, command));
+  return type(notes, command);
 }
 
 async function checkRestore(notes: Notes): Promise<void> {
-  const sql = (text: string) => type(notes, 'h1', `skep exec shop_db -- psql -U postgres -Atc '${text}'`);
+  const sql = (text: string) => type(notes, `skep exec shop_db -- psql -U postgres -Atc '${text}'`);
   await sql('CREATE TABLE orders AS SELECT 81 AS id');
-  await type(notes, 'h1', 'skep volume backup shop/data');
+  await type(notes, 'skep volume backup shop/data');
   await sql('DROP TABLE orders');
-  await type(notes, 'h1', 'skep volume restore shop/data --yes');
+  await type(notes, 'skep volume restore shop/data --yes');
   const found = await eventually('db answers', 60_000, () => sql('SELECT id FROM orders'));
   notes.holds('a restore from nas brings a dropped table back', found.trim() === '81', found);
 }

@@ -1,71 +1,111 @@
-/** What the reader has before the first command. A fourth host is the name server, the CA (pebble) and `nas`. */
-import { appendFileSync, cpSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+/**
+ * What the reader has before the first command: a laptop, and bare hosts with systemd and sshd. The fourth host is also
+ * `nas`. The name server and the CA (pebble) run beside the laptop.
+ */
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { messageOf } from '../../../src/base/core/errors.ts';
 import { eventually, run } from '../../kit/e2e-cluster.ts';
+import { checkout } from '../../kit/install/install.ts';
 import { rigOf } from '../../kit/rig.ts';
 import { rigName } from '../hosts/rig.ts';
+import { Notes } from '../notes.ts';
+import type { Played } from '../session.ts';
+import { composeFile } from './page.ts';
 
-export const rig = rigOf({ name: `${rigName.slice(0, 4)}gs`, network: '10.0.0' });
-export const hostOf = (name: string): string => `h${name.charCodeAt(name.length - 1) - 96}`;
+export const rig = rigOf({
+  name: `${rigName.slice(0, 4)}gs`,
+  network: '10.0.0',
+  env: { RIG_INIT: 'systemd', RIG_SHARE: checkout },
+});
 export const fileOn = (host: string, path: string): string => {
   const root = rig.rootOf(host);
   if (root === undefined) throw new Error(`${host} is off`);
   return join(root, path);
 };
 
+export const laptop = 'client';
 const hosts = ['h1', 'h2', 'h3'];
-const outside = 'h4';
-const address = rig.addressOf(outside);
-const imageScript = fileURLToPath(new URL('../../../scripts/debian-image.sh', import.meta.url));
+const nas = 'h4';
+const names = { 'host-a': 'h1', 'host-b': 'h2', 'host-c': 'h3', 'host-d': 'h4' };
+const address = rig.addressOf(laptop);
 
 /** The only command that the page lacks: it takes pebble for Let's Encrypt, also for the reserved example.com. */
-export const usePebble = `skep https set --directory https://${address}:14000/dir --ca pebble.pem --acme-for example.com`;
-/** On each host: the CA that signs the certificates of routes. */
-export const rootFile = '/root/pebble-root.pem';
+export const usePebble = `skep https set --directory https://${address}:14000/dir --ca /root/pebble.pem --acme-for example.com`;
+/** The CA that signs the certificates of routes. */
+const rootFile = '/root/pebble-root.pem';
 
-export async function makeWorld(release: string): Promise<void> {
-  await rig.run(['up', '4']);
-  await rig.run(['weigh', '16']);
-  // The hosts reach no registry, so images from Debian's packages get the names of the page.
-  await loadImage('nginx', 'nginx:1.27', hosts);
-  await loadImage('postgres', 'postgres:17', hosts);
-  await loadImage('tools', 'nas:1', [outside]);
-  await startNas();
-  const root = await startPebble();
-  for (const host of hosts) {
-    cpSync(release, fileOn(host, `root/${basename(release)}`));
-    cpSync(fileOn(outside, 'root/pebble.pem'), fileOn(host, 'root/pebble.pem'));
-    writeFileSync(fileOn(host, rootFile), root);
+export async function inWorld(
+  row: { id: number; fault: string },
+  play: (notes: Notes) => Promise<void>,
+): Promise<Played> {
+  process.stderr.write(`\nrow ${row.id}: ${row.fault}\n`);
+  const notes = new Notes();
+  let failure: string | undefined;
+  const interrupt = (): void => void rig.attempt(['down']);
+  process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
+  try {
+    await rig.run(['down']);
+    await makeWorld();
+    await play(notes);
+  } catch (error) {
+    failure = messageOf(error);
+    notes.say(`BROKE OFF ${failure}`);
+  } finally {
+    await rig.run(['down']);
+    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+  }
+  const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
+  return { ...row, seconds, figures: notes.figures, verdict: undefined, failure };
+}
+
+/** On the laptop, beside the Compose file. Returns all that it printed. */
+export async function type(notes: Notes, command: string, status = 0): Promise<string> {
+  const line = `exec 2>&1; cd shop; export CURL_CA_BUNDLE=${rootFile}; ${command}`;
+  const { code, stdout } = await rig.shell(laptop, line, 900_000);
+  notes.say(`laptop$ ${command}\n${stdout.trimEnd()}`);
+  if (code !== status) throw new Error(`${command}: status ${code}: ${stdout.slice(-1_000)}`);
+  return stdout;
+}
+
+async function makeWorld(): Promise<void> {
+  // The first time, this makes the system of the hosts.
+  await rig.run(['up', '4'], 1_200_000);
+  await rig.run(['weigh', '4']);
+  await rig.must(nas, 'useradd -m -d /srv/backups -p "*" bak && install -d -o bak /srv/backups/.ssh');
+  writeFileSync(fileOn(laptop, rootFile), await startPebble());
+  mkdirSync(fileOn(laptop, 'root/shop'));
+  writeFileSync(fileOn(laptop, 'root/shop/compose.yaml'), composeFile);
+  for (const [name, host] of Object.entries(names)) {
+    appendFileSync(fileOn(laptop, 'etc/hosts'), `${rig.addressOf(host)} ${name}\n`);
+    const key = readFileSync(join(rig.folder, 'ssh', `${host}.pub`), 'utf8');
+    appendFileSync(fileOn(laptop, 'root/.ssh/known_hosts'), `${name} ${key}`);
+  }
+  for (const host of [laptop, ...hosts]) {
     writeFileSync(fileOn(host, 'etc/resolv.conf'), `nameserver ${address}\n`);
-    appendFileSync(fileOn(host, 'etc/hosts'), `${address} nas\n`);
+    appendFileSync(fileOn(host, 'etc/hosts'), `${rig.addressOf(nas)} nas\n`);
   }
 }
 
-async function loadImage(name: string, tag: string, to: readonly string[]): Promise<void> {
-  const env = { ...process.env, DOCKER_HOST: `unix://${fileOn(outside, 'run/docker.sock')}` };
-  const { code, stdout, stderr } = await run('sh', [imageScript, name], { env, deadlineMs: 600_000 });
-  if (code !== 0) throw new Error(`the image ${name} could not be made: ${stderr.slice(-1_000)}`);
-  for (const host of to) {
-    await rig.run(['load', stdout.trim(), host]);
-    await rig.must(host, `docker tag skep-test/${name}:1 ${tag}`);
+/** The hosts reach no registry, so images from Debian's packages get the names of the page. Call it once they have Docker. */
+export async function loadImages(): Promise<void> {
+  const env = { ...process.env, DOCKER_HOST: `unix://${fileOn('h1', 'run/docker.sock')}` };
+  for (const [name, tag] of Object.entries({ nginx: 'nginx:1.27', postgres: 'postgres:17' })) {
+    const made = await run('sh', [join(checkout, 'scripts/debian-image.sh'), name], {
+      env,
+      deadlineMs: 600_000,
+    });
+    if (made.code !== 0) throw new Error(`the image ${name} could not be made: ${made.stderr.slice(-1_000)}`);
+    for (const host of hosts) {
+      await rig.run(['load', made.stdout.trim(), host]);
+      await rig.must(host, `docker tag skep-test/${name}:1 ${tag}`);
+    }
   }
-}
-
-async function startNas(): Promise<void> {
-  const start = [
-    'echo "bak:*:1000:999::/srv/backups:/bin/sh" >>/etc/passwd',
-    'mkdir -p /srv/backups/.ssh',
-    'chown -R bak /srv/backups',
-    'ssh-keygen -q -t ed25519 -N "" -f /etc/ssh/ssh_host_ed25519_key',
-    'exec /usr/sbin/sshd -D -e -f /dev/null -o "Subsystem sftp internal-sftp"',
-  ].join(' && ');
-  await rig.must(outside, `docker run -d --name nas --network host nas:1 sh -c '${start}'`);
 }
 
 /** What ssh-copy-id does once somebody has typed the password. */
 export async function authorise(publicKey: string): Promise<void> {
-  await rig.must(outside, `docker exec nas sh -c 'echo "${publicKey}" >/srv/backups/.ssh/authorized_keys'`);
+  await rig.must(nas, `echo "${publicKey}" >/srv/backups/.ssh/authorized_keys`);
 }
 
 /** Every name then leads to the first host. Returns the root of the CA. */
@@ -77,10 +117,10 @@ async function startPebble(): Promise<string> {
     managementListenAddress: `${address}:15000`,
     httpPort: 80,
   };
-  writeFileSync(fileOn(outside, 'root/pebble.json'), JSON.stringify({ pebble }));
+  writeFileSync(fileOn(laptop, 'root/pebble.json'), JSON.stringify({ pebble }));
   const subject = `-subj /CN=pebble -addext subjectAltName=IP:${address}`;
   await rig.must(
-    outside,
+    laptop,
     `openssl req -x509 -newkey rsa:2048 -nodes ${subject} -keyout pebble.key -out pebble.pem`,
   );
   const off = '-http01= -https01= -tlsalpn01= -defaultIPv6=';
@@ -89,8 +129,25 @@ async function startPebble(): Promise<string> {
     pebble: `env PEBBLE_VA_NOSLEEP=1 pebble -config /root/pebble.json -dnsserver ${address}:53`,
   };
   for (const [name, line] of Object.entries(programs))
-    await rig.run(['spawn', outside, name, ...line.split(' ')]);
+    await rig.run(['spawn', laptop, name, ...line.split(' ')]);
   return eventually('pebble answers', 60_000, () =>
-    rig.must(outside, `curl -fsS --cacert pebble.pem https://${address}:15000/roots/0`),
+    rig.must(laptop, `curl -fsS --cacert pebble.pem https://${address}:15000/roots/0`),
   );
+}
+
+export async function checkCluster(notes: Notes): Promise<void> {
+  for (const host of hosts) {
+    const ask = `curl -sS --resolve shop.example.com:443:${rig.addressOf(host)} https://shop.example.com`;
+    const answer = await eventually(ask, 120_000, () => type(notes, ask));
+    notes.holds(`${host} serves web with the certificate of the CA`, answer === 'nginx', answer);
+  }
+  const dialled = await rig.shell(laptop, `skep exec shop_web/0 -- sh -c 'nc -w 5 db 5432 </dev/null'`);
+  notes.holds('web reaches db:5432', dialled.code === 0, dialled.stderr);
+  const { servers, problems } = JSON.parse(await rig.must(laptop, 'skep status -o json')) as {
+    servers: { health: string }[];
+    problems: string[];
+  };
+  const voters = servers.filter(({ health }) => health === 'leader' || health === 'follower');
+  notes.count('servers that vote', voters.length, 3, true);
+  notes.holds('skep status has no problems', problems.length === 0, problems.join('; '));
 }

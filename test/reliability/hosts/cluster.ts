@@ -1,5 +1,5 @@
 /**
- * The cluster on the hosts: set up by the commands of the README, reached over TLS with a context of its own. Agents
+ * The cluster on the hosts: set up by the commands of the manual, reached over TLS with a context of its own. Agents
  * are started and ended here as a service manager would.
  */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -17,7 +17,7 @@ import type { StoreFiles } from './store-watch.ts';
 
 export const servers = ['h1', 'h2', 'h3'] as const;
 export const hosts = [...servers, 'h4', 'h5'] as const;
-const readme = fileURLToPath(new URL('../../../README.md', import.meta.url));
+const manual = fileURLToPath(new URL('../../../docs/installing.md', import.meta.url));
 
 export interface Cluster {
   readonly context: Context;
@@ -45,9 +45,10 @@ export interface TypedCommand {
   readonly command: string;
 }
 
-/** The lines of the README's block that begin with a host's prompt; host-a is h1 and so on. */
-export function readmeCommands(): TypedCommand[] {
-  const block = /## A cluster[\s\S]*?```sh\n([\s\S]*?)```/.exec(readFileSync(readme, 'utf8'))?.[1] ?? '';
+/** The lines of the manual's block that begin with a host's prompt; host-a is h1 and so on. */
+export function manualCommands(): TypedCommand[] {
+  const block =
+    /## A cluster by hand[\s\S]*?```sh\n([\s\S]*?)```/.exec(readFileSync(manual, 'utf8'))?.[1] ?? '';
   const typed = block.split('\n').flatMap((line) => {
     const match = /^host-([a-e])# (.*?)(?: {2,}#.*)?$/.exec(line);
     if (match === null) return [];

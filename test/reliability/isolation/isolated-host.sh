@@ -55,8 +55,7 @@ rootless() {
   local user=$1 directory
   unpack
   allow_user_namespaces
-  mkdir /dev/net
-  mknod -m 666 /dev/net/tun c 10 200
+  chmod 666 /dev/net/tun
   # The root of a host is an overlay, on which Podman cannot put another.
   chmod 755 /var/lib/docker
   useradd --create-home --home-dir "/var/lib/docker/$user" "$user"

@@ -82,7 +82,24 @@ const below = JSON.stringify({
   volumes: { data: {} },
 });
 
+/** Only a relay reaches this server, because it listens on the container's own 127.0.0.1. */
+const relayed = (name: string, flags: string, port: number): Omit<Probe, 'what'> => ({
+  script: `skep task run ${name} ${flags} -d -- sh -c 'echo by relay >/tmp/index.html; exec httpd -f -p 127.0.0.1:80 -h /tmp'
+for try in $(seq 10); do
+  skep forward task:${name} ${port}:80 & sleep 4
+  page=$(curl -s -m 20 127.0.0.1:${port}); kill $!; wait
+  [ -z "$page" ] || break
+done; skep task cancel ${name} --yes; echo "page: $page"`,
+  shows: /^page: by relay$/m,
+});
+
 const remapped: readonly Probe[] = [
+  { what: 'remap: a forward through a relay', ...relayed('inner', `${image} ${on('h2')}`, 8002) },
+  {
+    what: 'remap: a standby copy with other ids is refused',
+    script: 'skep volume standby remap --cell h1',
+    shows: /wrong owners.*300000:300000 on h2, but 0:0 on h1/s,
+  },
   {
     what: 'remap: root is no real root',
     script: 'skep exec remap -- cat /proc/self/uid_map',
@@ -133,6 +150,12 @@ const rootless: readonly Probe[] = [
     what: 'a download',
     script: `skep task run fetches ${free} ${download} ${soon} -- cat /app/note`,
     shows: /droplet/,
+  },
+  { what: 'a forward through a relay', ...relayed('serves', free, 8003) },
+  {
+    what: 'a task without a place says how to learn why',
+    script: `skep task run waits ${image} ${on('h3')} ${briefly} -- true`,
+    shows: /skep why waits/,
   },
   ...[
     ['limits', `task run limits ${image} ${on('h3')}`, 'memory limits, process limits'],

@@ -1,7 +1,7 @@
-/** Row 0, the first proof: the README's commands, typed as they stand, make a cluster that is encrypted everywhere. */
+/** Row 0, the first proof: the manual's commands, typed as they stand, make a cluster that is encrypted everywhere. */
 
 import { eventually, run } from '../../kit/e2e-cluster.ts';
-import { hosts, readmeCommands, servers, type } from '../hosts/cluster.ts';
+import { hosts, manualCommands, servers, type } from '../hosts/cluster.ts';
 import { image } from '../hosts/load.ts';
 import { addressOf, must, shell } from '../hosts/rig.ts';
 import type { Figure } from '../notes.ts';
@@ -29,14 +29,14 @@ class Proof {
 }
 
 export async function setUp(release: string): Promise<Played> {
-  const fault = "none: the README's commands on five bare hosts";
+  const fault = "none: the manual's commands on five bare hosts";
   process.stderr.write(`\nrow 0: ${fault}\n`);
   const proof = new Proof();
   let failure: string | undefined;
   try {
-    const commands = readmeCommands();
+    const commands = manualCommands();
     proof.holds(
-      'the README has commands for three machines',
+      'the manual has commands for three machines',
       commands.some(({ command }) => release.endsWith(command.split(' ')[1] ?? ' ')),
       'their release file has another name',
     );

@@ -61,14 +61,15 @@ export function importVolume(work: Work, socket: Socket, { set }: AskOf<'import'
   const archive = dataOf(incoming(socket, 'the client', cell.clock, clientDeadlineMs));
   return fillSet(work, set, async (folder) => {
     work.tell('unpacks the archive');
-    await whileThereIsRoom(work, (inner) => files.unpack(folder, archive, inner));
+    await whileThereIsRoom(work, 'the archive', (inner) => files.unpack(folder, archive, inner));
     await files.flush(folder, signal);
   });
 }
 
 /** Nobody knows how large an archive is, and tar would continue after it has filled the disk. */
-async function whileThereIsRoom(
+export async function whileThereIsRoom(
   { cell, signal }: Work,
+  what: 'the archive' | 'the copy',
   fill: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const [full, over] = [new AbortController(), new AbortController()];
@@ -76,8 +77,8 @@ async function whileThereIsRoom(
     do {
       const { freeBytes, totalBytes } = await cell.volumes.folders.disk();
       if (freeBytes < Math.min(reserveMaxBytes, totalBytes / 10))
-        throw new SkepError('InsufficientResources', 'the archive does not fit on the disk of the cell', {
-          hint: 'make room, or name another cell with --cell CELL',
+        throw new SkepError('InsufficientResources', `${what} does not fit on the disk of the cell`, {
+          hint: what === 'the copy' ? 'make room there' : 'make room, or name another cell with --cell CELL',
         });
     } while (await pause(cell.clock, 250, over.signal));
   };

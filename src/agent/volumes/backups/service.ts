@@ -15,6 +15,7 @@ import { backupsAmong } from '../core/restic-text.ts';
 import type { ImageFiles } from '../image-files.ts';
 import { exportVolume, importVolume, requireRoom } from './archives.ts';
 import { backUp, snapshotsIfAny } from './back-up.ts';
+import { copyVolumes, measure } from './copies.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
 import { type BackupCell, fillSet, type Work } from './work.ts';
 
@@ -92,6 +93,10 @@ export class BackupService implements StreamService<BackupAsk> {
             await cell.volumes.folders.complete(ask.set.id, { signal });
           return { lacks, owners: await this.#doubtOwners?.(cell.volumes.folders.pathOf(ask.set.id)) };
         });
+      case 'measure':
+        return measure(work, ask);
+      case 'copyVolumes':
+        return copyVolumes(work, ask);
       case 'export':
         return exportVolume(work, socket, ask);
     }

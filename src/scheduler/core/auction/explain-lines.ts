@@ -95,6 +95,7 @@ function aboutOf(decision: Decision): Readonly<Record<string, unknown>> {
       return { subject: guid, state, cell: cellId };
     }
     case 'finishDrain':
+    case 'undrain':
       return { cell: decision.spec.value.cellId };
     case 'stepRollout': {
       const { guid, id } = decision.rollout.value;

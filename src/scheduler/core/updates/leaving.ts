@@ -59,7 +59,7 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   if (drain !== undefined) {
     const cut = cutShort(drain, cellId, now);
     if (cut === undefined) {
-      const isInTheWay = keepsItsVolume(state, slots, desired);
+      const isInTheWay = drain.upkeep?.isStopping === true || keepsItsVolume(state, slots, desired);
       return isInTheWay
         ? stopGently(moment, record, { code: 'drained', cellId })
         : { dueAt: drain.deadlineAt };

@@ -67,6 +67,7 @@ export function isExpected(
     const isMoving = volumesOn(state, subject as CellId).some(({ job }) => job?.kind === 'move');
     return lastsLess(isMoving ? patienceMs.drainWithVolumes : patienceMs.drain);
   }
+  if (code === 'host.upkeep') return lastsLess(patienceMs.maintenance);
   if (code === 'update.waiting') {
     const { by, problem } = activeRollout(state, subject as ProcessGuid)?.change?.pause ?? {};
     return (by !== undefined || problem?.code === 'canary') && lastsLess(patienceMs.decision);

@@ -8,10 +8,10 @@ import type { ApiContext } from '../../context.ts';
 import { type FailedContainer, failedContainerOf } from './failed-container.ts';
 import type { Incident } from './incident.ts';
 
-const linesMax = 10;
 const lineMaxChars = 300;
 /** A phone's notification holds 4 KB, with the reason and the hint. */
-const bytesMax = 2_000;
+const inMessage = { lines: 10, bytes: 2_000 };
+type Limits = typeof inMessage;
 const deadlineMs = 3_000;
 
 type Context = Asking & Pick<ApiContext, 'replica'>;
@@ -21,29 +21,36 @@ export async function lastLinesOf(
   context: Context,
   { logOf }: Pick<Incident, 'logOf'>,
   signal: AbortSignal,
+  limits: Limits = inMessage,
 ): Promise<string[]> {
   const container = logOf && failedContainerOf(context.replica.state, logOf, context.clock.now());
   if (container === undefined) return [];
-  const lines = await readLog(context, container, signal).catch(() => []);
-  return lines.length > 0 ? lines : (container.recorded?.split('\n') ?? []).reduce(withLine, []);
+  const lines = await readLog(context, container, signal, limits).catch(() => []);
+  return lines.length > 0
+    ? lines
+    : (container.recorded?.split('\n') ?? []).reduce<string[]>(
+        (all, line) => withLine(all, line, limits),
+        [],
+      );
 }
 
 async function readLog(
   { replica, dispatcher, clock }: Context,
   { cellId, request, hadSecrets }: FailedContainer,
   signal: AbortSignal,
+  limits: Limits,
 ): Promise<string[]> {
   const cell = cellId && replica.state.cells.get(cellId)?.value;
   if (cell === undefined) return [];
   const late = () => new SkepError('Timeout', `cell ${cellId} did not send the log in time`);
   return await withDeadline(clock, deadlineMs, signal, late, async (within) => {
-    const logs = { kind: 'logs', follow: false, tail: linesMax, ...request } as const;
+    const logs = { kind: 'logs', follow: false, tail: limits.lines, ...request } as const;
     const socket = await dispatcher.openStream(cell.cellId, logs, { signal: within });
     const stop = (): void => socket.close(1000, 'nobody waits any more');
     if (within.aborted) stop();
     within.addEventListener('abort', stop, { once: true });
     try {
-      const { lines, startedAt } = await logOn(socket);
+      const { lines, startedAt } = await logOn(socket, limits);
       // A host that restarts forgets the secrets of ended containers, and an older release then hides nothing.
       return hadSecrets === true && startedAt < cell.registeredAt ? [] : lines;
     } finally {
@@ -53,14 +60,14 @@ async function readLog(
   });
 }
 
-async function logOn(socket: Socket): Promise<{ lines: string[]; startedAt: number }> {
+async function logOn(socket: Socket, limits: Limits): Promise<{ lines: string[]; startedAt: number }> {
   let lines: string[] = [];
   let startedAt = 0;
   for await (const data of socket.messages) {
     const frame = typeof data === 'string' ? undefined : unpackFrame(data);
     if (frame === undefined) continue;
     const json: unknown = JSON.parse(new TextDecoder().decode(frame.payload));
-    if (frame.channel !== 'control') lines = withLine(lines, lineText(logFrameSchema.parse(json)));
+    if (frame.channel !== 'control') lines = withLine(lines, lineText(logFrameSchema.parse(json)), limits);
     else {
       const control = controlSchema.parse(json);
       if (control.kind !== 'opened') break;
@@ -71,9 +78,9 @@ async function logOn(socket: Socket): Promise<{ lines: string[]; startedAt: numb
 }
 
 /** Adds a line, and drops the oldest ones that no longer fit. */
-function withLine(before: string[], line: string): string[] {
+function withLine(before: string[], line: string, limits: Limits): string[] {
   const clipped = line.length <= lineMaxChars ? line : `${line.slice(0, lineMaxChars).toWellFormed()}…`;
-  const lines = [...before, clipped].slice(-linesMax);
-  while (Buffer.byteLength(lines.join('\n')) > bytesMax) lines.shift();
+  const lines = [...before, clipped].slice(-limits.lines);
+  while (Buffer.byteLength(lines.join('\n')) > limits.bytes) lines.shift();
   return lines;
 }

@@ -19,6 +19,12 @@ const retryMs = { least: 60_000, most: 3_600_000 };
 export function refuseWatch(state: ClusterState, { watchImage }: Pick<DesiredLrp, 'watchImage'>): void {
   if (watchImage === undefined) return;
   refuseOlderHosts(state, capabilities.imageWatch);
+  if (watchImage.rehearse === true) refuseOlderHosts(state, capabilities.rehearsals);
+  if (watchImage.rehearse === true && watchImage.autoUpdate === undefined)
+    throw new SkepError('InvalidRequest', 'Skep rehearses a new image only before an automatic update', {
+      field: 'watchImage.rehearse',
+      hint: 'name the hours of such updates too: autoUpdate, or --auto-update',
+    });
   try {
     clockTime(0, watchImage.timeZone);
   } catch {

@@ -28,7 +28,7 @@ export const imageWatcher = leaderLoop({
   debounceMs: 200,
   maxDelayMs: 2_000,
   isNeeded: ({ watchedLrps, imageWatches }) => watchedLrps.size + imageWatches.size > 0,
-  wakesOn: ({ definitions }) => definitions,
+  wakesOn: ({ definitions, rehearsals }) => definitions || rehearsals,
   begin:
     (context, { call }) =>
     async () => {
@@ -85,7 +85,7 @@ async function askRegistry(context: ApiContext, watched: readonly Watched[], cal
 
 /** It was pushed, or loaded on a host. A registry may have a stranger's image of that name. */
 async function isOwnImage(context: ApiContext, lrp: DesiredLrp, signal: AbortSignal): Promise<boolean> {
-  if ((await pushedId(context, lrp.image, signal)) !== undefined) return true;
+  if ((await pushedId(context, lrp.image, signal, lrp.domain)) !== undefined) return true;
   // Only a registry gives a digest.
   if (lrp.imageDigest !== undefined) return false;
   const cells = askable(context, context.replica.state);

@@ -1,8 +1,9 @@
 /** Begins the update to a newer image, through the same function as `skep update`. */
+
 import { isAsleep } from '../../../api/lrps/autoscale-text.ts';
 import { type UpdateWish, updateWishSchema } from '../../../api/updates/update-shapes.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
-import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
+import { type DesiredLrp, definitionOf, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { type ImageWatch, isUpdateTime } from '../../../model/image-watch.ts';
 import { phaseOf } from '../../../model/rollout.ts';
@@ -14,6 +15,8 @@ import { mountersOf, volumeOf } from '../../../store/core/volumes.ts';
 import { isGoing, readRevision } from '../../applications/records.ts';
 import { timeoutOf } from '../../applications/service-change.ts';
 import type { ApiContext, Call } from '../../context.ts';
+import { demandRehearsal } from '../../rehearsals/demand.ts';
+import { newImageSubject } from '../../rehearsals/subjects.ts';
 import { jobInside } from '../../schedules/inside.ts';
 import { beginUpdate } from '../../updates/updates.ts';
 import { foldersWithData } from '../../volumes/image-data.ts';
@@ -83,6 +86,17 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
     return await refuse(
       `the new container would start without the data in ${folders.join(', ')}, a VOLUME of the image`,
     );
+  if (lrp.watchImage?.rehearse === true) {
+    const { state, name, text } = await demandRehearsal(context, call, {
+      application: lrp.domain,
+      purpose: 'watch',
+      key: `${lrp.guid} ${definitionOf(lrp)} ${newer.digest}`,
+      subject: () => newImageSubject(context, lrp, newer, call.signal),
+    });
+    if (state === 'going') return false;
+    if (state === 'failed')
+      return await refuse(`it has not passed its rehearsal (skep rehearsal show ${name}): ${text}`);
+  }
   const wish = { ...(await policyOf(context, lrp, call.signal)), change: { image: newer.image } };
   // A job may have begun while the cells were asked.
   if (whyNotNow(context.replica.state, lrp) !== undefined) return false;

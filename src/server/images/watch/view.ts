@@ -30,7 +30,7 @@ function outlookOf(state: ClusterState, { lrp, setting, watch }: Watched) {
   if (never !== undefined) return { text: `Skep does not update it, because ${never}`, isPlanned: false };
   const waits = whyNotNow(state, lrp);
   return {
-    text: `Skep updates it at ${hoursText(setting)}${waits ? `, but ${waits}` : ''}`,
+    text: `Skep updates it at ${hoursText(setting)}${setting.rehearse ? ' after a rehearsal' : ''}${waits ? `, but ${waits}` : ''}`,
     isPlanned: true,
   };
 }

@@ -1,6 +1,6 @@
 /** Passes a tar between a client and a cell: the export and the import of a volume. */
 
-import { authorize, type Caller } from '../../../api/access.ts';
+import { authorize, authorizeLimited, type Caller } from '../../../api/access.ts';
 import { packFrame } from '../../../api/cells/stream-frames.ts';
 import { validate } from '../../../api/validation.ts';
 import { dataOf, silenceMaxMs } from '../../../api/volumes/backup-asks.ts';
@@ -82,7 +82,7 @@ export async function prepareImport(
   caller: Caller,
   opening: AbortSignal,
 ) {
-  authorize(caller, 'change');
+  authorizeLimited(caller, 'change');
   const query = validate(importQuerySchema, asked, 'query');
   const [{ actor, requestId }, { ifNew }] = [caller, query];
   await currentState(context, opening);

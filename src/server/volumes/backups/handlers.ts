@@ -29,6 +29,8 @@ import { backupKeysKey, volumeKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { containersMounting, usersOf } from '../../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../../context.ts';
+import { refuseUngranted } from '../../limits/core/granted.ts';
+import { narrowed } from '../../limits/narrow.ts';
 import { sealedPut } from '../../routes/https/sealed.ts';
 import { journal, nounOf, put, write } from '../../write.ts';
 import { changeVolumes } from '../change.ts';
@@ -131,13 +133,21 @@ async function tryRepository(
 export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { params, body }, call) => {
   const { password, s3, ssh, ...given } = body;
   const hasKeys = [given.target, password, s3, ssh].some((one) => one !== undefined);
-  // Whoever chooses these can read the volume.
-  if (call.caller && (hasKeys || given.before || given.after || given.runIn))
+  const application = call.caller?.application;
+  // Whoever chooses these can read the volume. A user for one application needs a grant instead.
+  if (call.caller && application === undefined && (hasKeys || given.before || given.after || given.runIn))
     authorize(call.caller, 'console');
   const state = await currentState(context, call.signal);
-  const volume = existingVolume(state, params);
+  const volume = existingVolume(
+    application === undefined ? state : narrowed(context, application).replica.state,
+    params,
+  );
   refuseDriver(volume);
   const target = given.target ?? settingsOf(volume).target;
+  if (application !== undefined)
+    refuseUngranted(application, state.grants.get(application)?.value, [
+      { kind: 'backupTargets', name: target },
+    ]);
   const since = context.clock.now();
   const merged = (old: VolumeBackup | undefined) =>
     ({ ...backupDefaults, ...old, ...given, target, since }) as VolumeBackup;
@@ -196,7 +206,10 @@ const removeVolumeBackup: Handler<'removeVolumeBackup'> = async (context, { para
     );
     const line = journal(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
     const { backup: _end, ...ended } = volume.ended ?? {};
-    const puts = [put(key, { ...volume, backup: undefined, ended }), line];
+    const puts = [
+      put(key, { ...volume, backup: undefined, drill: undefined, lastDrill: undefined, ended }),
+      line,
+    ];
     return { puts, deletes: [backupKeysKey('backup', volume)], result: undefined };
   });
   return {};

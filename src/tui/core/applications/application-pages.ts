@@ -15,6 +15,7 @@ import { volumeText } from '../../../model/volume-use.ts';
 import type { Command } from '../app/command-settings.ts';
 import { imageName } from '../columns-format.ts';
 import { spoken, timeText } from '../details/lines.ts';
+import { forwardKeys } from '../forwards/forward-pages.ts';
 import { type Page, type PageContext, poll } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import {
@@ -148,6 +149,7 @@ const serviceKeys = ({ guid }: ApplicationServiceView, pages: PageFactories): Ke
   enter: opens(() => pages.list({ kind: 'instances', scope: { guid } })),
   logs: opens(() => pages.logs({ target: { lrp: guid }, tail: 200, previous: false })),
   why: opens(() => pages.why({ kind: 'lrp', guid })),
+  ...forwardKeys({ kind: 'lrp', guid }),
   copy: copies(guid),
 });
 
@@ -178,6 +180,7 @@ function serviceRows(service: ApplicationServiceView, pages: PageFactories, cont
         enter: opens(() => pages.instance(subject)),
         logs: opens(() => pages.logs({ target: { instance: text }, tail: 200, previous: false })),
         why: opens(() => pages.why(subject)),
+        ...forwardKeys(subject),
         copy: copies(text),
       },
     };
@@ -272,7 +275,7 @@ export const applicationPage = (name: string, pages: PageFactories): Page =>
     {
       crumb: `app(${name})`,
       title: `application ${name}`,
-      actions: ['enter', 'logs', 'editApp', 'drawApp', 'history', 'why', 'appDown'],
+      actions: ['enter', 'logs', 'editApp', 'drawApp', 'history', 'why', 'appDown', 'forward', 'forwards'],
       detailRows: 2,
       command: `skep apps ${name}`,
     },

@@ -1,7 +1,7 @@
 /** The page of one task: its state, its result, and why. */
 
 import type { Task } from '../../../model/task.ts';
-import { forwardEffects } from '../forwards/forward-pages.ts';
+import { forwardKeys } from '../forwards/forward-pages.ts';
 import type { LogRequest } from '../log-request.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
 import { plainText } from '../logs/log-colours.ts';
@@ -55,8 +55,7 @@ export function taskPage(guid: string, pages: PageFactories): Page {
       why: open(() => pages.why(subject)),
       describe: open(() => pages.describe(subject)),
       raw: open(() => pages.raw(subject)),
-      forward: () => forwardEffects('forward', { subject, values: {} }) ?? [],
-      forwards: () => forwardEffects('forwards', { subject, values: {} }) ?? [],
+      ...forwardKeys(subject),
     },
   });
 }

@@ -3,7 +3,7 @@ import type { Action } from '../action.ts';
 import { instances, lrps, tasks } from '../page-groups.ts';
 import type { PageKind } from '../subject.ts';
 
-const pages: readonly PageKind[] = [...lrps, ...instances, ...tasks, 'services'];
+const pages: readonly PageKind[] = [...lrps, ...instances, ...tasks, 'services', 'apps'];
 
 export const forwardActions = {
   forward: { hint: 'forward', help: 'Forward a port of this machine to it', keys: ['F'], pages },

@@ -5,7 +5,7 @@ import type { Command } from '../app/command-settings.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import type { Effect, ForwardRequest, Page } from '../page.ts';
-import { copies, type Row, rowsPage } from '../rows-page.ts';
+import { asks, copies, opens, type Row, rowsPage } from '../rows-page.ts';
 import { subjectName, type Target } from '../subject.ts';
 import { localColumn } from '../table-local.ts';
 
@@ -117,6 +117,12 @@ export function forwardEffects(action: ActionId, chosen: Target): readonly Effec
   if (action === 'forward') return [{ do: 'dialog', dialog: forwardDialog(chosen) }];
   return action === 'forwards' ? [{ do: 'open', page: forwardsPage() }] : undefined;
 }
+
+/** The same as a table of keys. */
+export const forwardKeys = (subject: Target['subject']) => ({
+  forward: asks(() => forwardDialog({ subject, values: {} })),
+  forwards: opens(forwardsPage),
+});
 
 export const forwardCommands: readonly Command[] = [
   {

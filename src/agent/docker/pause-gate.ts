@@ -1,0 +1,76 @@
+/**
+ * Keeps a pause and the start of a command apart. With cgroup v1, runc waits for a command that the pause has frozen
+ * half-way, and Docker waits for runc. The container then stays frozen, because Docker no longer answers an unpause.
+ */
+
+import { SkepError } from '../../base/core/errors.ts';
+import type { Engine } from './engine.ts';
+
+const lookMs = 20;
+const startDeadlineMs = 10_000;
+/** Somebody may create a command and never start it. */
+const unstartedMs = 500;
+
+interface Command {
+  readonly Running: boolean;
+  readonly Pid: number;
+  readonly ExitCode: number | null;
+}
+
+export class PauseGate {
+  readonly #engine: Pick<Engine, 'clock' | 'getJson'>;
+  /** The calls that have not ended. None of these promises rejects. */
+  readonly #calls = new Set<{
+    readonly id: string;
+    readonly isPause: boolean;
+    readonly ended: Promise<unknown>;
+  }>();
+
+  constructor(engine: Pick<Engine, 'clock' | 'getJson'>) {
+    this.#engine = engine;
+  }
+
+  /** Commands start side by side, but not while their container is being paused. */
+  exec<T>(id: string, start: () => Promise<T>): Promise<T> {
+    return this.#inTurn(id, false, start);
+  }
+
+  /** Throws `Busy`, and pauses nothing, when a command does not get started. */
+  pause(id: string, signal: AbortSignal, pause: () => Promise<void>): Promise<void> {
+    return this.#inTurn(id, true, async () => {
+      await this.#untilStarted(id, signal);
+      await pause();
+    });
+  }
+
+  #inTurn<T>(id: string, isPause: boolean, work: () => Promise<T>): Promise<T> {
+    const earlier = [...this.#calls].filter((one) => one.id === id && (isPause || one.isPause));
+    const result = earlier.length === 0 ? work() : Promise.all(earlier.map(({ ended }) => ended)).then(work);
+    const forget = (): boolean => this.#calls.delete(call);
+    const call = { id, isPause, ended: result.then(forget, forget) };
+    this.#calls.add(call);
+    return result;
+  }
+
+  /** The engine answers a start before the process exists. It lists the commands of other clients too. */
+  async #untilStarted(id: string, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#engine;
+    const what = `pause container ${id.slice(0, 12)}`;
+    const ask = <T>(path: string) => this.#engine.getJson<T>({ what, signal }, path);
+    const isGone = (error: unknown): undefined => {
+      if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
+    };
+    const startedAt = clock.monotonic();
+    const { ExecIDs: commands } = await ask<{ ExecIDs?: string[] | null }>(`/containers/${id}/json`);
+    for (const command of commands ?? []) {
+      for (; ; await clock.sleep(lookMs, signal)) {
+        const now = await ask<Command>(`/exec/${command}/json`).catch(isGone);
+        const waitedMs = clock.monotonic() - startedAt;
+        if (now === undefined || now.Pid > 0) break;
+        if (!now.Running && (now.ExitCode !== null || waitedMs >= unstartedMs)) break;
+        if (waitedMs >= startDeadlineMs)
+          throw new SkepError('Busy', `cannot ${what}: a command in it has been starting for 10 s`);
+      }
+    }
+  }
+}

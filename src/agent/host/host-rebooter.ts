@@ -1,0 +1,86 @@
+/** Reboots this host through systemd, and finds out whether its packages ask for that. */
+import { execFile } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
+import { release } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { statField } from '../../base/core/proc-stat.ts';
+import { someOf } from '../../base/core/text.ts';
+import type { Rebooter } from '../reboots.ts';
+import { isUnderSystemd } from './release-installer.ts';
+
+const bootIdFile = '/proc/sys/kernel/random/boot_id';
+const unit = 'skep-reboot';
+const systemdDeadlineMs = 10_000;
+
+/** Undefined when the kernel names no boot. */
+export function hostRebooter(): Rebooter | undefined {
+  if (!existsSync(bootIdFile)) return undefined;
+  return {
+    hostBoot: `${readFileSync(bootIdFile, 'utf8').trim()}-${startOfInit()}`,
+    hasSystemd: isUnderSystemd(),
+    neededFor: () => rebootNeededFor('/', release()),
+    reboot,
+  };
+}
+
+/** A host that is a container keeps its kernel when it reboots, but gets a new PID 1. */
+function startOfInit(): string {
+  try {
+    return statField(readFileSync('/proc/1/stat', 'utf8'), 'startTime');
+  } catch {
+    // With hidepid, an agent without root does not see it.
+    return '0';
+  }
+}
+
+const run = (program: string, ...args: string[]) =>
+  promisify(execFile)(program, args, { timeout: systemdDeadlineMs });
+
+/** The unit of the agent lacks the right to reboot. The pause lets the answer reach the operator. */
+async function reboot(): Promise<void> {
+  try {
+    await run(
+      'systemd-run',
+      '--quiet',
+      '--collect',
+      `--unit=${unit}`,
+      'sh',
+      '-c',
+      'sleep 2; systemctl reboot',
+    );
+  } catch (error) {
+    const { stdout } = await run('systemctl', 'is-system-running').catch((end: { stdout?: string }) => end);
+    if (stdout?.trim() === 'stopping') return;
+    await run('systemctl', 'is-active', '--quiet', unit).catch(() => {
+      throw new SkepError('InvalidStateTransition', `systemd did not start the reboot: ${messageOf(error)}`);
+    });
+  }
+}
+
+/**
+ * Ubuntu, and Debian with unattended-upgrades, leave a file in /run. On other hosts only a new kernel tells.
+ * @param running the release of the kernel that runs
+ */
+export async function rebootNeededFor(root: string, running: string): Promise<string | undefined> {
+  const flag = join(root, 'run/reboot-required');
+  if (existsSync(flag)) {
+    const packages = (await readFile(`${flag}.pkgs`, 'utf8').catch(() => '')).split(/\s+/).filter(Boolean);
+    return packages.length === 0 ? '/run/reboot-required' : someOf([...new Set(packages)], 3);
+  }
+  const files = await readdir(join(root, 'boot')).catch(() => []);
+  const kernels = files.flatMap((name) => /^vmlinuz-(\d.*)$/.exec(name)?.[1] ?? []);
+  // A kernel of another kind, such as the rescue kernel or that of a container's host, is no successor.
+  const flavour = (kernel: string): string => kernel.replaceAll(/[^a-z]/gi, '');
+  const [newest] = kernels
+    .filter((kernel) => flavour(kernel) === flavour(running))
+    .sort((a, b) => byVersion(b, a));
+  return newest !== undefined && byVersion(newest, running) > 0 ? `kernel ${newest}` : undefined;
+}
+
+const byVersion = (a: string, b: string): number => {
+  const [first, second] = [a, b].map((text) => (text.match(/\d+/g) ?? []).map(Number));
+  return first?.map((number, at) => number - (second?.[at] ?? 0)).find((gap) => gap !== 0) ?? 0;
+};

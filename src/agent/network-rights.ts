@@ -1,0 +1,41 @@
+/** Where a container may connect to, and how it finds names. */
+
+import type { DesiredLrp } from '../model/desired-lrp.ts';
+import { innerGroup, networkZone } from '../model/service.ts';
+import type { Task } from '../model/task.ts';
+import type { Newcomer } from '../router/ports.ts';
+import type { Container } from './core/container.ts';
+
+export const isLrp = (work: DesiredLrp | Task): work is DesiredLrp => 'ports' in work;
+
+type Rights = Pick<Newcomer, 'egress' | 'mayReach' | 'resolver' | 'isSealed'>;
+
+const sealed: Rights = { egress: [], isSealed: true };
+
+export function rightsOf(work: DesiredLrp | Task): Rights {
+  const { networks, dns, dnsSearch, dnsOptions } = work;
+  if (isLrp(work) && work.rehearsal !== undefined) return { ...sealed, resolver: { dnsOptions } };
+  const own: Rights = {
+    ...((isLrp(work) || work.service) && { egress: work.service?.egress, mayReach: work.service?.mayReach }),
+    ...((networks ?? dns ?? dnsSearch ?? dnsOptions) && {
+      resolver: { networks, dns, dnsSearch, dnsOptions },
+    }),
+  };
+  if ((work.networks ?? work.innerNetworks) === undefined) return own;
+  const inner = (work.innerNetworks ?? []).map((name) => innerGroup(work.domain, name));
+  return { ...own, mayReach: [...(own.mayReach ?? []), ...zonesOf(work), ...inner] };
+}
+
+const zonesOf = ({ networks = [] }: DesiredLrp | Task): string[] =>
+  networks.map(({ name }) => networkZone(name));
+
+/** No rule stands between neighbours on a bridge. So only containers with the very same networks share one. */
+export const compartmentOf = (work: DesiredLrp | Task): string =>
+  [work.domain, (work.innerNetworks ?? []).toSorted().join('+'), zonesOf(work).sort().join('+')].join('/');
+
+/** A container that no server assigns keeps its last rights. If a new agent does not know its limits, it reaches nothing outside. */
+export function rightsLeft({ identity }: Container, last: Rights | undefined): Rights {
+  if (identity.isCopy === true) return sealed;
+  if (last !== undefined) return { egress: last.egress, mayReach: last.mayReach, resolver: last.resolver };
+  return identity.isLimited === true ? { egress: [] } : {};
+}

@@ -1,0 +1,100 @@
+/** Routes that reboot a host, or take it out of the cluster. */
+import { z } from 'zod';
+import { cellIdSchema } from '../../model/ids.ts';
+import { paths } from '../paths.ts';
+
+const params = z.object({ id: cellIdSchema });
+
+const obstacleSchema = z.object({ text: z.string(), hint: z.string() });
+export type Obstacle = Readonly<z.infer<typeof obstacleSchema>>;
+
+const rebootPlanSchema = z.object({
+  host: cellIdSchema,
+  /** Names this boot of the host. Absent: the host did not say. */
+  hostBoot: z.string().optional(),
+  /** What asks for a reboot. Absent: nothing does. */
+  neededFor: z.string().optional(),
+  /** Why the host cannot be rebooted. */
+  refusal: obstacleSchema.optional(),
+  /** What would not survive the reboot. */
+  risks: z.array(obstacleSchema),
+  /** How many instances move to other hosts. */
+  moves: z.number().int(),
+  /** How many tasks the reboot waits for. */
+  tasks: z.number().int(),
+  /** LRPs that are away until the host is back, because their volumes are there. */
+  pauses: z.array(z.object({ guid: z.string(), volumes: z.array(z.string()) })),
+  /** What else somebody should know before they agree. */
+  notes: z.array(z.string()),
+});
+export type RebootPlan = z.infer<typeof rebootPlanSchema>;
+
+const hostHealthSchema = z.object({
+  isPresent: z.boolean(),
+  hostBoot: z.string().optional(),
+  /** What is not well with the host or with the servers. */
+  lacks: z.array(z.string()),
+  /** LRPs of the whole cluster that lack a ready instance, at most 1,000. */
+  unready: z.array(z.object({ guid: z.string(), reason: z.string() })),
+});
+export type HostHealth = z.infer<typeof hostHealthSchema>;
+
+const removalPlanSchema = z.object({
+  host: cellIdSchema,
+  /** `absent`: the cluster has no cell of this name. */
+  cell: z.enum(['present', 'away', 'absent']),
+  isServer: z.boolean(),
+  /** `true`: it has a certificate that is not revoked. */
+  isTrusted: z.boolean(),
+  /** Why the host must stay. */
+  obstacles: z.array(obstacleSchema),
+  /** How many instances move to other hosts. */
+  moves: z.number().int(),
+  tasks: z.number().int(),
+  /** The volumes that must move first. */
+  volumes: z.array(z.object({ volume: z.string(), to: cellIdSchema, bytes: z.number().optional() })),
+  /** The edge hosts without it. Absent: operators have not named it as one. */
+  edgeHosts: z.array(cellIdSchema).optional(),
+  notes: z.array(z.string()),
+});
+export type RemovalPlan = z.infer<typeof removalPlanSchema>;
+
+/** `waitsFor`: what still keeps the host in service. */
+const progress = z.object({ waitsFor: z.array(z.string()) });
+
+export const upkeepRoutes = {
+  /** Whether a host and the servers are well, and which LRPs are not ready. */
+  getHostHealth: { ...paths.getHostHealth, params, response: hostHealthSchema },
+  /** What a reboot of the host would mean now. It changes nothing. */
+  planReboot: { ...paths.planReboot, params, response: rebootPlanSchema },
+  /**
+   * One step of a reboot. `begin` drains the host. Repeat `continue` until it waits for nothing: it stops what cannot
+   * move. `reboot` tells the agent. Each step may be repeated. The brain ends the drain when the host is back.
+   */
+  rebootHost: {
+    ...paths.rebootHost,
+    params,
+    body: z.strictObject({
+      step: z.enum(['begin', 'continue', 'reboot']),
+      /** From the plan. Nothing happens to a host that has booted since. */
+      hostBoot: z.string().regex(/^[\w-]{1,64}$/),
+      /** `true`: continues in spite of the `risks`. */
+      anyway: z.boolean().default(false),
+    }),
+    response: progress,
+  },
+  /** What it takes to remove the host, and what forbids it. `force` is that of the removal of a server. */
+  planHostRemoval: {
+    ...paths.planHostRemoval,
+    params,
+    query: z.object({ force: z.stringbool().default(false) }),
+    response: removalPlanSchema,
+  },
+  /** `begin` drains the host for its removal, without a deadline. `continue` only says what is left there. */
+  drainForRemoval: {
+    ...paths.drainForRemoval,
+    params,
+    body: z.strictObject({ step: z.enum(['begin', 'continue']) }),
+    response: progress,
+  },
+} as const;

@@ -1,0 +1,12 @@
+/** Rehearsals in words, for servers and clients. */
+
+import type { Rehearsal } from '../../model/rehearsal.ts';
+
+export const rehearsalNoun = ({ purpose }: Pick<Rehearsal, 'purpose'>): string =>
+  purpose === 'drill' ? 'drill' : 'rehearsal';
+
+export const outcomeWords = {
+  passed: 'has passed',
+  failed: 'has FAILED',
+  cancelled: 'was cancelled',
+} as const;

@@ -1,0 +1,179 @@
+/** `skep host add`: makes a cluster of bare hosts, or adds them to the current one. */
+import { Command, Option } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
+import { plural, shellWord } from '../../base/core/text.ts';
+import { isIpv4 } from '../../model/ip.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { checkContextName } from '../core/context.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { confirm } from '../prompt.ts';
+import { isNew } from './core/plan.ts';
+import { planLines } from './core/plan-prose.ts';
+import { checkDestination } from './core/ssh-words.ts';
+import { patiently } from './install.ts';
+import { rememberLogins } from './logins.ts';
+import { statusOf, type Visits, withVisits } from './members.ts';
+import { refuseTakenName, saveContext, whyUnusable } from './save-context.ts';
+import { allowsReboot, setUp } from './set-up.ts';
+import type { Remote } from './ssh.ts';
+import { type AddWishes, printRefusals, type Survey, survey } from './survey.ts';
+
+const manual = `
+Logs in to each host with your own ssh: your config, agent, jump hosts and known hosts. It
+uses sudo if you are not root there. It checks all hosts, shows the plan, and asks. Then it
+runs install.sh on them side by side, and saves a context.
+
+Without a context, the hosts make a new cluster. The first three become its servers. With a
+context, they join that cluster and get its release; for that, the command also logs in to
+one of its servers.
+
+An installation continues when the connection breaks. Type the same command again, and it
+continues where it stopped.
+
+Examples:
+  $ skep host add root@host-a root@host-b root@host-c
+  $ skep host add admin@host-d
+  $ skep host add --new --name lab lab-1 --address lab-1=10.0.0.21`;
+
+interface Flags {
+  readonly new?: boolean;
+  readonly name?: string;
+  readonly address?: readonly string[];
+  readonly via?: string;
+}
+
+export function hostAddCommand(host: Host): Command {
+  const command = new Command('add')
+    .summary('make a cluster of bare hosts, or add them to this one')
+    .description('Installs Skep on hosts over SSH. They make a cluster, or join the current one.')
+    .argument('<hosts...>', 'USER@HOST, ssh://USER@HOST:PORT, or a name from ~/.ssh/config')
+    .addOption(new Option('--new', 'make a new cluster, although there is a current one').conflicts('via'))
+    .option('--name <name>', 'your name for the context (default: default)', checkContextName)
+    .option(
+      '--address <host=ip>',
+      'the address at which other hosts reach a host (default: that which ssh reaches)',
+      (text, before: readonly string[] | undefined) => [...(before ?? []), text],
+    )
+    .option('--via <host>', 'how to log in to a server of the cluster', checkDestination)
+    .addHelpText('after', manual)
+    .action((hosts: string[], flags: Flags) =>
+      runCli(host, command, (cli) =>
+        withVisits(cli, (visits) => add(cli, visits, wishesOf(hosts, flags), flags.name)),
+      ),
+    );
+  return withGlobals(command);
+}
+
+function wishesOf(hosts: readonly string[], flags: Flags): AddWishes {
+  const destinations = [...new Set(hosts.map(checkDestination))];
+  const addresses = (flags.address ?? []).map((text): [string, string] => {
+    const [name = '', address = ''] = text.split('=');
+    const destination = destinations.find((one) => one === name || one.endsWith(`@${name}`));
+    if (destination !== undefined && isIpv4(address)) return [destination, address];
+    throw new SkepError(
+      'InvalidRequest',
+      `--address: ${JSON.stringify(text)} is not one of these hosts with an IPv4 address`,
+      {
+        hint: `for example --address ${destinations[0]}=10.0.0.11`,
+      },
+    );
+  });
+  return {
+    destinations,
+    addresses: new Map(addresses),
+    isNew: flags.new === true,
+    via: flags.via,
+  };
+}
+
+async function add(
+  cli: Cli,
+  visits: Visits,
+  wishes: AddWishes,
+  contextName: string | undefined,
+): Promise<number> {
+  const found = await survey(cli, visits, wishes);
+  const { plan, cluster } = found;
+  refuseTakenName(cli, contextName, cluster?.id);
+  showPlan(cli, found);
+  const changed = plan.hosts.filter(({ action }) => action !== 'keep');
+  if (changed.length > 0) await confirm(cli, `Set up ${plural(changed.length, 'host')}?`);
+  const { server, failures, notes } = await setUp(cli, visits, found).catch((error: unknown) => {
+    if (cli.signal.aborted)
+      cli.warn('Installations that have begun continue on their hosts. Type the same command to finish.');
+    throw error;
+  });
+  for (const note of notes) cli.warn(escapeText(note));
+  printRefusals(cli, failures);
+  const isIn = ({ destination }: { destination: string }): boolean =>
+    !failures.some((one) => one.destination === destination);
+  const done = plan.hosts.filter(isIn);
+  const isUsable = server !== undefined && (await finish(cli, server, done, contextName));
+  if (isData(cli)) {
+    const rows = plan.hosts.map((host) => {
+      const { destination, name, role, address } = host;
+      return { destination, name, role, address, isInCluster: isIn(host) };
+    });
+    await printData(cli, rows);
+  }
+  if (failures.length > 0) {
+    cli.warn(`skep: ${failures.length} of ${plural(plan.hosts.length, 'host')} could not be added`);
+    cli.warn('  hint: fix the cause, then run the same command again: it continues where it stopped');
+    return done.length > 0 ? exitCodes.partial : exitCodes.failed;
+  }
+  if (!isUsable) return exitCodes.partial;
+  cli.note(
+    `${plural(done.length, 'host')} ${done.length === 1 ? 'is' : 'are'} in the cluster. Next: skep up, or skep status`,
+  );
+  return exitCodes.done;
+}
+
+function showPlan(cli: Cli, { plan, cluster, program }: Survey): void {
+  const lines = planLines(plan, {
+    cluster:
+      cluster === undefined
+        ? undefined
+        : cli.context?.context.clusterId === cluster.id
+          ? cli.context.name
+          : cluster.id,
+    version: program?.version ?? '',
+    hostCount: cluster?.hosts.length ?? 0,
+    pinned: cluster?.server.facts.pinned,
+    isKeyKept: cluster === undefined || cluster.key !== undefined,
+    allowsReboot: plan.hosts.some(isNew) && allowsReboot(program),
+  });
+  for (const line of lines) (isData(cli) ? cli.note : cli.print)(line);
+}
+
+/** Returns whether commands reach the cluster from here. */
+async function finish(
+  cli: Cli,
+  server: Remote,
+  done: Survey['plan']['hosts'],
+  contextName: string | undefined,
+): Promise<boolean> {
+  const status = await patiently(cli, cli.note, () => statusOf(server));
+  rememberLogins(
+    cli.io,
+    status.clusterId,
+    done.map(({ name, destination }) => [name, destination] as const),
+  );
+  const local =
+    'socketPath' in cli.address
+      ? await cli.client.call('status', {}, { signal: cli.signal }).catch(() => undefined)
+      : undefined;
+  if (local?.clusterId === status.clusterId) return true;
+  const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, contextName));
+  const why = await whyUnusable(cli, saved);
+  if (why === undefined) return true;
+  cli.warn(
+    `skep: the cluster runs, but the context ${saved.name} does not work from here: ${escapeText(why)}`,
+  );
+  cli.warn(
+    `  hint: let this machine reach port 7400 of a server, or work there: ssh -t ${shellWord(server.destination)} skep`,
+  );
+  return false;
+}

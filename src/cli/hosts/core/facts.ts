@@ -1,0 +1,76 @@
+/** What a host says about itself, and what a server says about its cluster. */
+import { z } from 'zod';
+import { isIpv4 } from '../../../model/ip.ts';
+
+export type Arch = 'x64' | 'arm64';
+
+export interface Facts {
+  readonly hostname: string;
+  /** `uname -sm`. */
+  readonly machine: string;
+  /** Undefined: Skep does not run on it. */
+  readonly arch: Arch | undefined;
+  /** The same for two names of one machine. */
+  readonly boot: string;
+  /** The minor version of glibc. */
+  readonly libc: number;
+  /** Its IPv4 addresses. First that which ssh reached, then that of the default route. */
+  readonly addresses: readonly string[];
+  readonly hasEngine: boolean;
+  /** The cluster whose certificate it has; '': none. So with the next four. */
+  readonly cluster: string;
+  readonly name: string;
+  readonly address: string;
+  readonly release: string;
+  /** The public key that its upgrades must be signed with. */
+  readonly pinned: string;
+  /** It keeps the private key that signs upgrades. */
+  readonly hasKey: boolean;
+  /** An install.sh of an earlier `skep host add` is still at work. */
+  readonly isRunning: boolean;
+  readonly isFinished: boolean;
+}
+
+const arches: Readonly<Record<string, Arch>> = { 'Linux x86_64': 'x64', 'Linux aarch64': 'arm64' };
+
+export function parseFacts(text: string): Facts {
+  const of = (name: string): string => new RegExp(`^${name}=(.*)$`, 'm').exec(text)?.[1]?.trim() ?? '';
+  const own = of('addresses').split(' ').filter(isIpv4);
+  const first = [of('reached'), of('routed').replace(/\/.*/, '')].filter((one) => own.includes(one));
+  return {
+    hostname: of('hostname'),
+    machine: of('machine'),
+    arch: arches[of('machine')],
+    boot: of('boot'),
+    libc: Number(/ 2\.(\d+)/.exec(of('libc'))?.[1] ?? 0),
+    addresses: [...new Set([...first, ...own])],
+    hasEngine: of('engine') !== '',
+    cluster: of('cluster'),
+    name: of('name'),
+    address: of('address'),
+    release: of('release'),
+    pinned: of('pinned'),
+    hasKey: of('key') === 'yes',
+    isRunning: of('running') === 'yes',
+    isFinished: of('unfinished') === '',
+  };
+}
+
+/** The parts of `skep status -o json` that every release has. */
+export const clusterStatusSchema = z.object({
+  clusterId: z.string(),
+  servers: z.array(
+    z.object({
+      server: z.string(),
+      apiAddress: z.string(),
+      health: z.string(),
+    }),
+  ),
+});
+export type ClusterStatus = z.infer<typeof clusterStatusSchema>;
+
+/** Where a host or a user outside of the cluster reaches a server: `HOST:PORT`. */
+export const doorOf = (server: Omit<ClusterStatus['servers'][number], 'health'>): string => server.apiAddress;
+
+export const votes = ({ health }: { readonly health: string }): boolean =>
+  health === 'leader' || health === 'follower';

@@ -1,0 +1,64 @@
+/** The plan of `skep host add`, for people. */
+import { plural, someOf } from '../../../base/core/text.ts';
+import { isPublicIpv4 } from '../../../model/ip.ts';
+import { escapeText } from '../../core/escape.ts';
+import { type Column, renderTable } from '../../core/table.ts';
+import { type AddPlan, type HostPlan, isNew } from './plan.ts';
+
+export interface PlanFacts {
+  /** Undefined: a new one. */
+  readonly cluster: string | undefined;
+  readonly version: string;
+  /** How many hosts the cluster has now. */
+  readonly hostCount: number;
+  /** The public key of the cluster; undefined: a new one. */
+  readonly pinned: string | undefined;
+  readonly isKeyKept: boolean;
+  readonly allowsReboot: boolean;
+}
+
+export function planLines({ hosts }: AddPlan, facts: PlanFacts): string[] {
+  const installs = (host: HostPlan): string => {
+    if (!isNew(host))
+      return host.action === 'keep' ? 'nothing: it is in the cluster' : 'the rest of its installation';
+    return `Skep ${facts.version}${host.facts.hasEngine ? '' : ', Docker'}`;
+  };
+  const columns: Column<HostPlan>[] = [
+    { title: 'HOST', cell: (host) => host.destination },
+    { title: 'NAME', cell: (host) => host.name },
+    { title: 'ROLE', cell: (host) => (host.role === 'both' ? 'server and cell' : 'cell') },
+    { title: 'ADDRESS', cell: (host) => host.address },
+    { title: 'INSTALLS', cell: installs },
+  ];
+  const fresh = hosts.filter(isNew);
+  const names = (some: readonly HostPlan[]): string =>
+    someOf(
+      some.map(({ name }) => name),
+      5,
+    );
+  const keepers = facts.isKeyKept
+    ? hosts.filter((host) => host.keepsKey && (isNew(host) || !host.facts.hasKey))
+    : [];
+  const repinned = fresh.filter(({ facts: { pinned } }) => pinned !== '' && pinned !== facts.pinned);
+  const open = fresh.filter(({ address }) => isPublicIpv4(address));
+  const total = facts.hostCount + fresh.length;
+  const notes = [
+    fresh.length > 0 &&
+      'New hosts also get the Debian packages that Skep uses, such as nftables, HAProxy and restic.',
+    fresh.length > 0 && facts.allowsReboot && 'Their settings let `skep host reboot` restart them.',
+    keepers.length > 0 &&
+      `The key that signs upgrades is kept on ${names(keepers)}, where only root can read it.`,
+    repinned.length > 0 &&
+      `Warning: ${names(repinned)} had pinned another key for upgrades. The cluster's key replaces it.`,
+    open.length > 0 &&
+      `Warning: traffic of services goes unencrypted to the public addresses of ${names(open)}. If they have a private network or a VPN, name it with --address.`,
+    fresh.length > 0 &&
+      total < 3 &&
+      `With ${plural(total, 'host')} the cluster has one server, and does not survive its loss.`,
+  ];
+  return [
+    facts.cluster === undefined ? 'A new cluster:' : `Cluster ${escapeText(facts.cluster)}:`,
+    ...renderTable(columns, hosts, { headers: true, wide: false }).map((line) => `  ${line}`),
+    ...notes.filter((note) => note !== false).map(escapeText),
+  ];
+}

@@ -1,0 +1,147 @@
+/** Decides what each host of `skep host add` becomes: its name, role and address. */
+import { SkepError } from '../../../base/core/errors.ts';
+import { shellWord } from '../../../base/core/text.ts';
+import type { Facts } from './facts.ts';
+
+const wantedServers = 3;
+
+export interface Seen {
+  readonly destination: string;
+  readonly facts: Facts;
+}
+
+export interface ClusterNow {
+  readonly id: string;
+  readonly servers: readonly string[];
+  /** The names of all its hosts, also of lost ones. */
+  readonly hosts: readonly string[];
+  /** The address of the server that new hosts join, without the port. */
+  readonly door: string;
+}
+
+export interface Wishes {
+  /** By destination. */
+  readonly addresses: ReadonlyMap<string, string>;
+}
+
+export interface HostPlan extends Seen {
+  /** `finish`: it has joined, but its installation was cut. */
+  readonly action: 'found' | 'join' | 'finish' | 'keep';
+  readonly name: string;
+  readonly role: 'both' | 'cell';
+  readonly address: string;
+  /** It gets a copy of the key that signs upgrades. */
+  readonly keepsKey: boolean;
+}
+
+export interface AddPlan {
+  /** The host that founds the cluster is the first. */
+  readonly hosts: readonly HostPlan[];
+}
+
+export interface Refusal {
+  readonly destination: string;
+  readonly error: SkepError;
+}
+
+export const isNew = ({ action }: HostPlan): boolean => action === 'found' || action === 'join';
+
+/** Why hosts cannot be in this cluster, whatever their roles are. */
+export function refusalsOf(all: readonly Seen[], clusterId: string | undefined, wishes: Wishes): Refusal[] {
+  return all.flatMap((host) => {
+    const error = refusalOf(host, all, clusterId, wishes);
+    return error === undefined ? [] : [{ destination: host.destination, error }];
+  });
+}
+
+function refusalOf(host: Seen, all: readonly Seen[], clusterId: string | undefined, wishes: Wishes) {
+  const { destination, facts } = host;
+  const refuse = (message: string, hint: string): SkepError =>
+    new SkepError('InvalidStateTransition', message, { hint });
+  const twin = all.find(
+    (other) => other.facts.boot === facts.boot && other.facts.hostname === facts.hostname,
+  );
+  if (twin !== host) return refuse(`it is the same machine as ${twin?.destination}`, 'name each host once');
+  if (facts.arch === undefined)
+    return refuse(`it is ${facts.machine}`, 'Skep needs Linux on x86_64 or aarch64');
+  const purge = (folder: string): string =>
+    `delete its data of Skep (volumes stay): ssh -t ${shellWord(destination)} sh ${folder}/install.sh --uninstall --purge`;
+  if (facts.cluster !== '' && facts.release === '')
+    return refuse(
+      `Skep was removed from it, but its data of cluster ${facts.cluster} stayed`,
+      purge('/var/lib/skep-install'),
+    );
+  if (facts.cluster !== '' && facts.cluster !== clusterId) {
+    const hint = `leave it out, or choose that cluster with --context or --new. To move the host, ${purge('/opt/skep/current')}`;
+    return refuse(`it is in another cluster, ${facts.cluster}`, hint);
+  }
+  if (facts.cluster === '' && addressOf(host, wishes) === undefined)
+    return refuse('it has no IPv4 address', 'give it one, or set it up with install.sh');
+  return undefined;
+}
+
+const addressOf = ({ destination, facts }: Seen, { addresses }: Wishes): string | undefined =>
+  addresses.get(destination) ?? facts.addresses[0];
+
+/** @throws SkepError when a host can get no name */
+export function planHosts(all: readonly Seen[], cluster: ClusterNow | undefined, wishes: Wishes): AddPlan {
+  const fresh = all.filter(({ facts }) => facts.cluster === '');
+  const [servers, hosts] = [cluster?.servers.length ?? 0, cluster?.hosts.length ?? 0];
+  // Two servers survive less than one does, so the second comes only with a third host.
+  const room = (hosts + fresh.length >= wantedServers ? wantedServers : 1) - servers;
+  const taken = new Set(cluster?.hosts);
+  const joining = fresh.map((host, at): HostPlan => {
+    const name = nameOf(host, fresh, taken);
+    taken.add(name);
+    return {
+      ...host,
+      action: cluster === undefined && at === 0 ? 'found' : 'join',
+      name,
+      role: at < room ? 'both' : 'cell',
+      address: addressOf(host, wishes) ?? '',
+      keepsKey: at < room || hosts + at < wantedServers,
+    };
+  });
+  const members = all.filter((host) => !fresh.includes(host)).map((host) => memberPlan(host, cluster));
+  return { hosts: [...members, ...joining] };
+}
+
+function memberPlan(host: Seen, cluster: ClusterNow | undefined): HostPlan {
+  const { name, address, isFinished } = host.facts;
+  const isServer = cluster?.servers.includes(name) === true;
+  const action = isFinished ? 'keep' : 'finish';
+  return { ...host, action, name, role: isServer ? 'both' : 'cell', address, keepsKey: isServer };
+}
+
+/** Its host name, as install.sh takes it. Hosts from one image have the same, so then the name that the user typed. */
+function nameOf(host: Seen, fresh: readonly Seen[], taken: ReadonlySet<string>): string {
+  const own = plainName(host.facts.hostname);
+  const isShared =
+    own === 'localhost' || fresh.some((other) => other !== host && plainName(other.facts.hostname) === own);
+  const typed = plainName(host.destination.replace(/^ssh:\/\//, '').replace(/.*@/, ''));
+  const name = [...(isShared ? [] : [own]), typed].find((one) => !taken.has(one));
+  if (name !== undefined) return name;
+  throw new SkepError('ResourceExists', `${host.destination}: the cluster has a host ${typed} already`, {
+    hint: `if this machine replaces it, first type: skep host rm ${typed}. Otherwise give it another host name`,
+  });
+}
+
+const plainName = (text: string): string =>
+  text
+    .replace(/[^\w.-]/g, '-')
+    .replace(/^[^a-z\d]*/i, '')
+    .slice(0, 60) || 'host';
+
+/** The arguments of install.sh for a new host, without its source and its token. */
+export function installWords(host: HostPlan, door: string | undefined): string[] {
+  return [
+    // Before the cluster exists, a check has no server to name, and a cell needs one.
+    door === undefined ? 'both' : host.role,
+    '--name',
+    host.name,
+    '--install-docker',
+    '--advertise-addr',
+    host.address,
+    ...(door === undefined ? [] : ['--join', door, '--token', '-']),
+  ];
+}

@@ -1,0 +1,47 @@
+/** The order of reboots, and their plan for people. */
+import type { RebootPlan } from '../../../api/hosts/upkeep-routes.ts';
+import { plural } from '../../../base/core/text.ts';
+import { escapeText } from '../../core/escape.ts';
+
+export interface Roles {
+  readonly servers: readonly string[];
+  readonly leader: string | undefined;
+  /** The host that runs this command. */
+  readonly own: string | undefined;
+  /** The host whose reboot has begun earlier. */
+  readonly begun: string | undefined;
+}
+
+/** Plain cells go first, because no state is in danger there. The command ends with its own host, so that is last. */
+export function rebootOrder<T extends string>(
+  hosts: readonly T[],
+  { servers, leader, own, begun }: Roles,
+): T[] {
+  const rank = (host: string): number =>
+    host === begun ? 0 : host === own ? 4 : host === leader ? 3 : servers.includes(host) ? 2 : 1;
+  return [...new Set(hosts)].sort((a, b) => rank(a) - rank(b) || a.localeCompare(b, 'en', { numeric: true }));
+}
+
+export const pauseText = ({ guid, volumes }: RebootPlan['pauses'][number]): string =>
+  `${guid} pauses until the host is back, because ${volumes.length === 1 ? 'its volume' : 'its volumes'} ${volumes.join(', ')} ${volumes.length === 1 ? 'is' : 'are'} there`;
+
+export function rebootLines(plans: readonly RebootPlan[], own: string | undefined): string[] {
+  return plans
+    .flatMap(({ host, neededFor, refusal, risks, moves, tasks, pauses, notes }, place) => [
+      `${place + 1}. ${host}${neededFor === undefined ? '' : ` (needed for ${neededFor})`}`,
+      ...[
+        ...(moves === 0
+          ? []
+          : [`${plural(moves, 'instance')} ${moves === 1 ? 'moves' : 'move'} to other hosts`]),
+        ...(tasks === 0 ? [] : [`the reboot waits for ${plural(tasks, 'task')}`]),
+        ...pauses.map(pauseText),
+        ...notes,
+        ...(host === own
+          ? ['this command runs there, and ends with it. The cluster ends the drain by itself']
+          : []),
+        ...risks.map(({ text }) => `WARNING: ${text}`),
+        ...(refusal === undefined ? [] : [`REFUSED: ${refusal.text}`]),
+      ].map((line) => `   ${line}`),
+    ])
+    .map(escapeText);
+}

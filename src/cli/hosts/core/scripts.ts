@@ -1,0 +1,108 @@
+/** The shell scripts that `skep host add` runs on hosts. Only install.sh changes a host; these look, and carry files. */
+import { shellWord } from '../../../base/core/text.ts';
+
+/** Where install.sh puts things. `work` holds a release file on its way, and the log of its installation. */
+const places = `root=\${SKEP_INSTALL_ROOT:-}
+current=$root/opt/skep/current config=$root/etc/skep/agent.yaml key=$root/etc/skep/release-key.pem
+work=$root/var/cache/skep-host-add
+setting() { sed -n "s/^$1:[[:space:]]*\\"\\{0,1\\}\\([^\\"#[:space:]]*\\).*/\\1/p" "$config" 2>/dev/null | head -n 1; }
+skep() { socket=$(setting socket); SKEP_SERVER=\${socket:-/run/skep/skep.sock} "$current/node" "$current/skep.mjs" "$@"; }
+is_running() { [ -e "$work/lock" ] && ! flock -n "$work/lock" true; }
+umask 077`;
+
+const script = (text: string): string => `${places}\n${text}`;
+const quoted = (words: readonly string[]): string => words.map(shellWord).join(' ');
+
+/** Prints the address at which ssh reached the host. sudo drops that variable, so this asks the parent processes. */
+const reachedScript = `pid=$$
+while [ "\${pid:-0}" -gt 1 ]; do
+  tr '\\0' '\\n' <"/proc/$pid/environ" | awk '/^SSH_CONNECTION=/ { print "reached=" $3; found = 1 } END { exit !found }' && break
+  pid=$(awk '/^PPid:/ { print $2 }' "/proc/$pid/status")
+done`;
+
+/** Prints NAME=VALUE lines; facts.ts reads them. */
+export const factsScript = script(`${reachedScript}
+data=$(setting dataDir)
+echo "hostname=$(uname -n)"
+echo "machine=$(uname -sm)"
+echo "boot=$(cat /proc/sys/kernel/random/boot_id)"
+echo "libc=$(getconf GNU_LIBC_VERSION)"
+echo "addresses=$(awk '/\\|-- / { a = $NF } /\\/32 host LOCAL/ && a !~ /^127\\./ { print a }' /proc/net/fib_trie | sort -u | xargs)"
+echo "routed=$(ip -4 route show default | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p;q' | xargs -r ip -4 -o addr show | awk '{ print $4; exit }')"
+echo "engine=$(command -v dockerd || command -v podman)"
+echo "cluster=$(grep -o '"clusterId":"[^"]*' "\${data:-$root/var/lib/skep}/pki/host.json" | cut -d '"' -f 4)"
+echo "name=$(setting name)"
+echo "address=$(setting address)"
+echo "release=$(basename "$(readlink "$current")")"
+echo "pinned=$(sed -n "s/^PINNED_KEY='\\(.*\\)'$/\\1/p" "$current/install.sh")"
+if [ -s "$key" ]; then echo key=yes; fi
+if is_running; then echo running=yes; fi
+if [ -e "$root/var/lib/skep-install/undo" ] || [ ! -e "$root/var/lib/skep-install/started" ]; then echo unfinished=yes; fi`);
+
+/** The input is install.sh. */
+export const checkScript = (words: readonly string[]): string =>
+  `file=$(mktemp -p /run) && cat >"$file" && sh "$file" --check ${quoted(words)}; status=$?; rm -f "$file"; exit $status`;
+
+/** The command `skep` of a server, on its local socket. */
+export const skepScript = (...words: string[]): string => script(`skep ${quoted(words)}`);
+
+/** Prints the context. Its key is on the host only for this moment, and in memory. */
+export const userScript = (name: string): string =>
+  script(`at=$(mktemp -d -p /run) && trap 'rm -rf "$at"' EXIT
+skep user add ${shellWord(name)} --role admin --console --file "$at/context" && cat "$at/context"`);
+
+/** Prints the installed release as a tar.gz, without the large parts that depend on the CPU. */
+export const programScript = script(
+  'cd "$current/" && tar -czf - --exclude=./cache --exclude=./node --exclude=./etcd --exclude=./SHA256SUMS .',
+);
+
+/** Prints a tar.gz with `etcd` and `version`: the etcd that the host uses, or that of its distribution. Installs nothing. */
+export const etcdScript = script(`at=$(mktemp -d -p /var/tmp) && trap 'rm -rf "$at"' EXIT && cd "$at" || exit
+download() { apt-get -q -o APT::Sandbox::User=root download etcd-server >&2; }
+if [ -x "$current/etcd" ]; then cp "$current/etcd" etcd
+elif command -v etcd >/dev/null; then cp "$(command -v etcd)" etcd
+else
+  cp /var/cache/apt/archives/etcd-server_*.deb . 2>/dev/null || download || { apt-get -q update >&2; download; } || exit
+  dpkg-deb --fsys-tarfile "$(ls ./*.deb | tail -n 1)" | tar -xO ./usr/bin/etcd >etcd
+fi
+chmod 755 etcd && ./etcd --version | awk 'NR == 1 { print $3 }' >version && tar -czf - etcd version`);
+
+export const readKeyScript = script('cat "$key" 2>/dev/null || true');
+
+/** The input is the key. A cut input leaves the old file. */
+export const writeKeyScript = script(`mkdir -p -m 755 "\${key%/*}" && cat >"$key.new" &&
+grep -q 'END PRIVATE KEY' "$key.new" && sync "$key.new" && mv "$key.new" "$key" && sync "\${key%/*}"`);
+
+/** Prints how many bytes of this release file have arrived, and removes the parts of others. */
+export const arrivedScript = (sha256: string): string =>
+  script(`mkdir -p "$work" && cd "$work" && find . -name '*.run' ! -name ${sha256}.run -delete &&
+touch ${sha256}.run && wc -c <${sha256}.run`);
+
+/** The input is the file from `offset` on. A late writer of a broken connection writes the same bytes to the same place. */
+export const receiveScript = (sha256: string, offset: number, bytes: number): string =>
+  script(`cd "$work" && dd of=${sha256}.run bs=64K seek=${offset} oflag=seek_bytes conv=notrunc status=none || exit
+[ "$(wc -c <${sha256}.run)" -ge ${bytes} ] || { echo 'only a part of the release file has arrived' >&2; exit 1; }
+[ "$(sha256sum <${sha256}.run | cut -c 1-64)" = ${sha256} ] && exit
+rm -f ${sha256}.run; echo 'the release file was damaged on its way' >&2; exit 1`);
+
+/**
+ * Starts install.sh in a session of its own, so that it survives the connection. The input is the token. `run` names
+ * this attempt, so a second call with it starts nothing.
+ * @param sha256 of the release file; undefined: the install.sh that is installed
+ */
+export const startScript = (run: string, sha256: string | undefined, words: readonly string[]): string =>
+  script(`mkdir -p "$work" && cd "$work" && token=$(cat) && exec 7>lock || exit
+[ "$(cat run 2>/dev/null)" != ${shellWord(run)} ] || exit 0
+flock -w 5 7 || { echo 'another skep host add is at work here' >&2; exit 3; }
+rm -f status; : >log; echo ${shellWord(run)} >run
+echo "$token" | setsid sh -c 'sh "$@" 7>&- >log 2>&1; status=$?
+  if [ $status = 0 ]; then rm -f ./*.run; fi; echo $status >status' sh \\
+  ${sha256 === undefined ? '"$current/install.sh"' : `"$work/${sha256}.run"`} ${quoted(words)} >/dev/null 2>&1 &`);
+
+/** Prints the step of install.sh every second until it has ended. Then exits as it did, with its last lines. */
+export const followScript =
+  script(`while is_running; do grep '^==> ' "$work/log" | tail -n 1 || exit; sleep 1; done
+[ -e "$work/status" ] || { echo 'install.sh was killed, or the host has restarted' >&2; exit 1; }
+grep -E 'Other hosts need|warning' "$work/log" | sed 's/^ */note: /'
+sed -n '/^install.sh: /,$p' "$work/log" | grep . >&2 || tail -n 12 "$work/log" >&2
+exit "$(cat "$work/status")"`);

@@ -1,0 +1,34 @@
+/** Keeps the key that signs upgrades in the cluster while its first hosts are replaced, one after the other. */
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { parseFacts } from './core/facts.ts';
+import { factsScript } from './core/scripts.ts';
+import { fromAny, pinnedKeyOn, serverLogins, withVisits, writeKey } from './members.ts';
+import type { Remote } from './ssh.ts';
+
+/**
+ * Makes sure that another server has the key, if this host keeps it.
+ * @throws Unavailable when none can be given it
+ */
+export async function handOverKey(cli: Cli, remote: Remote): Promise<void> {
+  const { destination } = remote;
+  const facts = parseFacts(await remote.must(factsScript));
+  const key = await pinnedKeyOn({ destination, remote, facts });
+  if (key === undefined) return;
+  const user = /^(?:ssh:\/\/)?(.*@)/.exec(destination)?.[1] ?? '';
+  const logins = await serverLogins(cli, facts.cluster, user);
+  await withVisits(cli, (visits) =>
+    fromAny(cli, visits, {
+      clusterId: facts.cluster,
+      destinations: logins.filter((other) => other !== destination),
+      none: `${facts.name} keeps the key that signs upgrades, and no other server can take it over ssh`,
+      hint: `nothing was changed. First show Skep how to log in to another server: skep host add USER@SERVER`,
+      async ask(other) {
+        if (other.facts.name === facts.name) throw new Error('it is the same host');
+        if ((await pinnedKeyOn(other)) !== undefined) return;
+        await writeKey(other.remote, key);
+        cli.note(`${escapeText(other.facts.name)} now keeps the key that signs upgrades`);
+      },
+    }),
+  );
+}

@@ -1,0 +1,100 @@
+/** Brings a release file to one host, and runs its install.sh. Both continue after a broken connection. */
+
+import { Writable } from 'node:stream';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Cli } from '../cli.ts';
+import { arrivedScript, followScript, receiveScript, startScript } from './core/scripts.ts';
+import { SshError } from './core/ssh-words.ts';
+import type { Tell } from './progress.ts';
+import type { Release } from './release.ts';
+import type { Remote } from './ssh.ts';
+
+const uploadDeadlineMs = 4 * 60 * 60_000;
+const installDeadlineMs = 60 * 60_000;
+const chunkBytes = 256 * 1_024;
+const retryAfterMs = [1_000, 3_000, 10_000, 20_000];
+
+/** Repeats work that may be repeated, while only the line is at fault. */
+export async function patiently<T>(cli: Cli, tell: Tell, work: () => Promise<T>): Promise<T> {
+  for (const waitMs of retryAfterMs) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof SshError) || error.code !== 'Unavailable') throw error;
+      tell('the connection broke; trying again');
+      await cli.io.clock.sleep(waitMs, cli.signal);
+    }
+  }
+  return await work();
+}
+
+export async function upload(
+  cli: Cli,
+  remote: Remote,
+  { bytes, sha256 }: Release,
+  tell: Tell,
+): Promise<void> {
+  await patiently(cli, tell, async () => {
+    const arrived = Math.min(Number(await remote.must(arrivedScript(sha256))) || 0, bytes.length);
+    const step = arrived === 0 ? 'receiving the release' : 'receiving the rest of the release';
+    async function* rest(): AsyncGenerator<Uint8Array> {
+      for (let at = arrived; at < bytes.length; at += chunkBytes) {
+        tell(step, `${Math.floor((100 * at) / bytes.length)}%`);
+        yield bytes.subarray(at, at + chunkBytes);
+      }
+    }
+    await remote.must(receiveScript(sha256, arrived, bytes.length), {
+      input: rest(),
+      deadlineMs: uploadDeadlineMs,
+    });
+  });
+}
+
+export interface Installation {
+  /** It has been uploaded. Undefined: the release that is installed. */
+  readonly release: Release | undefined;
+  readonly words: readonly string[];
+  readonly token?: string;
+}
+
+/** Returns what install.sh wants the user to know. @throws SkepError with its last lines */
+export async function install(
+  cli: Cli,
+  remote: Remote,
+  { release, words, token = '' }: Installation,
+  tell: Tell,
+): Promise<string[]> {
+  // ssh and the checksum vouch for the file. Later releases need the key that it pins.
+  const source = release === undefined ? [] : ['--allow-unsigned'];
+  const start = startScript(cli.io.newRequestId(), release?.sha256, [...words, ...source]);
+  await patiently(cli, tell, () => remote.must(start, { input: token }));
+  const { code, stderr, notes } = await awaitInstaller(cli, remote, tell);
+  if (code === 0) return notes;
+  throw new SkepError('Internal', stderr.trim());
+}
+
+/** Waits for the install.sh that runs on the host, whoever has started it. */
+export async function awaitInstaller(
+  cli: Cli,
+  remote: Remote,
+  tell: Tell,
+): Promise<{ code: number; stderr: string; notes: string[] }> {
+  return await patiently(cli, tell, async () => {
+    const notes: string[] = [];
+    let rest = '';
+    const output = new Writable({
+      write(chunk: Buffer, _encoding, done) {
+        const lines = (rest + chunk.toString()).split('\n');
+        rest = (lines.pop() ?? '').slice(0, 1_000);
+        for (const line of lines) {
+          const step = /^==> (\d+\/\d+ .*?)\.\.\./.exec(line)?.[1];
+          if (step !== undefined) tell(`step ${step}`);
+          else if (line.startsWith('note: ') && notes.length < 10) notes.push(line.slice('note: '.length));
+        }
+        done();
+      },
+    });
+    const { code, stderr } = await remote.run(followScript, { output, deadlineMs: installDeadlineMs });
+    return { code, stderr, notes };
+  });
+}

@@ -1,0 +1,27 @@
+/** Remembers how this user logs in to each host of a cluster, in `~/.config/skep/logins/CLUSTER.json`. */
+import { existsSync, mkdirSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { z } from 'zod';
+import { writeDurablySync } from '../../base/durable.ts';
+import { readJson } from '../../base/image-wire.ts';
+import type { Io } from '../io.ts';
+
+function fileOf({ env }: Io, clusterId: string): string {
+  const base = env['XDG_CONFIG_HOME'] || join(env['HOME'] || homedir(), '.config');
+  return join(base, 'skep', 'logins', `${encodeURIComponent(clusterId)}.json`);
+}
+
+/** The name of a host in the cluster → its destination for ssh. A damaged file counts as empty. */
+export function loginsOf(io: Io, clusterId: string): ReadonlyMap<string, string> {
+  const file = fileOf(io, clusterId);
+  const known = existsSync(file) ? readJson(z.record(z.string(), z.string()), io.readFile(file)) : undefined;
+  return new Map(Object.entries(known ?? {}));
+}
+
+export function rememberLogins(io: Io, clusterId: string, more: Iterable<readonly [string, string]>): void {
+  const file = fileOf(io, clusterId);
+  const all = Object.fromEntries([...loginsOf(io, clusterId), ...more]);
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  writeDurablySync(file, `${JSON.stringify(all, null, 2)}\n`, { draft: `${file}.${process.pid}.new` });
+}

@@ -1,0 +1,169 @@
+/** Reaches a cluster through root on one of its hosts. That works also where only ssh gets through. */
+import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { z } from 'zod';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { readJson } from '../../base/image-wire.ts';
+import { splitPort } from '../../model/address.ts';
+import type { Cli } from '../cli.ts';
+import { pinOf } from '../upgrade/release-bytes.ts';
+import { type ClusterStatus, clusterStatusSchema, doorOf, type Facts, parseFacts } from './core/facts.ts';
+import { factsScript, readKeyScript, skepScript, writeKeyScript } from './core/scripts.ts';
+import { patiently } from './install.ts';
+import { loginsOf } from './logins.ts';
+import { openLocal, openRemote, type Remote } from './ssh.ts';
+
+const apiDeadlineMs = 5_000;
+/** As a destination: the machine that this command runs on. */
+export const thisMachine = '(this machine)';
+
+export interface Visited {
+  readonly destination: string;
+  readonly remote: Remote;
+  readonly facts: Facts;
+}
+
+export interface Visits {
+  /** Logs in once for each destination, and looks around. */
+  visit(destination: string): Promise<Visited>;
+  /** Looks again. */
+  revisit(host: Visited): Promise<Visited>;
+}
+
+export async function withVisits<T>(cli: Cli, work: (visits: Visits) => Promise<T>): Promise<T> {
+  const seen = new Map<string, Promise<Visited>>();
+  const remotes: Remote[] = [];
+  const look = async (destination: string, remote: Remote): Promise<Visited> => ({
+    destination,
+    remote,
+    facts: parseFacts(await remote.must(factsScript)),
+  });
+  const keep = (destination: string, visited: Promise<Visited>): Promise<Visited> => {
+    seen.set(destination, visited);
+    return visited;
+  };
+  async function open(destination: string): Promise<Visited> {
+    const remote = await (destination === thisMachine ? openLocal(cli) : openRemote(cli, destination));
+    remotes.push(remote);
+    return await look(destination, remote);
+  }
+  try {
+    return await work({
+      visit: (destination) => seen.get(destination) ?? keep(destination, open(destination)),
+      revisit: ({ destination, remote }) => keep(destination, look(destination, remote)),
+    });
+  } finally {
+    for (const remote of remotes) remote.close();
+  }
+}
+
+/** How this user may log in to the servers of the current cluster: as `skep host add` did, else as `user` at their addresses. */
+export async function serverLogins(cli: Cli, clusterId: string, user: string): Promise<string[]> {
+  const logins = loginsOf(cli.io, clusterId);
+  const at = (door: string): string => `${user}${splitPort(door)?.host ?? door}`;
+  const here = 'socketPath' in cli.address ? [thisMachine] : [];
+  try {
+    const { servers } = await cli.client.call(
+      'status',
+      {},
+      { signal: cli.signal, deadlineMs: apiDeadlineMs },
+    );
+    const well = servers.toSorted((a, b) => Number(a.health === 'unknown') - Number(b.health === 'unknown'));
+    return [...here, ...well.map((server) => logins.get(server.server) ?? at(doorOf(server)))];
+  } catch {
+    // Behind a jump host the API may be out of reach. The first hosts of a cluster are its likeliest servers.
+    cli.signal.throwIfAborted();
+    return [...here, ...[...logins.values()].slice(0, 3), ...(cli.context?.context.servers.map(at) ?? [])];
+  }
+}
+
+export interface Search<T> {
+  readonly clusterId: string;
+  readonly destinations: readonly string[];
+  /** The start of the error when no host has it. */
+  readonly none: string;
+  readonly hint: string;
+  /** Throws when this host does not have it. */
+  ask(host: Visited): Promise<T>;
+}
+
+/** Asks one host of the cluster after the other. */
+export async function fromAny<T>(cli: Cli, visits: Visits, search: Search<T>): Promise<T> {
+  const reasons: string[] = [];
+  for (const destination of new Set(search.destinations)) {
+    try {
+      const host = await visits.visit(destination);
+      if (host.facts.cluster !== search.clusterId) throw new Error('it is not in this cluster');
+      return await search.ask(host);
+    } catch (error) {
+      cli.signal.throwIfAborted();
+      reasons.push(`\n    ${destination}: ${messageOf(error).split('\n')[0]}`);
+    }
+  }
+  throw new SkepError('Unavailable', `${search.none}:${reasons.join('')}`, { hint: search.hint });
+}
+
+async function askJson<T>(remote: Remote, schema: z.ZodType<T>, ...words: string[]): Promise<T> {
+  const answer = readJson(schema, await remote.must(skepScript(...words, '-o', 'json')));
+  if (answer !== undefined) return answer;
+  throw new SkepError('Internal', `the answer to 'skep ${words.join(' ')}' cannot be read`);
+}
+
+export const statusOf = (server: Remote): Promise<ClusterStatus> =>
+  askJson(server, clusterStatusSchema, 'status');
+
+const cellsSchema = z.array(
+  z.object({ presence: z.object({ cellId: z.string() }).optional(), cellId: z.string().optional() }),
+);
+
+/** The names of the cells that are there, and of those that are away. */
+export async function cellsOf(server: Remote): Promise<{ present: string[]; away: string[] }> {
+  const rows = await askJson(server, cellsSchema, 'cells');
+  return {
+    present: rows.flatMap(({ presence }) => presence?.cellId ?? []),
+    away: rows.flatMap(({ cellId }) => cellId ?? []),
+  };
+}
+
+const tokenSchema = z.object({ token: z.string(), record: z.object({ id: z.string() }) });
+
+/** A token for one host. It is revoked when the installation fails. */
+export async function withToken<T>(
+  cli: Cli,
+  server: Remote,
+  role: 'server' | 'cell',
+  work: (token: string) => Promise<T>,
+): Promise<T> {
+  const { token, record } = await patiently(
+    cli,
+    () => undefined,
+    () => askJson(server, tokenSchema, 'token', 'create', '--role', role, '--ttl', '2h'),
+  );
+  try {
+    return await work(token);
+  } catch (error) {
+    // After a broken line, install.sh is still at work and needs the token.
+    if (error instanceof SkepError && error.code === 'Internal')
+      await server.run(skepScript('token', 'revoke', record.id)).catch(() => undefined);
+    throw error;
+  }
+}
+
+/** The private key on this host; undefined when it has none that can be read. */
+export async function readKey({ remote }: Visited): Promise<KeyObject | undefined> {
+  const text = await remote.must(readKeyScript);
+  try {
+    return createPrivateKey(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** The private half of the key that this host has pinned, if it keeps that. */
+export async function pinnedKeyOn(host: Visited): Promise<KeyObject | undefined> {
+  const key = host.facts.hasKey ? await readKey(host) : undefined;
+  return key !== undefined && pinOf(key) === host.facts.pinned ? key : undefined;
+}
+
+export async function writeKey(remote: Remote, key: KeyObject): Promise<void> {
+  await remote.must(writeKeyScript, { input: key.export({ type: 'pkcs8', format: 'pem' }).toString() });
+}

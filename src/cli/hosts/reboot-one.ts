@@ -1,0 +1,111 @@
+/** Reboots one host, and waits until it and its services are well again. */
+import type { RebootPlan } from '../../api/hosts/upkeep-routes.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { serverLacks, untilNothingLeft } from './wait.ts';
+
+const drainLimitMs = 60 * 60_000;
+/** A large server needs minutes before its kernel starts. */
+const returnLimitMs = 15 * 60_000;
+const settleLimitMs = 5 * 60_000;
+const undrainDeadlineMs = 10_000;
+
+/** @param unready the LRPs that were not ready before. The host is well without them */
+export async function rebootOne(
+  cli: Cli,
+  { host, hostBoot = '' }: RebootPlan,
+  anyway: boolean,
+  unready: ReadonlySet<string>,
+): Promise<void> {
+  const { client, signal } = cli;
+  const step = async (name: 'begin' | 'continue' | 'reboot') => {
+    const input = { params: { id: host }, body: { step: name, hostBoot, anyway } };
+    return (await client.call('rebootHost', input, { signal, deadlineMs: 60_000 })).waitsFor;
+  };
+  const again = `skep host reboot ${host}`;
+  let mayGoDown = false;
+  let hasBegun = false;
+  try {
+    cli.note(`${host}: draining`);
+    const hint = `see skep status. To wait longer: ${again} --timeout 3h`;
+    await untilNothingLeft(
+      cli,
+      { host, late: 'is not ready for its reboot', limitMs: drainLimitMs, hint },
+      async () => {
+        const waits = mayGoDown ? [] : await step(hasBegun ? 'continue' : 'begin');
+        hasBegun = true;
+        if (waits.length > 0) return waits;
+        mayGoDown = true;
+        const left = await step('reboot');
+        mayGoDown = left.length === 0;
+        return left;
+      },
+    );
+  } catch (error) {
+    const isRefused = error instanceof SkepError && error.code === 'InvalidStateTransition';
+    if (mayGoDown && !isRefused) tellDrained(cli, host);
+    else if (hasBegun || !isRefused) await takeBack(cli, host, isRefused);
+    throw error;
+  }
+  cli.note(`${host}: rebooting`);
+  await awaitReturn(cli, host, hostBoot, unready);
+}
+
+export async function awaitReturn(
+  cli: Cli,
+  host: CellId,
+  hostBoot: string,
+  unready: ReadonlySet<string>,
+): Promise<void> {
+  const health = () => cli.client.call('getHostHealth', { params: { id: host } }, { signal: cli.signal });
+  const hint = `look at its console, or log in and type: systemctl status skep`;
+  await untilNothingLeft(cli, { host, late: 'has not come back', limitMs: returnLimitMs, hint }, async () => {
+    const now = await health();
+    if (!now.isPresent) return ['it is off'];
+    return now.hostBoot === hostBoot ? ['it has not gone down yet'] : [];
+  }).catch((error: unknown) => {
+    tellDrained(cli, host);
+    throw error;
+  });
+  const wait = {
+    host,
+    late: 'is back, but not well',
+    limitMs: settleLimitMs,
+    hint: 'see skep status and skep doctor',
+  };
+  let wasWell = false;
+  await untilNothingLeft(cli, wait, async () => {
+    const now = await health();
+    const missed = now.unready.filter(({ guid }) => !unready.has(guid)).map(({ reason }) => reason);
+    const lacks = now.lacks.length > 0 ? now.lacks : [...missed, ...(await serverLacks(cli))];
+    // The brain needs a moment to give the host the instances that belong to it.
+    const isFirst = !wasWell;
+    wasWell = lacks.length === 0;
+    return wasWell && isFirst ? ['it is back'] : lacks;
+  });
+}
+
+function tellDrained(cli: Cli, host: CellId): void {
+  cli.warn(
+    `${host} was told to reboot. It stays drained until it is back, and the cluster then ends the drain. If it does not reboot: skep cell undrain ${host}`,
+  );
+}
+
+/** It has a signal of its own, because it also follows Ctrl-C. The drain of an operator stays. */
+async function takeBack(cli: Cli, host: CellId, isRefused: boolean): Promise<void> {
+  const { client, warn } = cli;
+  const limits = { signal: new AbortController().signal, deadlineMs: undrainDeadlineMs };
+  const params = { id: host };
+  try {
+    const upkeep = (await client.call('getDrain', { params }, limits)).spec?.drain?.upkeep;
+    if (upkeep?.kind !== 'reboot') return;
+    if (upkeep.orderedAt !== undefined && !isRefused) return tellDrained(cli, host);
+    await client.call('undrainCell', { params }, limits);
+    warn(`${host} was not rebooted, and is in service again.`);
+  } catch (error) {
+    warn(`${host} may still be drained (${escapeText(messageOf(error))}).`);
+    warn(`To continue: skep host reboot ${host}. To end the drain: skep cell undrain ${host}`);
+  }
+}

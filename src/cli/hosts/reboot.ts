@@ -1,0 +1,204 @@
+/** `skep host reboot`: reboots hosts one after the other, while the services run on. */
+import { Command, Option } from 'commander';
+import type { RebootPlan } from '../../api/hosts/upkeep-routes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { plural } from '../../base/core/text.ts';
+import type { CellId } from '../../model/ids.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { allPages } from '../lookup.ts';
+import { askPlan, confirm } from '../prompt.ts';
+import { pauseText, type Roles, rebootLines, rebootOrder } from './core/reboot-plan.ts';
+import { awaitReturn, rebootOne } from './reboot-one.ts';
+import { serverLacks, timeoutOption, untilNothingLeft } from './wait.ts';
+
+const manual = `
+The command shows a plan first, and then takes one host at a time. It drains what can move,
+and waits for tasks. A service with a volume on the host stops last, and pauses until the
+host is back. The agent reboots the host, so you need no SSH. The host's settings must say
+"allowReboot: true" below "cell:".
+
+A host is rebooted only while the majority of the servers and all other services survive
+without it. --anyway accepts that they do not, as in a cluster of one or two hosts. The
+command stops at the first host that does not come back well.
+
+It waits an hour for a drain, 15 minutes for the host, and 5 minutes for its services.
+Ctrl-C before the reboot ends the drain. After it, the cluster ends the drain by itself.
+
+Examples:
+  $ skep host reboot host-b
+  $ skep host reboot --all --plan
+  $ skep host reboot --needed --yes`;
+
+interface Flags {
+  readonly all?: boolean;
+  readonly needed?: boolean;
+  readonly plan?: boolean;
+  readonly anyway?: boolean;
+}
+
+export function hostRebootCommand(host: Host): Command {
+  const command = new Command('reboot')
+    .summary('reboot hosts one after the other; services run on')
+    .description('Reboots hosts one after the other. Services move away first.')
+    .argument('[hosts...]', 'their names, as `skep cells` shows them')
+    .addOption(new Option('--all', 'every host').conflicts('needed'))
+    .option('--needed', 'only hosts whose packages ask for a reboot')
+    .option('--plan', 'show what would happen, and change nothing')
+    .option('--anyway', 'continue although the majority or a service does not survive a host')
+    .addOption(timeoutOption())
+    .addHelpText('after', manual)
+    .action((names: string[], flags: Flags) => runCli(host, command, (cli) => reboot(cli, names, flags)));
+  return withGlobals(command);
+}
+
+async function reboot(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
+  if (names.length === 0 ? !flags.all && !flags.needed : flags.all) {
+    throw new SkepError('InvalidRequest', 'name the hosts to reboot, or give --all or --needed', {
+      hint: 'skep cells lists the hosts',
+    });
+  }
+  const { roles, hosts, leftOut } = await survey(cli, names);
+  for (const text of leftOut) cli.warn(escapeText(text));
+  const rebooted = flags.plan === true ? [] : await awaitEarlier(cli, hosts, roles);
+  const all: RebootPlan[] = [];
+  for (const host of rebootOrder(hosts, roles))
+    if (!rebooted.includes(host)) all.push(await planOf(cli, host));
+  const isMeant = ({ host, neededFor, hostBoot }: RebootPlan): boolean =>
+    flags.needed !== true || neededFor !== undefined || host === roles.begun || hostBoot === undefined;
+  const plans = all.filter(isMeant);
+  const say = flags.plan === true && !isData(cli) ? cli.print : cli.warn;
+  for (const line of rebootLines(plans, roles.own)) say(line);
+  if (flags.plan === true && isData(cli)) await printData(cli, plans);
+  // While a host is drained, the plans of the others count without it.
+  const isBegun = plans[0]?.host === roles.begun;
+  for (const [place, plan] of plans.entries()) refuse(plan, flags.anyway === true || (isBegun && place > 0));
+  if (flags.plan !== true && plans.length > 0) {
+    await confirm(cli, `Reboot ${plans.length === 1 ? plans[0]?.host : plural(plans.length, 'host')}?`);
+    await inTurn(cli, plans, flags.anyway === true, rebooted);
+  }
+  if (flags.plan !== true) await report(cli, rebooted);
+  else if (plans.length === 0) cli.note(nothingToDo);
+  return leftOut.length > 0 ? exitCodes.partial : exitCodes.done;
+}
+
+const nothingToDo = 'No host needs a reboot.';
+
+async function report(cli: Cli, rebooted: readonly CellId[]): Promise<void> {
+  if (isData(cli)) return await printData(cli, { rebooted });
+  if (cli.format === 'name') for (const host of rebooted) cli.print(host);
+  else cli.print(rebooted.length === 0 ? nothingToDo : `Rebooted and well: ${rebooted.join(', ')}.`);
+  if (rebooted.length > 0) cli.note('What has moved stays where it is. To spread it again: skep rebalance');
+}
+
+interface Survey {
+  readonly roles: Roles;
+  readonly hosts: CellId[];
+  /** Why some hosts of the cluster are not among them. */
+  readonly leftOut: string[];
+}
+
+async function survey(cli: Cli, names: readonly string[]): Promise<Survey> {
+  const { client, signal } = cli;
+  const status = await client.call('status', {}, { signal });
+  const cells = await allPages((after) =>
+    client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
+  );
+  const { lost = [] } = await client.call('listCells', { query: { limit: 1 } }, { signal });
+  const drainedOff = lost.filter(({ drained }) => drained?.reason === 'reboot').map(({ cellId }) => cellId);
+  const begun =
+    cells.find(({ spec }) => spec?.drain?.upkeep?.kind === 'reboot')?.presence.cellId ?? drainedOff[0];
+  const servers = status.servers.map(({ server }) => server);
+  const own = 'servers' in cli.address ? undefined : status.server;
+  const roles = { servers, leader: status.leader?.server, own, begun };
+  const hosts: string[] = [...cells.map(({ presence }) => presence.cellId), ...drainedOff];
+  const away: string[] = lost.map(({ cellId }) => cellId).filter((host) => !hosts.includes(host));
+  const bare = servers.filter((server) => !hosts.includes(server) && !away.includes(server));
+  const notCell = (host: string): string => `${host} is a server without a cell, so Skep cannot reboot it`;
+  const named = bare.find((host) => names.includes(host));
+  if (named !== undefined) {
+    throw new SkepError('InvalidRequest', notCell(named), {
+      hint: 'reboot it yourself, while skep server ls says that the cluster survives a loss',
+    });
+  }
+  if (names.length > 0) return { roles, hosts: names as CellId[], leftOut: [] };
+  const leftOut = [...bare.map(notCell), ...away.map((host) => `${host} is away, so it is left out`)];
+  return { roles, hosts: hosts as CellId[], leftOut };
+}
+
+/** An earlier command has rebooted a host that is not back yet. That one needs no second reboot. */
+async function awaitEarlier(cli: Cli, hosts: readonly CellId[], { begun }: Roles): Promise<CellId[]> {
+  const id = hosts.find((host) => host === begun);
+  if (id === undefined) return [];
+  const { present, spec } = await cli.client.call('getDrain', { params: { id } }, { signal: cli.signal });
+  const hostBoot = spec?.drain?.upkeep?.hostBoot;
+  if (present || hostBoot === undefined) return [];
+  cli.note(`${id}: its reboot has begun earlier`);
+  // Nobody knows any more what was ready before. At least what pauses for the host must come back.
+  const { rows } = await cli.client.call('listVolumes', { query: { cell: id } }, { signal: cli.signal });
+  const unready = await unreadyNow(cli, id);
+  for (const { guid } of rows.flatMap(({ users }) => users)) unready.delete(guid);
+  await awaitReturn(cli, id, hostBoot, unready);
+  return [id];
+}
+
+const planOf = (cli: Cli, id: CellId): Promise<RebootPlan> =>
+  askPlan(cli, (limits) => cli.client.call('planReboot', { params: { id } }, limits));
+
+async function unreadyNow({ client, signal }: Cli, id: CellId): Promise<Set<string>> {
+  const { unready } = await client.call('getHostHealth', { params: { id } }, { signal });
+  return new Set(unready.map(({ guid }) => guid));
+}
+
+function refuse({ host, refusal, risks: [risk] }: RebootPlan, isAnyway: boolean): void {
+  const accept = risk && { ...risk, hint: `${risk.hint}. To reboot in spite of the warnings, add --anyway` };
+  const obstacle = refusal ?? (isAnyway ? undefined : accept);
+  if (obstacle === undefined) return;
+  throw new SkepError('InvalidStateTransition', `${host} is not rebooted: ${obstacle.text}`, {
+    hint: obstacle.hint,
+  });
+}
+
+async function inTurn(
+  cli: Cli,
+  plans: readonly RebootPlan[],
+  anyway: boolean,
+  rebooted: CellId[],
+): Promise<void> {
+  for (const [place, agreed] of plans.entries()) {
+    const { host } = agreed;
+    try {
+      const wait = { host, late: 'still waits for the servers', limitMs: 60_000, hint: 'see skep server ls' };
+      await untilNothingLeft(cli, wait, () => serverLacks(cli));
+      const plan = await planOf(cli, host);
+      if (plan.hostBoot !== undefined && plan.hostBoot !== agreed.hostBoot)
+        cli.note(`${host} has booted meanwhile`);
+      else {
+        refuse(plan, anyway);
+        refuseNewPause(agreed, plan, anyway);
+        await rebootOne(cli, plan, anyway, await unreadyNow(cli, host));
+        cli.note(`${host} is well`);
+      }
+      rebooted.push(host);
+    } catch (error) {
+      const rest = plans.slice(place + 1).map((plan) => plan.host);
+      if (rebooted.length > 0) cli.warn(`Rebooted and well: ${rebooted.join(', ')}.`);
+      if (rest.length > 0)
+        cli.warn(
+          `The command stopped at ${host}. For the hosts after it: skep host reboot ${rest.join(' ')}`,
+        );
+      throw error;
+    }
+  }
+}
+
+/** The operator has agreed to the pauses of the plan, and to no other. */
+function refuseNewPause(agreed: RebootPlan, now: RebootPlan, isAnyway: boolean): void {
+  const pause = now.pauses.find(({ guid }) => !agreed.pauses.some((known) => known.guid === guid));
+  if (pause === undefined || isAnyway) return;
+  const message = `${now.host} is not rebooted, because the plan did not say this: ${pauseText(pause)}`;
+  throw new SkepError('InvalidStateTransition', message, { hint: `to agree: skep host reboot ${now.host}` });
+}

@@ -1,0 +1,197 @@
+/**
+ * Makes the release file for hosts, in memory. The program is that of this command or of a host of the cluster. Node
+ * comes from npm, and etcd from a host, so this machine need not be Linux.
+ */
+import { execFile } from 'node:child_process';
+import type { KeyObject } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { promisify } from 'node:util';
+import { z } from 'zod';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { Cli } from '../cli.ts';
+import { pinning, releaseFileBytes, sha256Of } from '../upgrade/release-bytes.ts';
+import { downloadFiles, type Files, packFiles, unpackFiles } from './archives.ts';
+import type { Arch } from './core/facts.ts';
+import { etcdScript, programScript } from './core/scripts.ts';
+import type { Remote } from './ssh.ts';
+
+const toolDeadlineMs = 20 * 60_000;
+/** The built program is one directory; in a checkout this file lies three below the top. */
+const isBuilt = !import.meta.filename.endsWith('.ts');
+const top = join(import.meta.dirname, isBuilt ? '..' : '../../..');
+
+/** What runs on every CPU. */
+export interface Program {
+  readonly files: Files;
+  readonly version: string;
+  /** The versions of its Node and of its pseudo-terminals. */
+  readonly node: string;
+  readonly pty: string;
+  /** Its name on the hosts that have it. */
+  readonly release?: string;
+}
+
+export interface Release {
+  readonly bytes: Buffer;
+  readonly sha256: string;
+}
+
+const manifestSchema = z.object({
+  version: z.string(),
+  // Releases before this field had these.
+  linux: z.object({ node: z.string(), pty: z.string() }).default({ node: '24.21.0', pty: '1.1.0' }),
+});
+
+function programOf(files: Files): Program {
+  const { version, linux } = manifestSchema.parse(JSON.parse(textOf(files, 'package.json')));
+  return { files, version, ...linux };
+}
+
+function textOf(files: Files, name: string): string {
+  const file = files.get(name);
+  if (file !== undefined) return file.bytes.toString();
+  throw new SkepError('InvalidConfig', `this installation of Skep lacks ${name}`, {
+    hint: 'install Skep again',
+  });
+}
+
+export const installerOf = ({ files }: Program): string => textOf(files, 'install.sh');
+
+/** A checkout builds it. */
+export async function ownProgram(cli: Cli): Promise<Program> {
+  if (isBuilt) return programOf(await filesIn(import.meta.dirname));
+  return await inScratch(async (scratch) => {
+    const out = join(scratch, 'dist');
+    await runTool(cli, process.execPath, [join(top, 'scripts/build.ts'), '--out', out], top);
+    const files = await filesIn(out);
+    // They name this run's directory, so each build would differ. Hosts do not read them.
+    for (const name of files.keys()) if (name.endsWith('.map')) files.delete(name);
+    return programOf(files);
+  });
+}
+
+export async function programOfHost(remote: Remote, release: string): Promise<Program> {
+  return { ...programOf(await downloadFiles(remote, programScript)), release };
+}
+
+export interface ReleaseWishes {
+  readonly arch: Arch;
+  /** A host with that CPU. */
+  readonly etcdFrom: Remote;
+  /** The release pins it, and is signed with it. Undefined: unsigned, and it pins what the program pins. */
+  readonly key: KeyObject | undefined;
+}
+
+export async function makeRelease(
+  cli: Cli,
+  program: Program,
+  { arch, etcdFrom, key }: ReleaseWishes,
+): Promise<Release> {
+  const pty = `pty-linux-${arch}.node`;
+  const files: Files = new Map([...program.files].filter(([name]) => !name.endsWith('.node')));
+  const isOwnNode =
+    process.platform === 'linux' && process.arch === arch && process.versions.node === program.node;
+  const [node, terminals, etcd] = await Promise.all([
+    isOwnNode ? readFile(process.execPath) : fromNpm(cli, `node-linux-${arch}`, program.node, 'bin/node'),
+    program.files.get(pty)?.bytes ?? fromNpm(cli, `@lydell/node-pty-linux-${arch}`, program.pty, 'pty.node'),
+    etcdOf(etcdFrom),
+  ]);
+  const script = key === undefined ? installerOf(program) : pinning(installerOf(program), key);
+  const programs = { node, [pty]: terminals, etcd: etcd.bytes, 'install.sh': Buffer.from(script) };
+  for (const [name, bytes] of Object.entries(programs)) files.set(name, { bytes, isProgram: true });
+  const sums = [...files.keys()]
+    .sort()
+    .map((name) => `${sha256Of(files.get(name)?.bytes ?? '')}  ${name}\n`)
+    .join('');
+  files.set('SHA256SUMS', { bytes: Buffer.from(sums), isProgram: false });
+  const about = {
+    version: program.version,
+    release: program.release,
+    arch,
+    node: program.node,
+    etcd: etcd.version,
+  };
+  const bytes = releaseFileBytes(script, about, await packFiles(files), sha256Of(sums), key);
+  return { bytes, sha256: sha256Of(bytes) };
+}
+
+async function etcdOf(remote: Remote): Promise<{ bytes: Buffer; version: string }> {
+  const refuse = (why: string): SkepError =>
+    new SkepError('InvalidStateTransition', `${remote.destination} has no etcd for the release: ${why}`, {
+      hint: "make 'apt-get download etcd-server' work there, or put etcd 3.4 or later on its PATH",
+    });
+  const files = await downloadFiles(remote, etcdScript).catch((error: unknown) => {
+    throw error instanceof SkepError && error.code === 'Internal' ? refuse(error.message) : error;
+  });
+  const [bytes, version] = [files.get('etcd')?.bytes, textOf(files, 'version').trim()];
+  if (bytes !== undefined && /^3\.([4-9]|\d\d)\.[\w.+-]+$/.test(version)) return { bytes, version };
+  throw refuse(`its version is ${version || 'unknown'}`);
+}
+
+/** From the packages that npm has installed with Skep, or else from the user's registry. */
+async function fromNpm(cli: Cli, name: string, version: string, file: string): Promise<Buffer> {
+  for (const folder of [join(top, 'node_modules', name), join(top, '..', name)]) {
+    const manifest = await readFile(join(folder, 'package.json'), 'utf8').catch(() => '');
+    if (manifest.includes(`"${version}"`) && existsSync(join(folder, file)))
+      return await readFile(join(folder, file));
+  }
+  return await inScratch(async (scratch) => {
+    await runTool(
+      cli,
+      'npm',
+      ['pack', '--prefer-offline', '--loglevel=error', `${name}@${version}`],
+      scratch,
+    );
+    const [archive = ''] = await readdir(scratch);
+    const found = (await unpackFiles(await readFile(join(scratch, archive)))).get(`package/${file}`);
+    if (found === undefined) throw new SkepError('Internal', `the npm package ${name} has no ${file}`);
+    return found.bytes;
+  });
+}
+
+async function runTool(
+  { io, signal }: Cli,
+  command: string,
+  words: readonly string[],
+  cwd: string,
+): Promise<void> {
+  const env = { ...io.env, SKEP_RELEASE_KEY: '' };
+  await promisify(execFile)(command, words, { cwd, env, signal, timeout: toolDeadlineMs }).catch(
+    (error: unknown) => {
+      throw new SkepError(
+        'Internal',
+        `the release for the hosts could not be made: ${messageOf(error).trim()}`,
+        {
+          hint:
+            command === 'npm'
+              ? "hosts get their Node from npm: see that 'npm ping' works here"
+              : "run 'npm ci' in the checkout",
+        },
+      );
+    },
+  );
+}
+
+/** Without what an installed release has beside the program. */
+async function filesIn(folder: string): Promise<Files> {
+  const files: Files = new Map();
+  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name);
+    const name = relative(folder, path);
+    if (!entry.isFile() || /^(cache\/|(node|etcd|SHA256SUMS)$)/.test(name)) continue;
+    files.set(name, { bytes: await readFile(path), isProgram: ((await stat(path)).mode & 0o100) !== 0 });
+  }
+  return files;
+}
+
+export async function inScratch<T>(work: (folder: string) => Promise<T>): Promise<T> {
+  const folder = await mkdtemp(join(tmpdir(), 'skep-'));
+  try {
+    return await work(folder);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,160 @@
+/** The steps of `skep host rm` in the cluster. Each one skips what is done already. */
+import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { CellId } from '../../model/ids.ts';
+import { volumeIdOf } from '../../model/volume-use.ts';
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { askPlan } from '../prompt.ts';
+import { findVolume } from '../volumes/find.ts';
+import { followJob } from '../volumes/follow-job.ts';
+import { serverLacks, untilNothingLeft } from './wait.ts';
+
+const drainLimitMs = 60 * 60_000;
+const serversLimitMs = 10 * 60_000;
+/** A server that was silent for so long before is no effect of this command. */
+const deadAfterMs = 30_000;
+const leaveLimitMs = 3 * 60_000;
+
+export const removalPlan = (cli: Cli, id: CellId, force: boolean): Promise<RemovalPlan> =>
+  askPlan(cli, (limits) =>
+    cli.client.call('planHostRemoval', { params: { id }, query: { force: String(force) } }, limits),
+  );
+
+export function refuseObstacles({ host, obstacles: [first] }: RemovalPlan): void {
+  if (first === undefined) return;
+  throw new SkepError('InvalidStateTransition', `${host} is not removed: ${first.text}`, {
+    hint: first.hint,
+  });
+}
+
+/** Returns the plan of the empty host. Throws if it has the only copy of something by then. */
+export async function emptyHost(
+  cli: Cli,
+  { host, volumes }: RemovalPlan,
+  force: boolean,
+): Promise<RemovalPlan> {
+  const { client, signal } = cli;
+  for (const move of volumes) await moveAway(cli, host, move);
+  const step = async (name: 'begin' | 'continue') =>
+    (await client.call('drainForRemoval', { params: { id: host }, body: { step: name } }, { signal }))
+      .waitsFor;
+  cli.note(`${host}: draining`);
+  let hasBegun = false;
+  const hint = `see skep cell drain --monitor ${host}. To keep the host: skep cell undrain ${host}`;
+  await untilNothingLeft(cli, { host, late: 'is not empty', limitMs: drainLimitMs, hint }, async () => {
+    const waits = await step(hasBegun ? 'continue' : 'begin');
+    hasBegun = true;
+    return waits;
+  });
+  // A new volume may have got its home there before the drain began.
+  for (const move of (await removalPlan(cli, host, force)).volumes) await moveAway(cli, host, move);
+  const plan = await removalPlan(cli, host, force);
+  refuseObstacles(plan);
+  return plan;
+}
+
+async function moveAway(
+  cli: Cli,
+  host: CellId,
+  { volume, to }: RemovalPlan['volumes'][number],
+): Promise<void> {
+  const params = volumeIdOf(volume);
+  const { home, job } = await findVolume(cli, volume);
+  // It may have gone along with another one.
+  if (home !== host) return;
+  cli.note(`${host}: moving volume ${volume} to ${to}`);
+  const begin = () => cli.client.call('moveVolume', { params, body: { cell: to } }, { signal: cli.signal });
+  const end = await followJob(cli, params, job?.kind === 'move' ? job.id : (await begin()).job);
+  if (end.outcome === 'done') return cli.note(`${volume}: ${escapeText(end.text)}`);
+  throw new SkepError(
+    'InvalidStateTransition',
+    `the move of volume ${volume} did not end well: ${end.text}`,
+    {
+      hint: `see skep volume show ${volume}`,
+    },
+  );
+}
+
+/** Returns when the remaining servers are well, and a host that takes its place has its vote. */
+export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean): Promise<void> {
+  const { client, signal } = cli;
+  const { host, edgeHosts, isServer } = plan;
+  if (edgeHosts !== undefined) await client.call('setEdge', { body: { hosts: edgeHosts } }, { signal });
+  if (isServer) cli.note(`${host}: leaving the servers`);
+  let askedAt: number | undefined;
+  let startedAt: number | undefined;
+  const wait = {
+    host,
+    late: 'still waits for the servers',
+    limitMs: serversLimitMs,
+    hint: 'see skep server ls',
+  };
+  await untilNothingLeft(cli, wait, async () => {
+    const servers = await serversOf(cli);
+    if (servers === undefined) return [];
+    const { rows, quorum, auto, standby } = servers;
+    const { change, last } = quorum;
+    startedAt ??= servers.now - deadAfterMs;
+    if (change !== undefined)
+      return [`server ${change.server} is being ${change.kind === 'add' ? 'added' : 'removed'}`];
+    if (last !== undefined && last.at === askedAt && !last.isDone)
+      throw new SkepError('ResourceConflict', `${host} is still a server: ${last.outcome}`, {
+        hint: wait.hint,
+      });
+    if (rows.some(({ server }) => server === host)) {
+      // A server that lags shows the list from before.
+      if (askedAt === undefined) {
+        const input = { params: { server: host }, body: { force } };
+        askedAt = (await client.call('removeServer', input, { signal })).change.at;
+      }
+      return [`server ${host} is being removed`];
+    }
+    const heir = standby.find((one) => one.host !== host && one.canServe && one.reason === undefined);
+    const isShort = auto.isOn && rows.length < auto.wanted && rows.length % 2 === 0;
+    if (isShort && heir !== undefined) return ['another host becomes a server'];
+    // Otherwise nobody could remove one dead server of several.
+    const dead = rows.filter(
+      ({ silentSince }) => silentSince !== undefined && silentSince < (startedAt ?? 0),
+    );
+    return await serverLacks(
+      cli,
+      dead.map(({ server }) => server),
+    );
+  });
+}
+
+/** Undefined with an etcd of your own. */
+const serversOf = ({ client, signal }: Cli) =>
+  client.call('listServers', {}, { signal }).catch((error: unknown) => {
+    if (error instanceof SkepError && error.code === 'InvalidRequest') return undefined;
+    throw error;
+  });
+
+/** A host that is no longer a server gets the certificate of a cell, so the first try may conflict with that. */
+export async function revokeHost(cli: Cli, host: CellId): Promise<void> {
+  const wait = { host, late: 'still has a certificate', limitMs: leaveLimitMs, hint: 'see skep cert ls' };
+  await untilNothingLeft(cli, wait, async () => {
+    if (!(await removalPlan(cli, host, true)).isTrusted) return [];
+    await cli.client
+      .call('revokeCertificates', { params: { which: host }, query: {} }, { signal: cli.signal })
+      .catch(unless('ResourceConflict'));
+    return ['revoking its certificates'];
+  });
+}
+
+export async function forgetHost(cli: Cli, host: CellId): Promise<void> {
+  const hint = `stop its agent, then: skep cell forget ${host}`;
+  await untilNothingLeft(cli, { host, late: 'is still connected', limitMs: leaveLimitMs, hint }, async () => {
+    const { cell } = await removalPlan(cli, host, true);
+    if (cell !== 'away') return cell === 'absent' ? [] : ['its cell is still listed'];
+    await cli.client
+      .call('forgetCell', { params: { id: host } }, { signal: cli.signal })
+      .catch(unless('ResourceNotFound'));
+    return ['forgetting its cell'];
+  });
+}
+
+const unless = (code: SkepError['code']) => (error: unknown) => {
+  if (!(error instanceof SkepError) || error.code !== code) throw error;
+};

@@ -1,0 +1,176 @@
+/** `skep host rm`. Each step looks at the cluster first, so the same command continues where it stopped. */
+import { Command } from 'commander';
+import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
+import type { Status } from '../../api/status/status-shapes.ts';
+import { sizeText } from '../../api/volumes/volume-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { plural } from '../../base/core/text.ts';
+import { didYouMean } from '../../base/core/words.ts';
+import type { CellId } from '../../model/ids.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { allPages } from '../lookup.ts';
+import { confirm } from '../prompt.ts';
+import { handOverKey } from './hand-over.ts';
+import { addressesOf, dropFromContext, viaOthers } from './other-servers.ts';
+import {
+  emptyHost,
+  forgetHost,
+  leaveServers,
+  refuseObstacles,
+  removalPlan,
+  revokeHost,
+} from './remove-steps.ts';
+import { type Reached, reachHost, uninstallFrom } from './uninstall.ts';
+import { timeoutOption } from './wait.ts';
+
+const manual = `
+The command shows a plan first. Then it moves the volumes of the host, drains it, removes it
+from the servers, revokes its certificates, and uninstalls Skep with your own ssh. It ends
+when the remaining servers are well. After Ctrl-C or an error, type the same command again.
+
+It deletes no data: settings, logs and the old copies of volumes stay on the host. It stops
+while the host has the only copy of a volume that cannot move, or of an image in use.
+
+HOST is a name in the cluster, or a login such as root@10.0.0.3. For a name, ssh uses the
+login of 'skep host add', or else the name.
+
+Examples:
+  $ skep host rm host-c --plan
+  $ skep host rm admin@10.0.0.3
+  $ skep host rm host-c --no-uninstall`;
+
+interface Flags {
+  readonly plan?: boolean;
+  readonly force?: boolean;
+  readonly uninstall: boolean;
+}
+
+export function hostRmCommand(host: Host): Command {
+  const command = new Command('rm')
+    .summary('move everything off a host, and take it out of the cluster')
+    .description('Moves everything off a host, takes it out of the cluster, and uninstalls Skep there.')
+    .argument('<host>', 'its name, as `skep cells` shows it, or a login for ssh')
+    .option('--plan', 'show what would happen, and change nothing')
+    .option('--force', 'remove a server even if the cluster then survives fewer losses')
+    .option('--no-uninstall', 'use no ssh: for a host that is dead or out of reach')
+    .addOption(timeoutOption())
+    .addHelpText('after', manual)
+    .action((given: string, flags: Flags) => runCli(host, command, (cli) => remove(cli, given, flags)));
+  return withGlobals(command);
+}
+
+async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined> {
+  const { client, signal } = cli;
+  const status = await client.call('status', {}, { signal });
+
+  const names = await hostNames(cli, status);
+  const reached = flags.uninstall
+    ? await reachHost(cli, given, status.clusterId, names).catch((error: unknown) => {
+        throw names.includes(given) || didYouMean(given, names) === undefined || given.includes('@')
+          ? error
+          : noSuchHost(given, names);
+      })
+    : undefined;
+  try {
+    const host = (reached?.name ?? given) as CellId;
+    if (reached === undefined && !names.includes(host)) throw noSuchHost(given, names);
+    const plan = await removalPlan(cli, host, flags.force === true);
+    const say = flags.plan === true && !isData(cli) ? cli.print : cli.warn;
+    for (const line of planLines(plan, reached)) say(escapeText(line));
+    if (flags.plan === true && isData(cli)) await printData(cli, plan);
+    refuseObstacles(plan);
+    const others = await viaOthers(cli, status, host);
+    if (flags.plan === true) return;
+    await confirm(cli, `Remove ${escapeText(host)}?`);
+    if (reached !== undefined) await handOverKey(cli, reached.remote);
+    await carryOut(others, plan, reached, flags.force === true, addressesOf(cli, status, host));
+    await report(cli, host, reached);
+  } finally {
+    reached?.remote.close();
+  }
+}
+
+async function hostNames({ client, signal }: Cli, { servers }: Status): Promise<string[]> {
+  // This also refuses a viewer, before ssh asks anything.
+  const { rows } = await client.call('listCertificates', {}, { signal });
+  const trusted = rows.filter(
+    ({ roles, revokedAt }) => (roles.includes('cell') || roles.includes('server')) && revokedAt === undefined,
+  );
+  const cells = await allPages((after) =>
+    client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
+  );
+  const { lost = [] } = await client.call('listCells', { query: { limit: 1 } }, { signal });
+  const cellIds = [...cells.map(({ presence }) => presence), ...lost].map(({ cellId }) => cellId);
+  return [
+    ...new Set([...cellIds, ...servers.map(({ server }) => server), ...trusted.map(({ name }) => name)]),
+  ].sort();
+}
+
+const noSuchHost = (given: string, names: readonly string[]): SkepError =>
+  new SkepError('ResourceNotFound', `the cluster has no host ${JSON.stringify(given)}`, {
+    hint: didYouMean(given, names) ?? 'skep cells and skep server ls list the hosts',
+  });
+
+function planLines(plan: RemovalPlan, reached: Reached | undefined): string[] {
+  const { host, cell, isServer, isTrusted, moves, tasks, volumes, edgeHosts, notes, obstacles } = plan;
+  const steps = [
+    ...volumes.map(
+      ({ volume, to, bytes }) =>
+        `move volume ${volume}${bytes === undefined ? '' : ` (${sizeText(bytes)})`} to ${to}; its instances pause for the last changes`,
+    ),
+    cell === 'present' &&
+      `drain it: ${plural(moves, 'instance')} to move, ${plural(tasks, 'task')} to wait for`,
+    edgeHosts !== undefined && 'remove it from the edge hosts',
+    isServer && 'remove it from the servers',
+    isTrusted && 'revoke its certificates',
+    reached && `uninstall Skep with ssh ${reached.remote.destination}; its data stays there`,
+    cell !== 'absent' && 'forget its cell',
+  ];
+  return [
+    `To remove ${host}${cell === 'away' ? ', which is away' : ''}:`,
+    ...steps.flatMap((step) => (step ? `  - ${step}` : [])),
+    ...notes.map((note) => `NOTE: ${note}`),
+    ...obstacles.map(({ text }) => `REFUSED: ${text}`),
+  ];
+}
+
+async function carryOut(
+  cli: Cli,
+  plan: RemovalPlan,
+  reached: Reached | undefined,
+  force: boolean,
+  addresses: readonly string[],
+): Promise<void> {
+  const { host } = plan;
+  try {
+    const now = plan.cell === 'absent' ? plan : await emptyHost(cli, plan, force);
+    await leaveServers(cli, now, force);
+    const { servers } = await cli.client.call('status', {}, { signal: cli.signal });
+    dropFromContext(cli, servers, addresses);
+    await revokeHost(cli, host);
+    if (reached !== undefined) {
+      cli.note(`${host}: uninstalling Skep`);
+      await uninstallFrom(reached);
+    }
+    await forgetHost(cli, host);
+  } catch (error) {
+    const again = `skep host rm ${reached === undefined ? `${host} --no-uninstall` : reached.remote.destination}`;
+    cli.warn(
+      `The removal of ${host} has not ended, and it may be drained. To continue: ${again}${force ? ' --force' : ''}`,
+    );
+    throw error;
+  }
+}
+
+async function report(cli: Cli, host: CellId, reached: Reached | undefined): Promise<void> {
+  if (isData(cli)) await printData(cli, { removed: host, isUninstalled: reached !== undefined });
+  else cli.print(cli.format === 'name' ? host : `${host} has left the cluster.`);
+  cli.note(
+    reached === undefined
+      ? 'If it still runs, uninstall Skep there: sh /opt/skep/current/install.sh --uninstall --no-drain'
+      : 'Its settings, logs and data stay. To delete them, type there: sh /var/lib/skep-install/install.sh --uninstall --purge',
+  );
+}

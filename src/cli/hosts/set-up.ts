@@ -1,0 +1,147 @@
+/** The second half of `skep host add`: installs all hosts side by side. Only the founder must be ready before the others. */
+import { generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Cli } from '../cli.ts';
+import { type Arch, doorOf, votes } from './core/facts.ts';
+import { type HostPlan, installWords, isNew, type Refusal } from './core/plan.ts';
+import { install, patiently, upload } from './install.ts';
+import { cellsOf, readKey, statusOf, type Visited, type Visits, withToken, writeKey } from './members.ts';
+import { hostProgress, type Tell } from './progress.ts';
+import { installerOf, makeRelease, type Program, type Release } from './release.ts';
+import type { Remote } from './ssh.ts';
+import { forHosts, type Survey } from './survey.ts';
+
+const arriveDeadlineMs = 120_000;
+const pollMs = 1_000;
+
+export interface Outcome {
+  /** A server of the cluster; undefined: it could not be founded. */
+  readonly server: Remote | undefined;
+  readonly failures: readonly Refusal[];
+  /** What install.sh wants the user to know. */
+  readonly notes: readonly string[];
+}
+
+interface Door {
+  readonly server: Remote;
+  readonly join: string;
+}
+
+export const allowsReboot = (program: Program | undefined): boolean =>
+  program !== undefined && installerOf(program).includes('--allow-reboot');
+
+export async function setUp(cli: Cli, visits: Visits, survey: Survey): Promise<Outcome> {
+  const { plan, cluster, program } = survey;
+  const founder = plan.hosts.find(({ action }) => action === 'found');
+  const key =
+    founder === undefined ? cluster?.key : await foundersKey(await visits.visit(founder.destination));
+  const releases = await releasesOf(cli, visits, survey, founder === undefined ? undefined : key);
+  const progress = hostProgress(
+    cli,
+    plan.hosts.map(({ name }) => name),
+  );
+  const door = Promise.withResolvers<Door | undefined>();
+  if (cluster !== undefined) door.resolve({ server: cluster.server.remote, join: cluster.join });
+  const notes: string[] = [];
+
+  async function bring(host: HostPlan, remote: Remote, tell: Tell): Promise<string[]> {
+    const release = isNew(host) ? releases.get(host.facts.arch) : undefined;
+    if (release === undefined)
+      return host.action === 'keep' ? [] : await install(cli, remote, { release, words: [] }, tell);
+    await upload(cli, remote, release, tell);
+    const words = (join?: string): string[] => [
+      ...installWords(host, join),
+      ...(allowsReboot(program) ? ['--allow-reboot'] : []),
+    ];
+    if (host === founder) {
+      const said = await install(cli, remote, { release, words: words() }, tell);
+      const [own] = (await patiently(cli, tell, () => statusOf(remote))).servers;
+      door.resolve(own && { server: remote, join: doorOf(own) });
+      return said;
+    }
+    if (founder !== undefined) tell(`waiting for ${founder.name}`);
+    const { server, join } = (await door.promise) ?? notFounded();
+    return await withToken(cli, server, host.role === 'both' ? 'server' : 'cell', (token) =>
+      install(cli, remote, { release, words: words(join), token }, tell),
+    );
+  }
+
+  const failures = await forHosts(cli, plan.hosts, async (host) => {
+    const tell = progress(host.name);
+    try {
+      const { remote, facts } = await visits.visit(host.destination);
+      notes.push(...(await bring(host, remote, tell)).map((note) => `${host.name}: ${note}`));
+      if (key !== undefined && host.keepsKey && host !== founder && (isNew(host) || !facts.hasKey))
+        await patiently(cli, tell, () => writeKey(remote, key));
+      await awaitArrival(cli, (await door.promise) ?? notFounded(), host, tell);
+      tell('in the cluster');
+    } catch (error) {
+      if (host === founder) door.resolve(undefined);
+      tell(cli.signal.aborted ? 'interrupted' : 'failed');
+      throw error;
+    }
+  });
+  return { server: (await door.promise)?.server, failures, notes };
+}
+
+function notFounded(): never {
+  throw new SkepError('Unavailable', 'it was not installed, because the first server failed');
+}
+
+/** The key is on the founder before anything pins it. A run that was cut has left one, and its uploads fit only that. */
+async function foundersKey(founder: Visited): Promise<KeyObject> {
+  const kept = await readKey(founder);
+  if (kept?.asymmetricKeyType === 'ed25519' && founder.facts.pinned === '') return kept;
+  const { privateKey } = generateKeyPairSync('ed25519');
+  await writeKey(founder.remote, privateKey);
+  return privateKey;
+}
+
+async function releasesOf(
+  cli: Cli,
+  visits: Visits,
+  { plan, cluster, program }: Survey,
+  newKey: KeyObject | undefined,
+): Promise<ReadonlyMap<Arch | undefined, Release>> {
+  const releases = new Map<Arch | undefined, Release>();
+  // An etcd from the oldest system runs on the newer ones.
+  const fresh = plan.hosts.filter(isNew).toSorted((a, b) => a.facts.libc - b.facts.libc);
+  for (const { destination, facts } of fresh) {
+    const { arch } = facts;
+    if (program === undefined || arch === undefined || releases.has(arch)) continue;
+    cli.note(`Packing Skep ${program.version} for linux-${arch}…`);
+    const { remote } = cluster?.server.facts.arch === arch ? cluster.server : await visits.visit(destination);
+    const make = (): Promise<Release> =>
+      makeRelease(cli, program, { arch, etcdFrom: remote, key: newKey ?? cluster?.key });
+    releases.set(arch, await patiently(cli, cli.note, make));
+  }
+  return releases;
+}
+
+/** install.sh asks only its own agent. Here the cluster must say that the host is a cell, and votes if it should. */
+async function awaitArrival(cli: Cli, { server }: Door, host: HostPlan, tell: Tell): Promise<void> {
+  const { clock } = cli.io;
+  const until = clock.monotonic() + arriveDeadlineMs;
+  const lack = async (): Promise<string | undefined> => {
+    const { servers } = await statusOf(server);
+    const own = servers.find((one) => one.server === host.name);
+    if (host.role === 'both' && !(own && votes(own))) return 'it does not vote as a server';
+    // A member may be a server without a cell.
+    if (own !== undefined && !isNew(host)) return undefined;
+    return (await cellsOf(server)).present.includes(host.name) ? undefined : 'its cell is not present';
+  };
+  for (;;) {
+    const why = await patiently(cli, tell, lack).catch((error: unknown) => {
+      if (error instanceof SkepError && error.code === 'Internal') return error.message;
+      throw error;
+    });
+    if (why === undefined) return;
+    if (clock.monotonic() > until) {
+      throw new SkepError('Timeout', `Skep is installed, but ${why}`, {
+        hint: 'see why: skep status, and on the host: journalctl -u skep',
+      });
+    }
+    tell('waiting for the cluster to see it');
+    await clock.sleep(pollMs, cli.signal);
+  }
+}

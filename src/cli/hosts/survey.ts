@@ -1,0 +1,208 @@
+/** The first half of `skep host add`: looks at all hosts and at the cluster, and makes the plan. It changes nothing. */
+import type { KeyObject } from 'node:crypto';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { plural } from '../../base/core/text.ts';
+import { isLoopback, splitPort } from '../../model/address.ts';
+import type { Cli } from '../cli.ts';
+import { escapeLines, escapeText } from '../core/escape.ts';
+import { doorOf, votes } from './core/facts.ts';
+import {
+  type AddPlan,
+  type ClusterNow,
+  installWords,
+  isNew,
+  planHosts,
+  type Refusal,
+  refusalsOf,
+  type Wishes,
+} from './core/plan.ts';
+import { checkScript } from './core/scripts.ts';
+import { awaitInstaller } from './install.ts';
+import {
+  cellsOf,
+  fromAny,
+  pinnedKeyOn,
+  serverLogins,
+  statusOf,
+  type Visited,
+  type Visits,
+} from './members.ts';
+import { installerOf, ownProgram, type Program, programOfHost } from './release.ts';
+
+/** sshd drops logins when more than ten wait, and a jump host sees them all. */
+const hostsAtOnce = 8;
+
+export interface AddWishes extends Wishes {
+  readonly destinations: readonly string[];
+  readonly isNew: boolean;
+  readonly via: string | undefined;
+}
+
+export interface Existing extends ClusterNow {
+  readonly server: Visited;
+  /** What new hosts join: `HOST:PORT`. */
+  readonly join: string;
+  /** Undefined: its releases are signed by somebody's own key, or by none. */
+  readonly key: KeyObject | undefined;
+}
+
+export interface Survey {
+  readonly plan: AddPlan;
+  readonly cluster: Existing | undefined;
+  /** Undefined: no host needs it. */
+  readonly program: Program | undefined;
+}
+
+/** Runs `work` for a few hosts at a time. Returns why it failed for which. */
+export async function forHosts<T extends { readonly destination: string }>(
+  cli: Cli,
+  hosts: readonly T[],
+  work: (host: T) => Promise<void>,
+): Promise<Refusal[]> {
+  const failed = new Map<T, SkepError>();
+  const waiting = hosts.values();
+  async function worker(): Promise<void> {
+    for (const host of waiting) {
+      await work(host).catch((error: unknown) => {
+        failed.set(host, error instanceof SkepError ? error : new SkepError('Internal', messageOf(error)));
+      });
+    }
+  }
+  await Promise.all(Array.from({ length: hostsAtOnce }, worker));
+  cli.signal.throwIfAborted();
+  return hosts.flatMap((host) => {
+    const error = failed.get(host);
+    return error === undefined ? [] : [{ destination: host.destination, error }];
+  });
+}
+
+export function printRefusals(cli: Cli, refusals: readonly Refusal[]): void {
+  for (const { destination, error } of refusals) {
+    cli.warn(`${escapeText(destination)}: ${escapeLines(error.message).replaceAll('\n', '\n  ')}`);
+    if (error.hint !== undefined) cli.warn(`  hint: ${escapeLines(error.hint)}`);
+  }
+}
+
+function stopAt(cli: Cli, refusals: readonly Refusal[]): void {
+  const [first] = refusals;
+  if (first === undefined) return;
+  printRefusals(cli, refusals);
+  throw new SkepError(
+    first.error.code,
+    `${plural(refusals.length, 'host')} cannot be added, so nothing was changed`,
+  );
+}
+
+export async function survey(cli: Cli, visits: Visits, wishes: AddWishes): Promise<Survey> {
+  cli.note(`Checking ${plural(wishes.destinations.length, 'host')}…`);
+  const named = wishes.destinations.map((destination) => ({ destination }));
+  const closed = await forHosts(cli, named, async ({ destination }) => {
+    const host = await visits.visit(destination);
+    if (!host.facts.isRunning) return;
+    cli.note(`${destination}: waiting for the install.sh of an earlier run`);
+    await awaitInstaller(cli, host.remote, () => undefined);
+    await visits.revisit(host);
+  });
+  const open = wishes.destinations.filter((one) => !closed.some(({ destination }) => destination === one));
+  const hosts = await Promise.all(open.map((destination) => visits.visit(destination)));
+  const clusterId = await clusterIdOf(cli, visits, hosts, wishes);
+  stopAt(cli, [...closed, ...refusalsOf(hosts, clusterId, wishes)]);
+  const cluster = clusterId === undefined ? undefined : await existing(cli, visits, clusterId, hosts, wishes);
+  const plan = planHosts(hosts, cluster, wishes);
+  const fresh = plan.hosts.filter(isNew);
+  if (fresh.length === 0) return { plan, cluster, program: undefined };
+  if (cluster !== undefined && isLoopback(cluster.door)) {
+    throw new SkepError(
+      'InvalidStateTransition',
+      `the cluster listens only on ${cluster.door}, so no host can join it`,
+      {
+        hint: 'make a new cluster with --new',
+      },
+    );
+  }
+  const program = await (cluster === undefined
+    ? ownProgram(cli)
+    : programOfHost(cluster.server.remote, cluster.server.facts.release));
+  const unfit = await forHosts(cli, fresh, async (host) => {
+    const { remote } = await visits.visit(host.destination);
+    const script = checkScript(installWords(host, cluster?.join));
+    const { code, stderr } = await remote.run(script, { input: installerOf(program) });
+    if (code !== 0)
+      throw new SkepError(
+        'InvalidStateTransition',
+        stderr
+          .trim()
+          .replace(/^install\.sh: /, '')
+          .replace('--advertise-addr', '--address HOST=IP'),
+      );
+  });
+  stopAt(cli, unfit);
+  return { plan, cluster, program };
+}
+
+/** The current cluster. Without one, that which a named host is in: so a run that was cut continues. */
+async function clusterIdOf(
+  cli: Cli,
+  visits: Visits,
+  hosts: readonly Visited[],
+  { isNew, via }: AddWishes,
+): Promise<string | undefined> {
+  if (!isNew && cli.context !== undefined) return cli.context.context.clusterId;
+  if (!isNew && 'socketPath' in cli.address)
+    return (await cli.client.call('status', {}, { signal: cli.signal })).clusterId;
+  if (via === undefined) return hosts.find(({ facts }) => facts.cluster !== '')?.facts.cluster;
+  const { facts } = await visits.visit(via);
+  if (facts.cluster !== '') return facts.cluster;
+  throw new SkepError('InvalidRequest', `${via} is in no cluster`, {
+    field: '--via',
+    hint: 'leave out --via',
+  });
+}
+
+async function existing(
+  cli: Cli,
+  visits: Visits,
+  clusterId: string,
+  hosts: readonly Visited[],
+  wishes: AddWishes,
+): Promise<Existing> {
+  const members = hosts.filter(({ facts }) => facts.cluster === clusterId);
+  const ask = async (server: Visited): Promise<Existing> => {
+    const [{ servers }, cells] = await Promise.all([statusOf(server.remote), cellsOf(server.remote)]);
+    const voters = servers.filter(votes);
+    const own = voters.find((one) => one.server === server.facts.name) ?? voters[0];
+    if (own === undefined) throw new Error('no server leads');
+    const names = servers.map((one) => one.server);
+    return {
+      id: clusterId,
+      servers: names,
+      hosts: [...new Set([...names, ...cells.present, ...cells.away])],
+      door: splitPort(doorOf(own))?.host ?? '',
+      join: doorOf(own),
+      server,
+      key: await pinnedKeyOn(server),
+    };
+  };
+  const user = /^(?:ssh:\/\/)?(.*@)/.exec(wishes.destinations[0] ?? '')?.[1] ?? '';
+  const isCurrent = !wishes.isNew && (cli.context !== undefined || 'socketPath' in cli.address);
+  const destinations =
+    wishes.via === undefined
+      ? [
+          ...members.map(({ destination }) => destination),
+          ...(isCurrent ? await serverLogins(cli, clusterId, user) : []),
+        ]
+      : [wishes.via];
+  const none = `new hosts get their release from a server of cluster ${clusterId}, and none answers over ssh`;
+  const hint = 'name one with --via USER@HOST, or make another cluster with --new';
+  const found = await fromAny(cli, visits, { clusterId, destinations, none, hint, ask });
+  if (found.key !== undefined || found.server.facts.pinned === '') return found;
+  // A cell that became a server by itself has no copy of the key.
+  for (const destination of destinations) {
+    const key = await visits.visit(destination).then(
+      (host) => (host.facts.pinned === found.server.facts.pinned ? pinnedKeyOn(host) : undefined),
+      () => undefined,
+    );
+    if (key !== undefined) return { ...found, key };
+  }
+  return found;
+}

@@ -1,0 +1,91 @@
+/** `skep rehearsal`: the reports of rehearsals and drills, and the copies that still run. */
+
+import { Command } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Rehearsal } from '../../model/rehearsal.ts';
+import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { formatAge } from '../core/format.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { confirm } from '../prompt.ts';
+import { printReport, watch } from './rehearse.ts';
+
+const manual = `
+'skep up --rehearse' and 'skep volume backup VOLUME --drill' begin one. The name of an
+application stands for its newest rehearsal.
+
+Examples:
+  $ skep rehearsal ls
+  $ skep rehearsal show shop
+  $ skep rehearsal rm shop-rehearsal-k3x9f`;
+
+const nameArgument = ['<name>', 'a rehearsal from `skep rehearsal ls`, or an application'] as const;
+
+export function rehearsalCommand(host: Host): Command {
+  const ls: Command = new Command('ls')
+    .summary('list rehearsals and drills')
+    .description('Lists rehearsals and drills, the newest first.')
+    .argument('[application]', 'only those of this application')
+    .action((domain: string | undefined) => runCli(host, ls, (cli) => list(cli, domain)));
+  const show: Command = new Command('show')
+    .summary('print the report of one')
+    .description('Prints the report of a rehearsal or a drill, or how far it is.')
+    .argument(...nameArgument)
+    .action((name: string) => runCli(host, show, (cli) => showOne(cli, name)));
+  const rm: Command = new Command('rm')
+    .summary('end one, and remove its copy')
+    .description('Cancels a rehearsal or a drill, or removes a copy that was kept. The report stays.')
+    .argument(...nameArgument)
+    .action((name: string) => runCli(host, rm, (cli) => remove(cli, name)));
+  const command = new Command('rehearsal')
+    .summary('list, show and end rehearsals and drills')
+    .description('Lists, shows and ends rehearsals of updates and drills of backups.')
+    .usage('COMMAND [OPTIONS]')
+    .addHelpText('after', manual);
+  for (const one of [ls, show, rm]) command.addCommand(withGlobals(one));
+  return command;
+}
+
+async function find({ client, signal }: Cli, name: string): Promise<Rehearsal> {
+  const { rows } = await client.call('listRehearsals', { query: {} }, { signal });
+  const found = rows.find((one) => one.name === name) ?? rows.find(({ application }) => application === name);
+  if (found !== undefined) return found;
+  throw new SkepError('ResourceNotFound', `there is no rehearsal "${name}"`, { hint: 'skep rehearsal ls' });
+}
+
+async function showOne(cli: Cli, name: string): Promise<undefined> {
+  await printReport(cli, await find(cli, name));
+  return undefined;
+}
+
+async function list(cli: Cli, domain: string | undefined): Promise<undefined> {
+  const { rows } = await cli.client.call('listRehearsals', { query: { domain } }, { signal: cli.signal });
+  const now = cli.io.clock.now();
+  await printListing<Rehearsal>(cli, {
+    columns: [
+      { title: 'NAME', cell: ({ name }) => name },
+      { title: 'FOR', cell: ({ purpose }) => purpose },
+      { title: 'RESULT', cell: ({ result }) => result?.outcome ?? '' },
+      { title: 'COPY', cell: ({ phase }) => (phase === 'over' ? 'removed' : phase) },
+      { title: 'BY', wideOnly: true, cell: ({ by }) => by },
+      { title: 'AGE', align: 'right', cell: ({ at }) => formatAge(at, now) },
+      { title: 'WHY', cell: ({ result }) => (result?.outcome === 'passed' ? '' : (result?.text ?? '')) },
+    ],
+    rows,
+    nameOf: ({ name }) => name,
+    none: 'There is no rehearsal yet: skep up --rehearse',
+  });
+  return undefined;
+}
+
+async function remove(cli: Cli, typed: string): Promise<undefined> {
+  const { name: id, application: name, phase } = await find(cli, typed);
+  if (phase !== 'over') await confirm(cli, escapeText(`End ${id}, and delete its copy of the data?`));
+  const ending = await cli.client.call('endRehearsal', { params: { name, id } }, { signal: cli.signal });
+  const ended = await watch(cli, ending);
+  if (isData(cli)) await printData(cli, ended);
+  for (const note of ended.notes.slice(ending.notes.length)) cli.warn(escapeText(`Warning: ${note}.`));
+  cli.note(`The copy ${id} is removed.`);
+  return undefined;
+}

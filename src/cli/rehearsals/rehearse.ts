@@ -1,0 +1,107 @@
+/** Shows the plan of a rehearsal or a drill, asks, and watches it until its end. The cluster does the work. */
+
+import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
+import { rehearsalNoun } from '../../api/rehearsals/rehearsal-text.ts';
+import type { CallLimits } from '../../client/client.ts';
+import type { Rehearsal } from '../../model/rehearsal.ts';
+import type { Wish } from '../applications/apply.ts';
+import { type Cli, isData, printData } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { whileAnswering } from '../feeds.ts';
+import { follow } from '../follow.ts';
+import { confirm } from '../prompt.ts';
+import { timeText } from '../volumes/new-data.ts';
+import { planLines, progressLines, reportLines } from './report.ts';
+
+/** The server asks registries, and the cells measure the volumes. */
+const deadlineMs = 180_000;
+
+export interface RehearseFlags {
+  readonly plan?: boolean;
+  readonly detach?: boolean;
+  readonly timeout?: number;
+  readonly keep?: number | undefined;
+  readonly pauseLimit?: number | undefined;
+}
+
+interface Calls {
+  plan(limits: CallLimits): Promise<RehearsalPlan>;
+  start(limits: CallLimits): Promise<Rehearsal>;
+}
+
+/** Returns the exit status. */
+export function rehearseWish(cli: Cli, name: string, wish: Wish, flags: RehearseFlags): Promise<number> {
+  const input = { params: { name }, body: { ...wish, keepMs: flags.keep, pauseLimitMs: flags.pauseLimit } };
+  return rehearse(cli, flags, {
+    plan: (limits) => cli.client.call('planRehearsal', input, limits),
+    start: (limits) => cli.client.call('startRehearsal', input, limits),
+  });
+}
+
+/** Returns the exit status. */
+export async function rehearse(cli: Cli, flags: RehearseFlags, calls: Calls): Promise<number> {
+  const plan = await whileAnswering(cli, 'Measuring the volumes', ({ signal }) =>
+    calls.plan({ signal, deadlineMs }),
+  );
+  const lines = planLines(plan).map(escapeText);
+  if (flags.plan === true) {
+    if (isData(cli)) await printData(cli, plan);
+    else for (const line of lines) cli.print(line);
+    return exitCodes.done;
+  }
+  for (const line of lines) cli.note(line);
+  await confirm(cli, 'Begin?');
+  const begun = await whileAnswering(cli, 'Beginning', ({ signal }) => calls.start({ signal, deadlineMs }));
+  if (flags.detach === true) {
+    if (isData(cli)) await printData(cli, begun);
+    else cli.print(begun.name);
+    cli.note(`The cluster continues. To see how far it is: skep rehearsal show ${begun.name}`);
+    return exitCodes.done;
+  }
+  const ended = await watch(cli, begun, flags.timeout);
+  await printReport(cli, ended);
+  return ended.result?.outcome === 'passed' ? exitCodes.done : exitCodes.failed;
+}
+
+/** Until the copy is kept or removed. */
+export function watch(cli: Cli, rehearsal: Rehearsal, timeoutMs?: number): Promise<Rehearsal> {
+  const { name: id, application: name } = rehearsal;
+  const linesOf = (now: Rehearsal): string[] =>
+    [
+      ...progressLines(now),
+      ...(now.phase === 'watching' ? ['Watching whether all stay healthy'] : []),
+      ...(now.phase === 'removing' ? ['Removing the copy'] : []),
+    ].map(escapeText);
+  const told = new Set(linesOf(rehearsal));
+  return follow(cli, {
+    what: `the ${rehearsalNoun(rehearsal)}`,
+    howToWatch: `skep rehearsal show ${id}`,
+    afterInterrupt: `To end it now: skep rehearsal rm ${id}`,
+    ...(timeoutMs !== undefined && { timeoutMs }),
+    everyMs: 400,
+    ask: () => cli.client.call('getRehearsal', { params: { name, id } }, { signal: cli.signal }),
+    isDone: ({ phase }) => phase === 'kept' || phase === 'over',
+    lines: linesOf,
+    // The report has the last state of each line.
+    news: (now) => (now.result ? [] : linesOf(now).filter((line) => !told.has(line) && told.add(line))),
+  });
+}
+
+export async function printReport(cli: Cli, rehearsal: Rehearsal): Promise<void> {
+  const { name, phase, since, keepMs = 0, services } = rehearsal;
+  if (isData(cli)) await printData(cli, rehearsal);
+  else if (cli.format === 'name') cli.print(name);
+  else for (const line of reportLines(rehearsal)) cli.print(escapeText(line));
+  if (phase === 'over') cli.note('The copy is removed. The real services and their data were not changed.');
+  if (phase !== 'kept') return;
+  const { guid = 'LRP' } = services.find(({ state, goal }) => state === 'done' && goal !== 'completed') ?? {};
+  cli.note(`The copy stays until ${timeText(cli, since + keepMs)}:`);
+  for (const command of [
+    `exec -it ${guid} sh`,
+    `forward ${guid} PORT`,
+    `logs --app ${name}`,
+    `rehearsal rm ${name}`,
+  ])
+    cli.note(`  skep ${command}`);
+}

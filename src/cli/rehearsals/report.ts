@@ -1,0 +1,86 @@
+/** The plan and the report of a rehearsal, as lines. They are not escaped yet. */
+
+import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
+import { outcomeWords, rehearsalNoun } from '../../api/rehearsals/rehearsal-text.ts';
+import { sizeText } from '../../api/volumes/volume-text.ts';
+import type { CopiedVolume, Rehearsal, RehearsedService } from '../../model/rehearsal.ts';
+import { formatDuration } from '../core/format.ts';
+
+const tookText = (ms: number): string => (ms < 60_000 ? `${(ms / 1_000).toFixed(1)}s` : formatDuration(ms));
+
+function sourceText({ from }: Pick<CopiedVolume, 'from'>): string {
+  if (from === undefined) return 'empty, because it holds no data yet';
+  const what = from.backup === undefined ? `a ${from.how}` : `backup ${from.backup.id}`;
+  return `${what} of ${sizeText(from.bytes)} on ${from.cellId}`;
+}
+
+export function planLines(plan: RehearsalPlan): string[] {
+  const { application, services, volumes, room, pauses, pauseLimitMs, lastPauseMs, notes } = plan;
+  const last = lastPauseMs === undefined ? '' : ` (last time ${tookText(lastPauseMs)})`;
+  return [
+    `A copy of ${application} runs, and reaches only its own services:`,
+    ...services.map(
+      ({ name, image, instances }) =>
+        `  service ${name}: ${image}${instances > 1 ? `, ${instances} instances` : ''}`,
+    ),
+    ...volumes.map((one) => `  volume ${one.name}: ${sourceText(one)}`),
+    ...room.map(({ cellId, neededBytes, freeBytes }) => {
+      const needed = neededBytes === 0 ? 'only what changes after the snapshot' : sizeText(neededBytes);
+      return `Room on ${cellId}: ${needed}, of ${sizeText(freeBytes)} that are free.`;
+    }),
+    pauses.length === 0
+      ? 'Pause: none.'
+      : `Pause: ${pauses.join(', ')}, for at most ${formatDuration(pauseLimitMs)}${last}. Connections wait, and stay open.`,
+    ...notes.map((note) => `Note: ${note}.`),
+  ];
+}
+
+const doneWords = { completed: 'completed in', healthy: 'healthy after', running: 'runs after' } as const;
+
+function serviceText({ state, goal, since, tookMs = 0, text }: RehearsedService): string {
+  switch (state) {
+    case 'waiting':
+      return 'waits';
+    case 'going':
+      return goal === 'completed' ? 'runs' : 'starts';
+    case 'done':
+      return `${doneWords[goal]} ${tookText(tookMs)}${goal === 'running' ? '; it names no health check' : ''}`;
+    case 'failed':
+      return `FAILED after ${tookText(tookMs)}: ${text}`;
+    case 'skipped':
+      return since === undefined ? 'not started' : 'not judged';
+  }
+}
+
+function volumeText(volume: CopiedVolume, { phase }: Rehearsal): string {
+  const { from, isFilled, pauseMs, set } = volume;
+  if (from === undefined || isFilled)
+    return `${sourceText(volume)}${pauseMs ? `, with a pause of ${tookText(pauseMs)}` : ''}`;
+  if (phase !== 'copying' && phase !== 'preparing') return 'not copied';
+  return set === undefined ? 'waits' : `gets ${sourceText(volume)}`;
+}
+
+/** One line for each volume and service. */
+export function progressLines(rehearsal: Rehearsal): string[] {
+  const rows = [
+    ...rehearsal.volumes.map((one) => [`volume ${one.name}`, volumeText(one, rehearsal)] as const),
+    ...rehearsal.services.map((one) => [one.name, serviceText(one)] as const),
+  ];
+  const width = Math.max(0, ...rows.map(([name]) => name.length));
+  return rows.map(([name, text]) => `${name.padEnd(width)}  ${text}`);
+}
+
+export function reportLines(rehearsal: Rehearsal): string[] {
+  const { name, services, notes, result } = rehearsal;
+  const what = `The ${rehearsalNoun(rehearsal)} ${name}`;
+  return [
+    ...progressLines(rehearsal),
+    ...services.flatMap(({ name: own, log = [] }) =>
+      log.length === 0 ? [] : ['', `The last lines of ${own}:`, ...log.map((line) => `  ${line}`), ''],
+    ),
+    ...notes.map((note) => `Note: ${note}.`),
+    result === undefined
+      ? `${what} is in progress.`
+      : `${what} ${outcomeWords[result.outcome]}: ${result.text}`,
+  ];
+}

@@ -1,0 +1,38 @@
+/** `skep volume backup VOLUME --drill`: tries the newest backup now, or sets when that happens. */
+
+import { SkepError } from '../../base/core/errors.ts';
+import { type Cli, isData, printData } from '../cli.ts';
+import { rehearse } from '../rehearsals/rehearse.ts';
+import { findVolume } from './find.ts';
+import { timeText } from './new-data.ts';
+
+interface DrillFlags {
+  readonly schedule?: string | undefined;
+  readonly timeZone?: string | undefined;
+  readonly detach?: boolean;
+}
+
+/** @param hasOthers a flag names a setting of the backups */
+export async function drill(cli: Cli, text: string, flags: DrillFlags, hasOthers: boolean) {
+  const { client, signal } = cli;
+  const { schedule, timeZone } = flags;
+  if (hasOthers || (timeZone !== undefined && schedule === undefined))
+    throw new SkepError('InvalidRequest', '--drill changes no setting of the backups', {
+      hint: 'it takes only -d, or --schedule with --time-zone for the drills themselves',
+    });
+  const { domain, name, ...volume } = await findVolume(cli, text);
+  const params = { domain, name };
+  if (schedule === undefined)
+    return await rehearse(cli, flags, {
+      plan: (limits) => client.call('planDrill', { params }, limits),
+      start: (limits) => client.call('startDrill', { params }, limits),
+    });
+  const set = await client.call('setDrill', { params, body: { schedule, timeZone } }, { signal });
+  if (isData(cli)) await printData(cli, set);
+  cli.note(
+    set.nextAt === undefined
+      ? `Skep begins no drills of ${volume.text} by itself.`
+      : `The next drill of ${volume.text} is due at ${timeText(cli, set.nextAt)}. The backups keep their schedule.`,
+  );
+  return undefined;
+}

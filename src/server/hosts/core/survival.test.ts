@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest';
+import { type HostFacts, survivalOf } from './survival.ts';
+
+/** A capital letter is a server that is silent. */
+const voters = (names: string) =>
+  names.split('').map((name) => ({ server: name.toLowerCase(), isReachable: name === name.toLowerCase() }));
+const edge = { isEdge: false, others: 0, held: [], hasPublicAddress: false };
+const of = (more: Partial<HostFacts>) =>
+  survivalOf({ host: 'a', voters: voters('abc'), stayers: [], edge, ...more });
+const risks = (more: Partial<HostFacts>): string =>
+  of(more)
+    .risks.map(({ text }) => text)
+    .join();
+
+test.each([
+  ['abc', /^$/],
+  ['Abc', /^$/],
+  ['bC', /^$/],
+  ['abcdE', /^$/],
+  ['a', /the only server/],
+  ['ab', /one of only two servers/],
+  ['abC', /no majority without it and c/],
+  ['abcDE', /no majority without it and d, e/],
+])('the servers %s without a', (names, said) => {
+  expect(risks({ voters: voters(names) })).toMatch(said);
+});
+
+test('an LRP that cannot move runs with fewer instances, pauses for its volume, or forbids the reboot', () => {
+  const stayer = { here: 1, elsewhere: 0, volumes: [], why: 'no room' };
+  const found = of({
+    stayers: [
+      { ...stayer, guid: 'web', elsewhere: 2 },
+      { ...stayer, guid: 'replicas', elsewhere: 1, volumes: ['data.0'] },
+      { ...stayer, guid: 'db', volumes: ['data'] },
+      { ...stayer, guid: 'big' },
+    ],
+  });
+  expect(found.notes).toEqual([
+    'web runs with 2 of 3 instances meanwhile',
+    'replicas runs with 1 of 2 instances meanwhile',
+  ]);
+  expect(found.pauses).toEqual([{ guid: 'db', volumes: ['data'] }]);
+  expect(found.risks.map(({ text }) => text)).toEqual([
+    'big would be down, because it finds no other place (no room)',
+  ]);
+});
+
+test.each([
+  [{ isEdge: true }, /no route would answer/],
+  [{ isEdge: true, others: 1 }, /^$/],
+  [{ isEdge: true, others: 1, held: [{ address: '10.0.0.9', hasHeir: true }] }, /^$/],
+  [{ isEdge: true, others: 1, held: [{ address: '10.0.0.9', hasHeir: false }] }, /public address 10.0.0.9/],
+])('an edge host: %j', (change, said) => {
+  expect(risks({ edge: { ...edge, ...change } })).toMatch(said);
+});

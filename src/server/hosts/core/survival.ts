@@ -1,0 +1,90 @@
+/** What survives while one host is off: the majority of the servers, each LRP, and the routes. */
+import type { Obstacle, RebootPlan } from '../../../api/hosts/upkeep-routes.ts';
+import { plural, someOf } from '../../../base/core/text.ts';
+import { majorityOf, type Voter } from '../../../model/quorum.ts';
+
+/** An LRP with ready instances on the host that find no other place. */
+export interface Stayer {
+  readonly guid: string;
+  readonly here: number;
+  /** Its instances that are ready on other hosts, or will be. */
+  readonly elsewhere: number;
+  /** Those of its volumes whose home the host is. */
+  readonly volumes: readonly string[];
+  /** Why they cannot move. */
+  readonly why: string;
+}
+
+export interface EdgeFacts {
+  /** The host serves routes. */
+  readonly isEdge: boolean;
+  /** How many other edge hosts are present. */
+  readonly others: number;
+  /** The public addresses that it holds, and whether another host is ready for each. */
+  readonly held: readonly { readonly address: string; readonly hasHeir: boolean }[];
+  readonly hasPublicAddress: boolean;
+}
+
+export interface HostFacts {
+  readonly host: string;
+  readonly voters: readonly Voter[];
+  readonly stayers: readonly Stayer[];
+  readonly edge: EdgeFacts;
+}
+
+export function survivalOf({
+  host,
+  voters,
+  stayers,
+  edge,
+}: HostFacts): Pick<RebootPlan, 'risks' | 'pauses' | 'notes'> {
+  const { thinner = [], paused = [], down = [] } = Object.groupBy(stayers, fateOf);
+  return {
+    risks: [...majorityRisks(host, voters), ...down.map(downRisk), ...edgeRisks(host, edge)],
+    pauses: paused.map(({ guid, volumes }) => ({ guid, volumes: [...volumes] })),
+    notes: [
+      ...thinner.map(
+        ({ guid, here, elsewhere }) =>
+          `${guid} runs with ${elsewhere} of ${plural(here + elsewhere, 'instance')} meanwhile`,
+      ),
+      ...(edge.isEdge && edge.others > 0 && !edge.hasPublicAddress
+        ? ['it is an edge host: clients that use its address get no answer meanwhile']
+        : []),
+    ],
+  };
+}
+
+const fateOf = ({ elsewhere, volumes }: Stayer) =>
+  elsewhere > 0 ? 'thinner' : volumes.length > 0 ? 'paused' : 'down';
+
+const downRisk = ({ guid, why }: Stayer): Obstacle => ({
+  text: `${guid} would be down, because it finds no other place (${why})`,
+  hint: 'make room on another host',
+});
+
+function majorityRisks(host: string, voters: readonly Voter[]): Obstacle[] {
+  if (!voters.some(({ server }) => server === host)) return [];
+  const others = voters.filter(({ server }) => server !== host);
+  const silent = others.filter(({ isReachable }) => !isReachable).map(({ server }) => server);
+  if (others.length - silent.length >= majorityOf(voters.length)) return [];
+  const effect = 'so nothing could be changed or replaced until it is back';
+  if (voters.length > 2) {
+    const text = `the servers would have no majority without it and ${someOf(silent, 3)}, ${effect}`;
+    return [{ text, hint: 'bring the silent servers back first: skep server ls' }];
+  }
+  const text = `it is ${others.length === 0 ? 'the only server' : 'one of only two servers'}, ${effect}`;
+  return [{ text, hint: 'a cluster with three servers survives a reboot' }];
+}
+
+export function edgeRisks(host: string, { isEdge, others, held }: EdgeFacts): Obstacle[] {
+  if (isEdge && others === 0) {
+    const text = 'no other edge host is present, so no route would answer';
+    return [{ text, hint: `add one: skep route edge ${host} OTHER` }];
+  }
+  return held
+    .filter(({ hasHeir }) => !hasHeir)
+    .map(({ address }) => ({
+      text: `no other host is ready to take the public address ${address}`,
+      hint: 'see why: skep address ls',
+    }));
+}

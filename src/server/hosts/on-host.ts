@@ -1,0 +1,133 @@
+/** What a host holds, read from the state: what leaves it in a drain, what stays, and what its clients need. */
+import type { Plan } from '../../api/status/plan-shapes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import { requestWaitMsOf } from '../../model/cell-spec.ts';
+import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
+import { troubleOf } from '../../model/trouble.ts';
+import { volumesOf, volumeText } from '../../model/volume-use.ts';
+import { lrpOf, runsOnce } from '../../store/core/definitions.ts';
+import { edgeHosts } from '../../store/core/edge-hosts.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ActualRef, ClusterState } from '../../store/core/state.ts';
+import { volumeOf, volumesOn } from '../../store/core/volumes.ts';
+import { askCell } from '../ask-cell.ts';
+import { type ApiContext, type Call, currentState } from '../context.ts';
+import { crashWords } from '../lrps/unwell.ts';
+import { addressViews } from '../routes/addresses.ts';
+import type { EdgeFacts, Stayer } from './core/survival.ts';
+
+/** Throws `Unavailable` while this server's copy is old, because that may miss work or a volume on the host. */
+export async function upkeepState(context: ApiContext, { signal }: Call): Promise<ClusterState> {
+  await context.replica.untilCurrent();
+  const state = await currentState(context, signal);
+  const { staleReason } = context.replica;
+  if (staleReason) throw new SkepError('Unavailable', staleReason, { hint: 'see skep status' });
+  refuseOlderHosts(state, capabilities.upkeep);
+  return state;
+}
+
+const isReady = (lrp: ActualLrp | undefined): lrp is ActualLrp =>
+  lrp?.state === 'RUNNING' && lrp.routable && lrp.retire === undefined;
+
+interface Held {
+  readonly record: ActualLrp;
+  /** Why it finds no other place. Undefined: it leaves by itself. */
+  readonly staysFor: string | undefined;
+  /** How far it is with that, such as `web/0 is stopping`. */
+  readonly text: string;
+}
+
+/** @param unplaced of the plan of a drain that has not begun */
+export function heldOn(state: ClusterState, host: CellId, unplaced: Plan['unplaced'] = []): Held[] {
+  const refusals = new Map(unplaced.map((one) => [instanceName(one.guid, one.index), one.refusal.message]));
+  return [...(state.claimsByCell.get(host)?.values() ?? [])].map((claim) => {
+    const record = claim.record.value;
+    const name = instanceName(record.guid, record.index);
+    const { staysFor = refusals.get(name), doing } = progressOf(state, claim, record);
+    return { record, staysFor, text: `${name} ${doing}` };
+  });
+}
+
+function progressOf(
+  state: ClusterState,
+  { guid, index, slot }: ActualRef,
+  record: ActualLrp,
+): { staysFor?: string; doing: string } {
+  if (record.retire !== undefined) return { doing: 'is stopping' };
+  if (state.everyCellLrps.has(guid)) return { staysFor: 'it belongs to its cell', doing: 'stops last' };
+  if (runsOnce(state, record)) return { doing: 'runs to its end' };
+  const ordinary = slot === 'ordinary' ? undefined : state.actual.get(guid)?.get(index)?.ordinary?.value;
+  if (ordinary === undefined) return { doing: 'has not begun to move' };
+  const [trouble, refusal] = [troubleOf({ ordinary }), ordinary.placementError?.message];
+  if (trouble === 'unplaced' && refusal !== undefined)
+    return { staysFor: refusal, doing: `finds no other place (${refusal})` };
+  if (trouble === 'crashed') return { doing: `has a replacement that crashes (${crashWords(ordinary)})` };
+  return { doing: ordinary.cellId === undefined ? 'waits for a place' : `moves to ${ordinary.cellId}` };
+}
+
+/** An instance that is not ready serves nobody, so nobody misses it. */
+export function stayersOf(state: ClusterState, host: CellId, held: readonly Held[]): Stayer[] {
+  const ready = held.filter(({ record }) => isReady(record));
+  return [...Map.groupBy(ready, ({ record }) => record.guid)].flatMap(([guid, all]) => {
+    const staying = all.filter(({ staysFor }) => staysFor !== undefined);
+    const why = staying[0]?.staysFor;
+    if (why === undefined) return [];
+    const volumes = [...new Set(staying.flatMap(({ record }) => volumesAt(state, host, record)))];
+    const elsewhere = all.length - staying.length + readyElsewhere(state, host, guid);
+    return [{ guid, here: staying.length, elsewhere, volumes, why }];
+  });
+}
+
+function volumesAt(state: ClusterState, host: CellId, record: ActualLrp): string[] {
+  const lrp = lrpOf(state, record);
+  const uses = lrp === undefined ? [] : volumesOf(lrp, record);
+  return uses.filter((use) => volumeOf(state, use)?.home === host).map(volumeText);
+}
+
+function readyElsewhere(state: ClusterState, host: CellId, guid: ProcessGuid): number {
+  const counts = (lrp: ActualLrp | undefined): boolean =>
+    isReady(lrp) && lrp.cellId !== undefined && lrp.cellId !== host && state.cells.has(lrp.cellId);
+  let count = 0;
+  for (const { ordinary, evacuating } of state.actual.get(guid)?.values() ?? [])
+    if (counts(ordinary?.value) || counts(evacuating?.value)) count += 1;
+  return count;
+}
+
+export function edgeFactsOf(state: ClusterState, host: CellId): EdgeFacts {
+  const hosts = edgeHosts(state);
+  const addresses = addressViews(state);
+  return {
+    isEdge: state.edge.routes.size > 0 && hosts.includes(host),
+    others: hosts.filter((other) => other !== host && state.cells.has(other)).length,
+    held: addresses
+      .filter(({ holders }) => holders.some((holder) => holder.host === host))
+      .map(({ address, standby }) => ({ address, hasHeir: standby.some((other) => other !== host) })),
+    hasPublicAddress: addresses.length > 0,
+  };
+}
+
+/** Work that nobody may cut short: tasks, and jobs of volumes. A standby copy is simply made again. */
+export function workWaits(state: ClusterState, host: CellId): string[] {
+  const tasks = [...(state.tasksByCell.get(host) ?? [])].map((guid) => `task ${guid} runs to its end`);
+  const jobs = volumesOn(state, host).flatMap((volume) =>
+    volume.job === undefined || volume.job.kind === 'copy'
+      ? []
+      : `the ${volume.job.kind} of volume ${volumeText(volume)} has not ended`,
+  );
+  return [...tasks, ...jobs];
+}
+
+/** The clients of an empty host: its public addresses move first, and then its open requests get their time. */
+export async function clientWaits(context: ApiContext, host: CellId, { signal }: Call): Promise<string[]> {
+  const { state } = context.replica;
+  const { isEdge, held } = edgeFactsOf(state, host);
+  const moving = held.filter(({ hasHeir }) => hasHeir);
+  if (moving.length > 0) return moving.map(({ address }) => `the public address ${address} moves away`);
+  const drain = state.cellSpecs.get(host)?.value.drain;
+  const emptyMs = context.clock.now() - (drain?.doneAt ?? drain?.at ?? 0);
+  if (!isEdge || !state.cells.has(host) || emptyMs >= requestWaitMsOf(state.settings?.value)) return [];
+  const answer = await askCell(context, host, 'requests', {}, signal).catch(() => undefined);
+  return answer?.open.length === 0 ? [] : ['its routes have open requests'];
+}

@@ -1,0 +1,56 @@
+/** The images in use that the cluster would lose with a host. */
+import { askedCopiesMax } from '../../api/images/image-copies.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { inSlices } from '../../base/slices.ts';
+import { newFields } from '../../model/cell.ts';
+import type { CellId } from '../../model/ids.ts';
+import { imagesToRun } from '../../model/image-name.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { askCell } from '../ask-cell.ts';
+import type { ApiContext } from '../context.ts';
+import { askForCopies } from '../images/holders.ts';
+
+const deadlineMs = 8_000;
+
+/** Those of LRPs, also of stopped ones, of schedules, and of tasks that have not begun. */
+function* imagesInUse(state: ClusterState): Generator<void, string[]> {
+  const images = new Set<string>();
+  for (const { value } of state.desired.values()) {
+    if (value.removedAt === undefined) for (const image of imagesToRun(value)) images.add(image);
+    yield;
+  }
+  for (const { value } of state.tasks.values()) {
+    if (value.state === 'PENDING') for (const image of imagesToRun(value)) images.add(image);
+    yield;
+  }
+  for (const { value } of state.schedules.values())
+    if (value.job.kind === 'image') images.add(value.job.task.image);
+  return [...images];
+}
+
+/** No other cell that answers has them, and they came from no registry. Throws when the host does not answer. */
+export async function imagesOnlyOn(
+  context: ApiContext,
+  host: CellId,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const { state } = context.replica;
+  const able = [...state.cells].flatMap(([id, { value }]) => (value.knows?.includes(newFields) ? id : []));
+  if (!able.includes(host)) throw new SkepError('InvalidStateTransition', 'it runs an older release');
+  const others = able.filter((id) => id !== host);
+  const used = await inSlices(imagesInUse(state), context.clock, signal);
+  const only: string[] = [];
+  for (let at = 0; at < used.length; at += askedCopiesMax) {
+    const asked = { images: used.slice(at, at + askedCopiesMax) };
+    const { copies } = await askCell(context, host, 'imageCopies', asked, signal, deadlineMs);
+    const images = copies.map(({ image }) => image);
+    const answers =
+      images.length === 0 ? [] : await askForCopies(context, others, images, signal, deadlineMs);
+    const elsewhere = new Set(answers.flatMap((answer) => answer.copies.map(({ image }) => image)));
+    for (const image of images.filter((one) => !elsewhere.has(one))) {
+      const { held } = await askCell(context, host, 'heldImage', { image }, signal, deadlineMs);
+      if (held?.isFromRegistry !== true) only.push(image);
+    }
+  }
+  return only;
+}

@@ -1,0 +1,29 @@
+/** A reboot or a removal keeps its host drained. If its command has ended early, only this tells of it. */
+import { type FoundProblem, problem } from '../../api/status/problem.ts';
+import type { Drain } from '../../model/cell-spec.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+export function upkeepProblems({ cellSpecs, cells }: ClusterState): FoundProblem[] {
+  return [...cellSpecs.values()].flatMap(({ value: { cellId, drain } }) =>
+    drain?.upkeep === undefined
+      ? []
+      : problem('host.upkeep', {
+          subject: cellId,
+          since: drain.at,
+          ...wordsOf(cellId, drain, cells.has(cellId)),
+        }),
+  );
+}
+
+function wordsOf(host: string, { upkeep, by }: Drain, isPresent: boolean) {
+  if (upkeep?.kind === 'reboot' && !isPresent) {
+    const text = `${host} is not back from its reboot`;
+    return { short: `${host} reboots`, text, hint: 'if that takes too long, look at its console' };
+  }
+  const [noun, verb] = upkeep?.kind === 'reboot' ? ['reboot', 'reboot'] : ['removal', 'rm'];
+  return {
+    short: `${host} is drained for its ${noun}`,
+    text: `${by} has drained ${host} for its ${noun}`,
+    hint: `if that command has ended, finish with skep host ${verb} ${host}, or give up with skep cell undrain ${host}`,
+  };
+}

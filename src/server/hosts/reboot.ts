@@ -1,0 +1,237 @@
+/**
+ * Reboots a host in steps that a client asks for. The drain of its cell holds all progress, so any client can continue.
+ * Each step checks again that the cluster survives without the host.
+ */
+import { rebootObstacles } from '../../api/hosts/reboot-question.ts';
+import type { Obstacle, RebootPlan } from '../../api/hosts/upkeep-routes.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import type { Upkeep } from '../../model/cell-spec.ts';
+import type { EventType } from '../../model/event.ts';
+import type { CellId } from '../../model/ids.ts';
+
+import type { ClusterState } from '../../store/core/state.ts';
+import { askCell } from '../ask-cell.ts';
+import { changeSpec, isKnown } from '../cells/cells.ts';
+import type { ApiContext, Call, Handler } from '../context.ts';
+import { noSuchCell } from '../lookup.ts';
+import { seenServers } from '../quorum/servers.ts';
+import { leavingNotes } from '../volumes/image-data.ts';
+import { survivalOf } from './core/survival.ts';
+import { getHostHealth, votersOf } from './health.ts';
+import { clientWaits, edgeFactsOf, heldOn, stayersOf, upkeepState, workWaits } from './on-host.ts';
+
+/** The host may be busy, and on a slow line. */
+const answerDeadlineMs = 5_000;
+
+const planReboot: Handler<'planReboot'> = async (context, { params: { id } }, call) => {
+  const state = await upkeepState(context, call);
+  if (!isKnown(state, id)) throw noSuchCell(state, id);
+  return await planOf(context, state, id, call);
+};
+
+async function planOf(
+  context: ApiContext,
+  state: ClusterState,
+  host: CellId,
+  call: Call,
+): Promise<RebootPlan> {
+  const { planner, clock } = context;
+  const own = await askHost(context, state, host, call);
+  if (!state.cells.has(host)) return { host, ...own, risks: [], moves: 0, tasks: 0, pauses: [], notes: [] };
+  const plan = await planner?.plan(state, { kind: 'drain', cells: [host] }, clock, call.signal);
+  const held = heldOn(state, host, plan?.unplaced);
+  const { notes, ...survival } = await survivalNow(context, state, host, held, call);
+  const drain = state.cellSpecs.get(host)?.value.drain;
+  const isOthers = drain !== undefined && drain.upkeep?.kind !== 'reboot';
+  const busy: Obstacle = {
+    text: `${drain?.by} is ${drain?.upkeep === undefined ? 'draining' : 'removing'} it`,
+    hint: `wait for that, or end the drain: skep cell undrain ${host}`,
+  };
+  const isBusy = isOthers && (drain.upkeep !== undefined || held.length > 0);
+  const leaving = held.filter(({ staysFor }) => staysFor === undefined).map(({ record }) => record);
+  return {
+    host,
+    ...(isBusy && { refusal: busy }),
+    ...own,
+    ...survival,
+    moves: leaving.length,
+    tasks: state.tasksByCell.get(host)?.size ?? 0,
+    notes: [
+      ...notes,
+      ...leavingNotes(state, leaving),
+      ...(isOthers ? [`it stays drained, as ${drain.by} wants`] : []),
+    ],
+  };
+}
+
+async function survivalNow(
+  context: ApiContext,
+  state: ClusterState,
+  host: CellId,
+  held: ReturnType<typeof heldOn>,
+  call: Call,
+) {
+  const [stayers, edge] = [stayersOf(state, host, held), edgeFactsOf(state, host)];
+  return survivalOf({ host, stayers, edge, voters: await votersOf(context, state, call) });
+}
+
+async function askHost(
+  context: ApiContext,
+  state: ClusterState,
+  host: CellId,
+  { signal }: Call,
+): Promise<Pick<RebootPlan, 'hostBoot' | 'neededFor' | 'refusal'>> {
+  const presence = state.cells.get(host)?.value;
+  if (presence === undefined)
+    return { refusal: { text: 'it is away', hint: 'start it, or mend its network' } };
+  if (!cellKnows(presence, capabilities.reboots))
+    return { refusal: { text: 'it runs an older release', hint: 'upgrade it first: skep upgrade' } };
+  try {
+    const { obstacle, ...answer } = await askCell(context, host, 'reboot', {}, signal, answerDeadlineMs);
+    return { ...answer, ...(obstacle && { refusal: rebootObstacles[obstacle] }) };
+  } catch (error) {
+    signal.throwIfAborted();
+    return { refusal: { text: messageOf(error), hint: `see skep cell show ${host}, then try again` } };
+  }
+}
+
+const undrained: Obstacle = { text: 'somebody has ended its drain', hint: 'see who: skep audit' };
+
+const refusalOf = (host: CellId, { text, hint }: Obstacle): SkepError =>
+  new SkepError('InvalidStateTransition', `${host} is not rebooted: ${text}`, { hint });
+
+const rebootHost: Handler<'rebootHost'> = async (context, { params: { id }, body }, call) => {
+  const state = await upkeepState(context, call);
+  if (!isKnown(state, id)) throw noSuchCell(state, id);
+  const hostBoot = state.cells.get(id)?.value.hostBoot;
+  if (hostBoot !== undefined && hostBoot !== body.hostBoot) return { waitsFor: [] };
+  if (body.step === 'begin') {
+    await begin(context, state, id, body, call);
+    return { waitsFor: ['the drain begins'] };
+  }
+  const drain = state.cellSpecs.get(id)?.value.drain;
+  if (drain === undefined) throw refusalOf(id, undrained);
+  if (!state.cells.has(id))
+    return { waitsFor: drain.upkeep?.orderedAt === undefined ? ['its agent does not answer'] : [] };
+  const waitsFor = await empty(context, state, id, body.anyway, call);
+  if (waitsFor.length === 0 && body.step === 'reboot') await order(context, id, body.hostBoot, call);
+  return { waitsFor };
+};
+
+async function begin(
+  context: ApiContext,
+  state: ClusterState,
+  host: CellId,
+  { hostBoot, anyway }: { readonly hostBoot: string; readonly anyway: boolean },
+  call: Call,
+): Promise<void> {
+  const { refusal, risks } = await planOf(context, state, host, call);
+  const obstacle = refusal ?? otherReboot(context.replica.state, host) ?? (anyway ? undefined : risks[0]);
+  if (obstacle !== undefined) throw refusalOf(host, obstacle);
+  await drainFor(context, host, { kind: 'reboot', hostBoot }, call);
+}
+
+function otherReboot({ cellSpecs }: ClusterState, host: CellId): Obstacle | undefined {
+  for (const { value } of cellSpecs.values()) {
+    if (value.cellId === host || value.drain?.upkeep?.kind !== 'reboot') continue;
+    return {
+      text: `the reboot of ${value.cellId} by ${value.drain.by} has not ended`,
+      hint: `finish it with skep host reboot ${value.cellId}, or give it up with skep cell undrain ${value.cellId}`,
+    };
+  }
+  return undefined;
+}
+
+/** It has no deadline, so it cuts no task short. A reboot leaves the drain of an operator as it is. */
+export async function drainFor(context: ApiContext, host: CellId, upkeep: Upkeep, call: Call): Promise<void> {
+  await changeSpec(context, call, host, (spec) => {
+    if (spec.drain !== undefined && (upkeep.kind === 'reboot' || spec.drain.upkeep?.kind === upkeep.kind))
+      return undefined;
+    const instances = context.replica.state.claimsByCell.get(host)?.size ?? 0;
+    const drain = {
+      by: call.actor,
+      at: context.clock.now(),
+      reason: upkeep.kind,
+      force: false,
+      instances,
+      upkeep,
+    };
+    return {
+      spec: { ...spec, drain },
+      type: 'cell.draining',
+      message: `is being drained for its ${upkeep.kind}`,
+    };
+  });
+}
+
+/** What cannot move stops last, so that its pause is short. Returns what the reboot still waits for. */
+async function empty(
+  context: ApiContext,
+  state: ClusterState,
+  host: CellId,
+  isAnyway: boolean,
+  call: Call,
+): Promise<string[]> {
+  const held = heldOn(state, host);
+  const leaving = held.filter(({ staysFor }) => staysFor === undefined).map(({ text }) => text);
+  const waits = [...leaving, ...workWaits(state, host)];
+  if (waits.length > 0) return waits;
+  const risks = isAnyway ? [] : (await survivalNow(context, state, host, held, call)).risks;
+  if (risks.length > 0) return risks.map(({ text }) => text);
+  if (held.length === 0) return await clientWaits(context, host, call);
+  await note(
+    context,
+    host,
+    { isStopping: true },
+    ['cell.draining', 'stops what cannot move, for its reboot'],
+    call,
+  );
+  return held.map(({ record }) => `${record.guid}/${record.index} is stopping`);
+}
+
+/** Adds to the progress of the reboot, and writes the line of the journal once. */
+async function note(
+  context: ApiContext,
+  host: CellId,
+  more: Pick<Upkeep, 'isStopping' | 'orderedAt'>,
+  [type, message]: readonly [EventType, string],
+  call: Call,
+): Promise<void> {
+  await changeSpec(context, call, host, (spec) => {
+    const { drain } = spec;
+    if (drain === undefined) throw refusalOf(host, undrained);
+    const { upkeep } = drain;
+    if (upkeep === undefined) return more.isStopping ? undefined : { spec, type, message };
+    if (Object.keys(more).every((field) => field in upkeep)) return undefined;
+    return { spec: { ...spec, drain: { ...drain, upkeep: { ...upkeep, ...more } } }, type, message };
+  });
+}
+
+/** The journal says who reboots a host before the host hears of it. */
+async function order(context: ApiContext, host: CellId, hostBoot: string, call: Call): Promise<void> {
+  await note(context, host, { orderedAt: context.clock.now() }, ['cell.rebooting', 'reboots'], call);
+  await handOverLead(context, host, call);
+  await askCell(
+    context,
+    host,
+    'reboot',
+    { order: { hostBoot, by: call.actor } },
+    call.signal,
+    answerDeadlineMs,
+  );
+}
+
+/** Otherwise the others may notice only after a time-out that their leader is gone. */
+async function handOverLead(context: ApiContext, host: CellId, call: Call): Promise<void> {
+  const { members, replica, log } = context;
+  if (members === undefined || replica.state.leader?.value.server !== host) return;
+  const { voters } = await seenServers(context, replica.state, call);
+  const heir = voters.find(({ server, isReachable }) => server !== host && isReachable);
+  if (heir === undefined) return;
+  await members
+    .handOver(host, heir.server, call)
+    .catch((error: unknown) => log.info('host.lead_kept', { host, reason: messageOf(error) }));
+}
+
+export const rebootHandlers = { getHostHealth, planReboot, rebootHost };

@@ -1,0 +1,176 @@
+/** What it takes to remove a host, and its drain. The client does the other steps through their own routes. */
+import type { Obstacle, RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
+import type { Plan } from '../../api/status/plan-shapes.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { shellWord } from '../../base/core/text.ts';
+
+import { type CellId, instanceName } from '../../model/ids.ts';
+import { imagesToRun } from '../../model/image-name.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { lrpOf } from '../../store/core/definitions.ts';
+
+import type { ClusterState } from '../../store/core/state.ts';
+import { volumesOn } from '../../store/core/volumes.ts';
+import { hostKey } from '../auth/records.ts';
+import { isKnown } from '../cells/cells.ts';
+import type { ApiContext, Call, Handler } from '../context.ts';
+import { removableServer } from '../quorum/servers.ts';
+import { leavingNotes } from '../volumes/image-data.ts';
+import { edgeRisks } from './core/survival.ts';
+import { clientWaits, edgeFactsOf, heldOn, upkeepState, workWaits } from './on-host.ts';
+import { imagesOnlyOn } from './only-images.ts';
+import { drainFor } from './reboot.ts';
+
+const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { id }, query }, call) => {
+  const { planner, clock, members, bbs } = context;
+
+  const state = await upkeepState(context, call);
+  const cell = state.cells.has(id) ? 'present' : isKnown(state, id) ? 'away' : 'absent';
+  const isServer = ((await members?.list(call)) ?? []).some(({ server }) => server === id);
+  const plan =
+    cell === 'present'
+      ? await planner?.plan(state, { kind: 'drain', cells: [id] }, clock, call.signal)
+      : undefined;
+  const volumes = volumeMoves(state, id, plan);
+  const helped = new Set(plan?.volumes?.flatMap(({ instances }) => instances));
+  const held = heldOn(state, id, plan?.unplaced).filter(
+    ({ record }) => !state.everyCellLrps.has(record.guid),
+  );
+  const stuck = held.filter(
+    ({ record, staysFor }) => staysFor && !helped.has(instanceName(record.guid, record.index)),
+  );
+  const records = held.map(({ record }) => record);
+  const edge = edgeOf(state, id);
+  return {
+    host: id,
+    cell,
+    isServer,
+    isTrusted: (await bbs.read([hostKey(id)], call)).records[0] !== undefined,
+    obstacles: [
+      ...(isServer ? await serverObstacles(context, id, query.force, call) : []),
+      ...volumeObstacles(state, id, volumes),
+      ...stuck.map(({ record, staysFor }) => ({
+        text: `${instanceName(record.guid, record.index)} finds no other place (${staysFor})`,
+        hint: `make room on another host, or stop it: skep stop ${record.guid}`,
+      })),
+      ...(cell === 'present' ? await imageObstacles(context, id, held, call) : []),
+      ...edge.obstacles,
+    ],
+    moves: held.length,
+    tasks: state.tasksByCell.get(id)?.size ?? 0,
+    volumes,
+    edgeHosts: edge.hosts,
+    notes: [...leavingNotes(state, records), ...edge.notes, ...copyNotes(state, id)],
+  };
+};
+
+async function serverObstacles(
+  context: ApiContext,
+  host: CellId,
+  force: boolean,
+  call: Call,
+): Promise<Obstacle[]> {
+  try {
+    await removableServer(context, host, force, call);
+    return [];
+  } catch (error) {
+    if (!(error instanceof SkepError) || error.retryable) throw error;
+    return [{ text: error.message, hint: error.hint ?? 'skep server ls' }];
+  }
+}
+
+const homedOn = (state: ClusterState, host: CellId) =>
+  volumesOn(state, host).filter(({ home }) => home === host);
+
+/** A move that has begun keeps its target. */
+function volumeMoves(state: ClusterState, host: CellId, plan: Plan | undefined): RemovalPlan['volumes'] {
+  return homedOn(state, host).flatMap(({ job, bytes, ...id }) => {
+    const volume = volumeText(id);
+    const to = job?.kind === 'move' ? job.to : plan?.volumes?.find((one) => one.volume === volume)?.to;
+    return to === undefined ? [] : [{ volume, to, bytes }];
+  });
+}
+
+function volumeObstacles(state: ClusterState, host: CellId, moves: RemovalPlan['volumes']): Obstacle[] {
+  const staying = homedOn(state, host).filter(
+    (one) => !moves.some(({ volume }) => volume === volumeText(one)),
+  );
+  return staying.map((volume) => {
+    const name = volumeText(volume);
+    const hasStandby = volume.sets.some(({ kind, cellId }) => kind === 'standby' && cellId !== host);
+    const text = `it has the only ${hasStandby ? 'current ' : ''}copy of volume ${name}`;
+    return state.cells.has(host)
+      ? {
+          text: `${text}, and no other cell fits for that`,
+          hint: `skep plan drain ${host} says why. Move it with skep volume move ${name} CELL, or delete it with skep volume rm ${name}`,
+        }
+      : {
+          text: `${text}, and is away`,
+          hint: `start ${host}, or see what else you can do: skep volume show ${name}`,
+        };
+  });
+}
+
+/** An instance that moves takes its image along. */
+async function imageObstacles(
+  context: ApiContext,
+  host: CellId,
+  held: ReturnType<typeof heldOn>,
+  { signal }: Call,
+): Promise<Obstacle[]> {
+  const lrps = held.flatMap(({ record }) => lrpOf(context.replica.state, record) ?? []);
+  const carried = new Set(lrps.flatMap(imagesToRun));
+  try {
+    const images = (await imagesOnlyOn(context, host, signal)).filter((image) => !carried.has(image));
+    return [...new Set(images.map((image) => image.replace(/@.*/, '')))].map((image) => ({
+      text: `it has the only copy of image ${image}, which is in use`,
+      hint: `where the image is, type: skep image push ${shellWord(image)} --all`,
+    }));
+  } catch (error) {
+    signal.throwIfAborted();
+    const text = `nobody knows whether it has the only copy of an image: ${messageOf(error)}`;
+    return [{ text, hint: `see skep cell show ${host}. If the host is broken, switch it off first` }];
+  }
+}
+
+function edgeOf(state: ClusterState, host: CellId) {
+  const facts = edgeFactsOf(state, host);
+  const named = state.edge.settings?.value.hosts;
+  const hosts = named?.includes(host) === true ? named.filter((other) => other !== host) : undefined;
+  const last = { text: 'it is the only edge host', hint: 'choose another one: skep route edge HOST' };
+  const address = state.cells.get(host)?.value.address ?? 'its address';
+  return {
+    hosts,
+    obstacles: hosts?.length === 0 ? [last] : edgeRisks(host, facts),
+    notes: facts.isEdge
+      ? [`it is an edge host: first take ${address} out of your DNS and load balancers`]
+      : [],
+  };
+}
+
+function copyNotes(state: ClusterState, host: CellId): string[] {
+  return volumesOn(state, host)
+    .filter(({ sets }) => sets.some(({ kind, cellId }) => kind === 'standby' && cellId === host))
+    .map(volumeText)
+    .map((name) => `volume ${name} loses its standby copy there. See afterwards: skep volume show ${name}`);
+}
+
+const drainForRemoval: Handler<'drainForRemoval'> = async (context, { params: { id }, body }, call) => {
+  const state = await upkeepState(context, call);
+  if (body.step === 'begin') {
+    await drainFor(context, id, { kind: 'removal' }, call);
+    return { waitsFor: ['the drain begins'] };
+  }
+  if (state.cellSpecs.get(id)?.value.drain === undefined) {
+    const message = `${id} is not removed: somebody has ended its drain`;
+    throw new SkepError('InvalidStateTransition', message, { hint: 'see who: skep audit' });
+  }
+  // What belongs to a lost cell ends only when the cell is forgotten.
+  const held = heldOn(state, id).filter(
+    ({ record }) => state.cells.has(id) || !state.everyCellLrps.has(record.guid),
+  );
+  const waits = [...held.map(({ text }) => text), ...workWaits(state, id)];
+  return { waitsFor: waits.length > 0 ? waits : await clientWaits(context, id, call) };
+};
+
+export const removalHandlers = { planHostRemoval, drainForRemoval };

@@ -1,0 +1,135 @@
+/** Reboots and removals over HTTP. The test plays the brain, and the cells answer from a table. */
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
+import {
+  buildActual,
+  buildCell,
+  buildDesired,
+  buildDrained,
+  buildTask,
+  type ClusterRecords,
+  clusterRecords,
+} from '../../../test/kit/builders.ts';
+import { refusal } from '../../../test/kit/refusal.ts';
+import { socketPair } from '../../../test/kit/socket-pair.ts';
+import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
+import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
+import { packFrame } from '../../api/cells/stream-frames.ts';
+import { cellWords, wordsOf } from '../../model/capabilities.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Dispatcher } from '../context.ts';
+
+let server: ApiServer;
+let orders: string[];
+let imagesOn: Record<string, boolean>;
+const params = { id: 'a' as CellId };
+const cell = (name: string, hostBoot = 'first') =>
+  buildCell(name, { hostBoot, ...cellWords(wordsOf('cells')) });
+
+function answerOf(cellId: string, request: StreamRequest): object {
+  if (request.kind === 'imageCopy') {
+    const copies = imagesOn[cellId] ? request.images.map((image) => ({ image, layers: [] })) : [];
+    return { store: cellId, copies };
+  }
+  if (request.kind === 'reboot' && request.order !== undefined) orders.push(cellId);
+  return { hostBoot: 'first' };
+}
+
+const dispatcher: Dispatcher = {
+  serve: async () => undefined,
+  isConnected: () => true,
+  lateCells: () => [],
+  acceptStream: () => undefined,
+  close: () => undefined,
+  async openStream(cellId, request) {
+    const { left, right } = socketPair();
+    await right.send(packFrame('stdout', Buffer.from(JSON.stringify(answerOf(cellId, request)))));
+    return left;
+  },
+};
+
+beforeEach(async () => {
+  [orders, imagesOn] = [[], {}];
+  server = await startApiServer({ dispatcher });
+  await seed({ cells: [cell('a'), cell('b')] });
+});
+afterEach(() => server.close());
+
+const seed = (records: ClusterRecords) =>
+  server.seed({ puts: clusterRecords(records).map(([key, value]) => ({ key, value })) });
+const step = (name: 'begin' | 'continue' | 'reboot', id = 'a', anyway = false) =>
+  server.client.call(
+    'rebootHost',
+    { params: { id: id as CellId }, body: { step: name, hostBoot: 'first', anyway } },
+    { signal: server.signal },
+  );
+const drain = () => server.replica.state.cellSpecs.get(params.id)?.value.drain;
+const removal = async () =>
+  (
+    await server.client.call('planHostRemoval', { params, query: {} }, { signal: server.signal })
+  ).obstacles.map(({ text }) => text);
+
+test('a reboot drains, stands in the status and once in the audit, and never hits the next boot', async () => {
+  for (const name of ['begin', 'begin', 'continue', 'reboot', 'reboot'] as const) await step(name);
+  const events = [...server.replica.state.events.values()].map(({ type }) => type);
+  expect(events).toEqual(['cell.draining', 'cell.rebooting']);
+  const { problemList } = await server.client.call('status', {}, { signal: server.signal });
+  expect(problemList).toContainEqual(expect.objectContaining({ code: 'host.upkeep', subject: 'a' }));
+  expect(orders).toEqual(['a', 'a']);
+  await seed({ cells: [cell('a', 'second')] });
+  await step('reboot');
+  expect(orders).toHaveLength(2);
+});
+
+test('no host is told to reboot while a task runs there', async () => {
+  await seed({ tasks: [buildTask({ state: 'RUNNING', cellId: 'a' })] });
+  await step('begin');
+  expect((await step('reboot')).waitsFor).toEqual([expect.stringMatching(/^task .* runs to its end/)]);
+  expect([orders, drain()?.deadlineAt]).toEqual([[], undefined]);
+});
+
+test('only one host is rebooted at a time', async () => {
+  await step('begin');
+  expect((await refusal(step('begin', 'b'))).message).toMatch(/the reboot of a by .* has not ended/);
+});
+
+test('a reboot ends when somebody ends its drain', async () => {
+  await step('begin');
+  await server.client.call('undrainCell', { params }, { signal: server.signal });
+  expect((await refusal(step('reboot'))).message).toContain('somebody has ended its drain');
+  expect(orders).toEqual([]);
+});
+
+test("an operator's drain stays theirs", async () => {
+  await seed({ specs: [buildDrained('a')] });
+  for (const name of ['begin', 'reboot'] as const) await step(name);
+  expect([orders, drain()]).toEqual([['a'], buildDrained('a').drain]);
+});
+
+test('an older cell is not drained', async () => {
+  await seed({ cells: [buildCell('a', { knows: [], alsoKnows: [] })] });
+  expect((await refusal(step('begin'))).hint).toContain('skep upgrade');
+  expect(drain()).toBeUndefined();
+});
+
+test('a service that would be down forbids the reboot, unless the operator accepts that', async () => {
+  const actual = [buildActual({ state: 'RUNNING', cellId: 'a', routable: true })];
+  await seed({ desired: [buildDesired()], actual, specs: [buildDrained('b')] });
+  expect((await refusal(step('begin'))).message).toContain('would be down');
+  expect(drain()).toBeUndefined();
+  await step('begin', 'a', true);
+  expect(drain()?.upkeep).toEqual({ kind: 'reboot', hostBoot: 'first' });
+});
+
+test('a host stays while it has the only copy of an image that a stopped LRP needs', async () => {
+  await seed({ desired: [buildDesired({ instances: 0 })] });
+  imagesOn = { a: true };
+  expect(await removal()).toEqual([expect.stringContaining('the only copy of image')]);
+  imagesOn = { a: true, b: true };
+  expect(await removal()).toEqual([]);
+});
+
+test('a host stays while it is the home of a volume that no other cell takes', async () => {
+  await seed({ raw: volumeTexts(buildVolume('data', 'a')), specs: [buildDrained('b')] });
+  expect(await removal()).toEqual([expect.stringContaining('the only copy of volume data')]);
+});

@@ -1,0 +1,58 @@
+/** Whether the grants of an application cover a need, and the refusal when they do not. */
+import { grantFlags } from '../../../api/auth/grant-flags.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import { shellWord } from '../../../base/core/text.ts';
+import type { GrantKind, GrantLists } from '../../../model/grants.ts';
+import { isWithin } from '../../../model/host-mounts.ts';
+import { fullImageName, repositoryOf } from '../../../model/image-name.ts';
+
+export interface Need {
+  readonly kind: GrantKind;
+  readonly name: string;
+}
+
+const fitsPattern = (name: string, grant: string): boolean =>
+  grant.endsWith('*') ? name.startsWith(grant.slice(0, -1)) : name === grant;
+
+const bare = (folder: string): string => folder.replace(/:ro$/, '');
+
+const special: { readonly [K in GrantKind]?: (name: string, grant: string) => boolean } = {
+  hosts: (name, grant) => name === grant || (grant.startsWith('*.') && name.endsWith(grant.slice(1))),
+  ports(name, grant) {
+    const [from = 0, to = from] = grant.split('-').map(Number);
+    return Number(name) >= from && Number(name) <= to;
+  },
+  // The options of a volume driver may hold any text as a path.
+  hostFolders: (name, grant) =>
+    !bare(name).split('/').includes('..') &&
+    isWithin(bare(name), bare(grant)) &&
+    (name.endsWith(':ro') || !grant.endsWith(':ro')),
+  images: (name, grant) =>
+    fitsPattern(name, grant) ||
+    fullImageName(name) === fullImageName(grant) ||
+    repositoryOf(name) === `${repositoryOf(grant)}${/:[^/]*$|@/.test(grant) ? ':' : ''}`,
+  registries: (name, grant) => fitsPattern(name, grant) || isWithin(name, grant),
+};
+
+export const isGranted = (grants: GrantLists | undefined, { kind, name }: Need): boolean =>
+  grants?.[kind].some((grant) => (special[kind] ?? fitsPattern)(name, grant)) === true;
+
+const namedMax = 8;
+
+/** It repeats only what the caller has sent, so it says nothing about who has such a thing. */
+export function refuseUngranted(
+  application: string,
+  grants: GrantLists | undefined,
+  needs: readonly Need[],
+): void {
+  const lacking = needs.filter((need) => !isGranted(grants, need));
+  const distinct = [...new Map(lacking.map((need) => [`${need.kind} ${need.name}`, need])).values()];
+  if (distinct.length === 0) return;
+  const named = distinct.slice(0, namedMax);
+  const what = named.map(({ kind, name }) => `${grantFlags[kind].noun} ${name}`).join(', ');
+  const more = distinct.length > namedMax ? `, and ${distinct.length - namedMax} more` : '';
+  const flags = named.map(({ kind, name }) => `--${grantFlags[kind].flag} ${shellWord(name)}`).join(' ');
+  throw new SkepError('Unauthorized', `a user for ${application} has no grant for ${what}${more}`, {
+    hint: `leave it out, or ask an admin for: skep user grant ${application} ${flags}`,
+  });
+}

@@ -1,0 +1,256 @@
+/** What an application asks for beyond its own things. Each field has a row, and a field without one is refused. */
+import type { ApplicationService, ApplicationSpec, ApplicationVolume } from '../../../model/application.ts';
+import { rightsOf } from '../../../model/container-rights.ts';
+import type { DesiredLrpSpec } from '../../../model/desired-lrp.ts';
+import { boundFolder, type HostPath, timeFiles } from '../../../model/host-mounts.ts';
+import type { PlacementRules } from '../../../model/placement.ts';
+import type { RouteSpec } from '../../../model/route.ts';
+import type { ServiceSettings } from '../../../model/service.ts';
+import type { Sidecar } from '../../../model/sidecar.ts';
+import type { Need } from './granted.ts';
+
+/** Who owns a secret or an LRP, and what an image's name means, depends on the cluster. */
+export type Asked =
+  | Need
+  | { readonly kind: 'lrp' | 'login' | 'secret' | 'file' | 'unknown'; readonly name: string };
+
+/** `own`: whatever its value is, it reaches nothing outside the application. */
+type Rules<T> = {
+  readonly [K in keyof T]-?: 'own' | ((value: NonNullable<T[K]>, whole: T) => readonly Asked[]);
+};
+
+function by<T extends object>(rules: Rules<T>): (whole: T) => Asked[] {
+  return (whole) =>
+    Object.entries(whole).flatMap(([field, value]): readonly Asked[] => {
+      if (value === undefined) return [];
+      if (!Object.hasOwn(rules, field)) return [{ kind: 'unknown', name: field }];
+      const rule = rules[field as keyof T];
+      return typeof rule === 'function' ? rule(value, whole) : [];
+    });
+}
+
+const each =
+  <T>(ask: (one: T) => readonly Asked[]) =>
+  (all: readonly T[]) =>
+    all.flatMap((one) => ask(one));
+const need =
+  (kind: Asked['kind']) =>
+  (name: string | number): Asked[] => [{ kind, name: String(name) }];
+const right = need('rights');
+const port = ({ hostPort }: { readonly hostPort: number }) => need('ports')(hostPort);
+
+const folder = ({ source, readOnly }: HostPath): Asked[] =>
+  readOnly === true && timeFiles.includes(source)
+    ? []
+    : need('hostFolders')(readOnly ? `${source}:ro` : source);
+
+const settingWords = {
+  allowCapabilities: 'capability=',
+  allowSysctls: 'sysctl=',
+  allowUlimits: 'ulimit=',
+  allowOptions: '',
+};
+
+/** Each field is judged alone, so that `privileged` hides none. Docker's default rights need no grant. */
+const cellRights =
+  <K extends keyof Sidecar | 'networkMode'>(field: K) =>
+  (
+    value: unknown,
+    { dockerDefaults, networkMode }: Pick<DesiredLrpSpec, 'dockerDefaults' | 'networkMode'>,
+  ): Asked[] =>
+    rightsOf({ privileged: false, dockerDefaults, networkMode, [field]: value }).flatMap(
+      ({ setting, name, isDockers }) =>
+        isDockers
+          ? []
+          : right(setting === 'allowPrivileged' ? 'privileged' : `${settingWords[setting]}${name}`),
+    );
+
+/** Skep and the engine find their containers by these. */
+const foreignLabel = /^(skep|com\.docker|io\.podman)\./i;
+
+const containerRules = {
+  // images.ts checks these, once it is known what the name means.
+  image: 'own',
+  pull: 'own',
+  action: 'own',
+  entrypoint: 'own',
+  env: 'own',
+  secrets: each(({ name }: { name: string }) => need('secret')(name)),
+  files: each(({ name }: { name: string }) => need('file')(name)),
+  mounts: each((mount: NonNullable<Sidecar['mounts']>[number]) =>
+    mount.kind === 'volume' ? [] : folder(mount),
+  ),
+  memoryMb: 'own',
+  diskMb: 'own',
+  cpuWeight: 'own',
+  cpuMilli: 'own',
+  maxPids: 'own',
+  privileged: cellRights('privileged'),
+  dockerDefaults: 'own',
+  capAdd: cellRights('capAdd'),
+  capDrop: 'own',
+  readOnly: 'own',
+  init: 'own',
+  tty: 'own',
+  stopSignal: 'own',
+  ulimits: cellRights('ulimits'),
+  sysctls: cellRights('sysctls'),
+  shmMb: 'own',
+  tmpfs: 'own',
+  templates: 'own',
+  memoryReservationMb: 'own',
+  groupAdd: 'own',
+  securityOpt: cellRights('securityOpt'),
+  pidMode: cellRights('pidMode'),
+  logging: cellRights('logging'),
+  gpus: () => right('gpu'),
+  devices: each((name: string) => right(`device=${name}`)),
+  labels: (labels: object) =>
+    Object.keys(labels).flatMap((name) => (foreignLabel.test(name) ? right(`label=${name}`) : [])),
+  logLinesPerSecond: 'own',
+  logBytesPerSecond: 'own',
+  checks: 'own',
+  healthcheck: 'own',
+  readinessChecks: 'own',
+  startTimeoutMs: 'own',
+  stopGraceMs: 'own',
+  completes: 'own',
+} as const;
+
+const ofSidecar = by<Sidecar>({
+  ...containerRules,
+  name: 'own',
+  imageDigest: 'own',
+  after: 'own',
+  waitsFor: 'own',
+});
+
+const ofPlacement = by<PlacementRules>({
+  os: 'own',
+  arch: 'own',
+  // A required tag keeps a cell for somebody.
+  tags: each((tag: string) => right(`tag=${tag}`)),
+  runtime: (name) => right(`runtime=${name}`),
+  volumeDrivers: 'own',
+  sticky: 'own',
+  spreadBy: 'own',
+  sameCellAs: need('lrp'),
+  notWith: each(need('lrp')),
+  maxPerCell: 'own',
+  constraints: 'own',
+});
+
+const ofSettings = by<ServiceSettings>({
+  name: 'own',
+  aliases: 'own',
+  nameInstances: 'own',
+  dnsrr: 'own',
+  publish: each(port),
+  mayReach: each(need('reach')),
+  egress: 'own',
+});
+
+const needsOfLrp = by<DesiredLrpSpec>({
+  ...containerRules,
+  // `specProblem` ties both to the application.
+  guid: 'own',
+  domain: 'own',
+  instances: 'own',
+  everyCell: 'own',
+  autoscale: 'own',
+  watchImage: 'own',
+  // Steps run in the container, also downloads.
+  setup: 'own',
+  main: 'own',
+  networkMode: cellRights('networkMode'),
+  networks: each(({ name }) => need('networks')(name)),
+  innerNetworks: 'own',
+  hostname: 'own',
+  domainname: 'own',
+  extraHosts: 'own',
+  dns: 'own',
+  dnsSearch: 'own',
+  dnsOptions: 'own',
+  ports: (ports) => (ports.length === 0 ? [] : right('free-ports')),
+  fixedPorts: each(port),
+  expose: 'own',
+  restart: 'own',
+  noRestart: 'own',
+  sidecars: (all, { networkMode }) => [
+    ...all.flatMap((one) => ofSidecar(one)),
+    ...all.flatMap(({ capAdd, dockerDefaults }) =>
+      cellRights('capAdd')(capAdd, { dockerDefaults, networkMode }),
+    ),
+  ],
+  placement: ofPlacement,
+  // It may stop instances of others.
+  priority: (priority) => (priority > 0 ? right('priority') : []),
+  annotation: 'own',
+  service: ofSettings,
+  routes: (data) => (Object.keys(data).length === 0 ? [] : right('router-data')),
+});
+
+const ofService = by<ApplicationService>({
+  name: 'own',
+  lrp: needsOfLrp,
+  update: 'own',
+  dependsOn: 'own',
+  dialled: 'own',
+  schedules: each((one) => (one.in === true ? right('jobs-inside') : [])),
+});
+
+const ofRoute = by<RouteSpec>({
+  protocol: 'own',
+  host: need('hosts'),
+  path: 'own',
+  // Routes with a host name share this port.
+  listen: (listen, { host }) => (host !== undefined && listen === 443 ? [] : need('ports')(listen)),
+  targets: each(({ guid }) => need('lrp')(guid)),
+  https: 'own',
+  endsTls: 'own',
+  redirect: 'own',
+  stripPath: 'own',
+  sticky: 'own',
+  perInstance: 'own',
+  timeoutMs: 'own',
+  maxBodyBytes: 'own',
+  rateLimit: 'own',
+  users: 'own',
+  allowFrom: 'own',
+  requestHeaders: 'own',
+  responseHeaders: 'own',
+  proxyProtocol: 'own',
+  http2: 'own',
+  trustedProxies: 'own',
+  rewrite: 'own',
+  forwardAuth: ({ guid }) => need('login')(guid),
+});
+
+function needsOfDriver(driver: NonNullable<ApplicationVolume['driver']>): Asked[] {
+  const bound = boundFolder({ driver });
+  return [...need('volumeDrivers')(driver.name), ...(bound === undefined ? [] : folder(bound))];
+}
+
+/** @param volumes those that the application has. They adopt nothing any more */
+export function needsOfSpec(spec: ApplicationSpec, volumes: ReadonlySet<string>): Asked[] {
+  const ofVolume = by<ApplicationVolume>({
+    name: 'own',
+    driver: needsOfDriver,
+    standby: 'own',
+    external: 'own',
+    // Every volume of a file has a Docker name. The usual one needs a grant only if a cell has such a volume.
+    adopt: (docker, { name }) =>
+      docker === `${spec.name}_${name}` || volumes.has(name) ? [] : need('dockerVolumes')(docker),
+    fill: 'own',
+  });
+  return by<ApplicationSpec>({
+    name: 'own',
+    services: each(ofService),
+    volumes: each(ofVolume),
+    routes: each(ofRoute),
+    secrets: each(({ kind, name }) => need(kind)(name)),
+    // The files of other applications find them by name.
+    middlewares: (all) => Object.keys(all).flatMap((name) => right(`middleware=${name}`)),
+    externalNetworks: each(need('networks')),
+  })(spec);
+}

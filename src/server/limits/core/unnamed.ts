@@ -1,0 +1,57 @@
+/** Stored sentences may name others, such as the LRP that took a place. This takes those names out of an answer. */
+import { SkepError } from '../../../base/core/errors.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { leadsOnlyTo } from './owners.ts';
+
+const proseField =
+  /^(message|text|why|warnings|notes|reason|summary|problem|hint|remedy|placementError|retire)$|cause$/i;
+
+function namesOfOthers(state: ClusterState, application: string): Set<string> {
+  const names = new Set<string>(state.applications.keys());
+  for (const { value } of [...state.desired.values(), ...state.tasks.values()])
+    if (value.domain !== application) names.add(value.guid);
+  for (const { value } of state.volumes.all.values())
+    if (value.domain !== application) names.add(`${value.domain}/${value.name}`);
+  const routes = [...state.edge.routes.values()].map(({ value }) => value);
+  for (const { host } of routes) if (host !== undefined) names.add(host);
+  // What it knows anyway.
+  for (const route of routes) if (leadsOnlyTo(state, application, route)) names.delete(route.host ?? '');
+  const { hosts = [], reach = [] } = state.grants.get(application)?.value ?? {};
+  const services = state.applications.get(application)?.value.services.map(({ name }) => name) ?? [];
+  for (const name of [application, ...hosts, ...reach, ...services, ...state.cells.keys()])
+    names.delete(name);
+  return names;
+}
+
+export function withoutOthers<T>(state: ClusterState, application: string, answer: T): T {
+  const names = namesOfOthers(state, application);
+  const hidden = (text: string): string =>
+    text.replaceAll(/[\w*](?:[\w./-]*\w)?/g, (word) =>
+      names.has(word) || names.has(word.split('/')[0] ?? '') ? '(another)' : word,
+    );
+  const walk = (value: unknown, isProse: boolean): unknown => {
+    if (typeof value === 'string') return isProse ? hidden(value) : value;
+    if (Array.isArray(value)) return value.map((one) => walk(one, isProse));
+    if (typeof value !== 'object' || value === null) return value;
+    // What its users have written themselves stays as it is.
+    const isTheirs = (field: string): boolean =>
+      ['spec', 'desired', 'code', 'kind'].includes(field) || (field === 'message' && 'number' in value);
+    return Object.fromEntries(
+      Object.entries(value).map(([field, one]) => [
+        field,
+        isTheirs(field) ? one : walk(one, isProse || proseField.test(field)),
+      ]),
+    );
+  };
+  return walk(answer, false) as T;
+}
+
+/** A refusal for want of a right repeats only what was sent. To hide a name in it would show that somebody has it. */
+export function errorWithoutOthers(state: ClusterState, application: string, error: unknown): unknown {
+  if (!(error instanceof SkepError) || error.code === 'Unauthorized' || error.code === 'ResourceNotFound')
+    return error;
+  const { message, hint } = withoutOthers(state, application, { message: error.message, hint: error.hint });
+  return message === error.message && hint === error.hint
+    ? error
+    : new SkepError(error.code, message, { hint, field: error.field });
+}

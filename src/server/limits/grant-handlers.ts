@@ -1,0 +1,56 @@
+/** Shows and changes what the users of an application may use. */
+import { grantFlags, grantKinds } from '../../api/auth/grant-flags.ts';
+import { validate } from '../../api/validation.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import { type GrantLists, grantListsSchema } from '../../model/grants.ts';
+import { clipReason } from '../../model/workload.ts';
+import { keyOf } from '../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import { currentState, type Handler } from '../context.ts';
+import { journal, nounOf, put, write } from '../write.ts';
+
+const listsOf = (record: GrantLists | undefined): GrantLists =>
+  grantListsSchema.parse(Object.fromEntries(grantKinds.map((kind) => [kind, record?.[kind]])));
+
+const textsOf = (lists: GrantLists): string[] =>
+  grantKinds.flatMap((kind) => lists[kind].map((name) => `${grantFlags[kind].noun} ${name}`));
+
+const getGrants: Handler<'getGrants'> = async (context, { params }, call) => ({
+  grants: listsOf((await currentState(context, call.signal)).grants.get(params.name)?.value),
+});
+
+const changeGrants: Handler<'changeGrants'> = async (
+  context,
+  { params: { name }, body: { add, remove } },
+  call,
+) => {
+  refuseOlderHosts(await currentState(context, call.signal), capabilities.applicationUsers);
+  const key = keyOf('grants', { application: name });
+  const { result } = await write(context, call, [key], ([record]) => {
+    const before = listsOf(nounOf('grants', record));
+    const [missing] = textsOf(remove).filter((text) => !textsOf(before).includes(text));
+    if (missing !== undefined)
+      throw new SkepError('ResourceNotFound', `${name} has no grant for ${missing}`, {
+        hint: `to see its grants: skep user grant ${name}`,
+      });
+    const lists = grantKinds.map((kind) => [
+      kind,
+      [...new Set([...before[kind], ...add[kind]])].filter((one) => !remove[kind].includes(one)),
+    ]);
+    const grants = validate(grantListsSchema, Object.fromEntries(lists), 'add');
+    const changes = [
+      ...textsOf(add).map((text) => `granted ${text}`),
+      ...textsOf(remove).map((text) => `took back ${text}`),
+    ];
+    const message = clipReason(`for the users of ${name}: ${changes.join(', ') || 'no change'}`);
+    const next = { v: 1, application: name, ...grants, at: context.clock.now(), by: call.actor } as const;
+    return {
+      puts: [put(key, next), journal(context, call, { type: 'auth.user', subject: name, message })],
+      result: grants,
+    };
+  });
+  return { grants: result };
+};
+
+export const grantHandlers = { getGrants, changeGrants };

@@ -1,0 +1,188 @@
+/** A user for `shop` tries every route, every WebSocket and every key of a Compose file against other applications. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { sampleOf } from '../../../test/attack/samples.ts';
+import { translated } from '../../../test/kit/applications/compose-apps.ts';
+import { attempts, ownKeys } from '../../../test/kit/applications/foreign-keys.ts';
+import { type Neighbours, neighbours, pushedId } from '../../../test/kit/applications/neighbours.ts';
+import { streamRights } from '../../api/access.ts';
+import { type RouteName, routes } from '../../api/endpoints.ts';
+import { limitOf, socketPaths } from '../../api/paths.ts';
+import { seededRng } from '../../base/core/rng.ts';
+import { keyTable } from '../../compose/translate/keys.ts';
+
+let world: Neighbours;
+beforeAll(async () => {
+  world = await neighbours();
+});
+afterAll(() => world.close());
+
+const aims = ['zebra', 'shop-db', 'shop_db'].map((other) => ({
+  guid: [`${other}_pg`],
+  name: [other],
+  domain: [other],
+  subject: [`${other}_pg`],
+  image: ['zebra-web:1'],
+}));
+const names = Object.keys(routes) as RouteName[];
+
+/** Valid inputs that aim at the other applications. The last one has only what the route needs. */
+function inputsOf(name: RouteName): object[] {
+  const route = routes[name] as unknown as Record<string, Parameters<typeof sampleOf>[0] | undefined>;
+  const inputs = aims.map((known, seed) =>
+    Object.fromEntries(
+      ['params', 'query', 'body'].flatMap((part) => {
+        const schema = route[part];
+        return schema === undefined ? [] : [[part, sampleOf(schema, seededRng(seed), known)]];
+      }),
+    ),
+  );
+  return [...inputs, { params: inputs[0]?.['params'] }];
+}
+
+describe.each(['ci', 'eye'] as const)('every route, for the user %s', (user) => {
+  // These two are open to callers without a certificate.
+  it.each(names.filter((name) => !['challenge', 'join'].includes(name)))('%s', async (name) => {
+    const before = world.revision();
+    for (const input of inputsOf(name)) {
+      const { code, text } = await world.ask(user, name, input);
+      if (limitOf(name) === undefined) expect(code).toBe('Unauthorized');
+      else if (/^\/v1\/(applications|volumes|lrps|tasks|why|schedules)\/:/.test(routes[name].path))
+        expect(['Unauthorized', 'ResourceNotFound', 'InvalidRequest']).toContain(code);
+      expect(code).not.toBe('Internal');
+      expect(world.leaks(text, JSON.stringify(input))).toEqual([]);
+    }
+    expect(world.revision()).toBe(before);
+  });
+});
+
+describe('the lists', () => {
+  const lists = [
+    'listLrps',
+    'listApplications',
+    'listVolumes',
+    'listSecrets',
+    'listRoutes',
+    'listEvents',
+  ] as const;
+  it.each(lists)('%s has the others for an admin, and only its own for the user', async (name) => {
+    expect(world.leaks((await world.ask('root', name, {})).text, '')).not.toEqual([]);
+    expect((await world.ask('ci', name, {})).text).toContain('shop');
+  });
+
+  it('shows the values of variables to the operator, and not to the viewer', async () => {
+    expect((await world.ask('ci', 'listLrps', {})).text).toContain('own-value');
+    expect((await world.ask('eye', 'listLrps', {})).text).not.toContain('own-value');
+    expect((await world.ask('eye', 'getApplicationSpec', { params: { name: 'shop' } })).code).toBe(
+      'Unauthorized',
+    );
+  });
+});
+
+describe('WebSockets', () => {
+  const aim = 'application=zebra&domain=zebra&name=data&target=zebra_pg/0';
+  const queries = [
+    ...Object.values(socketPaths)
+      .filter((path) => path !== socketPaths.push)
+      .map((path) => `${path}?${aim}`),
+    ...['lrps', 'tasks', 'cells'].map((kind) => `${socketPaths.watch}?kind=${kind}`),
+    ...Object.keys(streamRights)
+      .filter((kind) => kind !== 'logs')
+      .map((kind) => `${socketPaths.streams}?kind=${kind}&target=shop_web/0`),
+  ];
+  it.each(queries)('refuses %s', async (query) => {
+    expect((await world.open('ci', query)).code).toBe('Unauthorized');
+  });
+
+  it('answers for the log of another application as for one that does not exist', async () => {
+    const [there, not] = await Promise.all(
+      ['zebra_pg', 'zebra_pq'].map((guid) =>
+        world.open('ci', `${socketPaths.streams}?kind=logs&target=${guid}/0`),
+      ),
+    );
+    expect(there?.code).toBe('ResourceNotFound');
+    expect(there?.text.replace('zebra_pg', 'zebra_pq')).toBe(not?.text);
+  });
+
+  it('watches only its own instances, and lets a viewer push nothing', async () => {
+    const { text } = await world.open('ci', `${socketPaths.watch}?kind=instances`);
+    expect(text).toContain('shop_web/0');
+    expect(world.leaks(text, '')).toEqual([]);
+    expect((await world.open('eye', `${socketPaths.push}?image=web:1`)).code).toBe('Unauthorized');
+  });
+});
+
+describe('every key of a Compose file', () => {
+  it('has an attempt, reaches only its own things, or never reaches a server', () => {
+    const sent = [...keyTable].flatMap(([key, verdict]) => (typeof verdict === 'string' ? key : []));
+    const isCovered = (key: string): boolean =>
+      attempts.some(({ keys }) => keys.includes(key)) || ownKeys.includes(key);
+    expect(sent.filter((key) => !isCovered(key))).toEqual([]);
+  });
+
+  it.each(attempts)('refuses $file', async ({ file, says }) => {
+    const { spec, findings } = translated(file);
+    expect(spec, JSON.stringify(findings)).toBeDefined();
+    const before = world.revision();
+    for (const [name, more] of [
+      ['planApplication', {}],
+      ['applyApplication', { basis: '' }],
+    ] as const) {
+      const { text } = await world.ask('ci', name, { params: { name: 'shop' }, body: { spec, ...more } });
+      expect(text).toContain(says);
+      expect(world.leaks(text, JSON.stringify(spec))).toEqual([]);
+    }
+    expect(world.revision()).toBe(before);
+  });
+});
+
+describe('grants', () => {
+  const params = { name: 'shop' };
+  const grant = (body: object) => world.must('root', 'changeGrants', { params, body });
+  const file = (lines: string) => `services: {web: {image: "web:1", ${lines}}}`;
+
+  it('let the user apply what an admin has granted, and count for a rollback too', async () => {
+    const risky = file('privileged: true, ports: ["9001:80"], volumes: ["/srv/shop/a:/a"]');
+    await world.up('root', risky);
+    await world.up('ci', file('command: plain'));
+    const back = () => world.ask('ci', 'planApplication', { params, body: { to: 2 } });
+    expect((await back()).text).toContain('no grant for');
+    const all = { rights: ['privileged'], ports: ['9000-9099'], hostFolders: ['/srv/shop'] };
+    await grant({ add: all });
+    expect((await back()).code).toBe('ok');
+    await expect(world.up('ci', file('volumes: ["/srv/shop-db:/a"]'))).rejects.toThrow('no grant for');
+    await grant({ remove: all });
+    expect((await back()).code).toBe('Unauthorized');
+  });
+
+  it('give no port that somebody has, and the refusal does not say who', async () => {
+    await grant({ add: { ports: ['5432'] } });
+    await expect(world.up('ci', file('ports: ["5432:80"]'))).rejects.toThrow(
+      /^[^z]*clashes with something outside[^z]*$/,
+    );
+    await grant({ remove: { ports: ['5432'] } });
+  });
+
+  it('let a pushed name count only in its application', async () => {
+    const digestOf = async (name: string) => {
+      await world.up('root', 'services: {app: {image: "mine:1"}}', name);
+      return await world.digests(name);
+    };
+    await world.push('mine:1', 'shop');
+    expect(await digestOf('shop')).toEqual({ shop_app: pushedId('mine:1') });
+    expect(await digestOf('yak')).toEqual({});
+    await world.up('ci', 'services: {app: {image: "mine:1", command: again}}');
+  });
+});
+
+describe('the certificate', () => {
+  it('keeps its application when it is renewed, and ends when the user is revoked', async () => {
+    await world.renew('ci');
+    expect(JSON.parse((await world.ask('ci', 'whoAmI', {})).text)).toMatchObject({
+      roles: ['deployer'],
+      application: 'shop',
+    });
+    await world.must('root', 'revokeUser', { params: { name: 'ci' } });
+    expect(['Unauthenticated', 'Unavailable']).toContain((await world.ask('ci', 'listLrps', {})).code);
+    expect((await world.ask('eye', 'listLrps', {})).code).toBe('ok');
+  });
+});

@@ -1,0 +1,131 @@
+/** Compares a wish with what runs, with the rights of the caller. A file gives nobody more rights than the commands do. */
+import { closedTo } from '../../api/access.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { ApplicationSpec } from '../../model/application.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import { routeName } from '../../model/route.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { type Prepared, prepare, specOf } from '../applications/prepare.ts';
+import { existingApplication, readRevision } from '../applications/records.ts';
+import type { ApiContext, Call, HandlerInput } from '../context.ts';
+import { authorizeJob } from '../schedules/handlers.ts';
+import { latestState } from '../write.ts';
+import { isGranted, type Need, refuseUngranted } from './core/granted.ts';
+import { type Asked, needsOfSpec } from './core/needs.ts';
+import { isOwnLrp, leadsOnlyTo, ownSecrets } from './core/owners.ts';
+import { needsOfImages } from './images.ts';
+import { narrowed } from './narrow.ts';
+
+type Wish = HandlerInput<'planApplication'>['body'];
+
+export async function prepareFor(
+  context: ApiContext,
+  name: string,
+  wish: Wish,
+  call: Call,
+): Promise<Prepared> {
+  const { caller, signal } = call;
+  if (caller?.application === undefined) {
+    const prepared = await prepare(context, name, wish, signal);
+    for (const { after } of prepared.schedules) if (after !== undefined) authorizeJob(call, after.job);
+    return prepared;
+  }
+  if (caller.application !== name || (wish.spec?.name ?? name) !== name) throw closedTo(caller);
+  // A grant that was taken back a moment ago must not count.
+  const state = await latestState(context, signal);
+  const grants = state.grants.get(name)?.value;
+  const admit = async (spec: ApplicationSpec, digests: Readonly<Record<string, string>>): Promise<void> =>
+    refuseUngranted(name, grants, [
+      ...needsIn(state, spec),
+      ...(await needsOfImages(context, spec, digests, signal)),
+    ]);
+  // Before anything is compared: a comparison would tell whether a guess about others is right.
+  if (wish.spec !== undefined) await admit(wish.spec, {});
+  else if (wish.to !== undefined) {
+    const application = existingApplication(narrowed(context, name).replica.state, name);
+    const earlier = await readRevision(context, application, wish.to, signal);
+    await admit(specOf(earlier), earlier.digests);
+  }
+  const prepared = await prepare(context, name, wish, signal).catch(async (error: unknown) => {
+    throw await ownReason(context, name, wish, error, signal);
+  });
+  // The result also has the services that stay as they run, and the exact images.
+  await admit(specOf(prepared.target), prepared.target.digests);
+  refuseUngranted(
+    name,
+    grants,
+    prepared.adoptions.map(({ volume }) => ({ kind: 'dockerVolumes', name: volume.name })),
+  );
+  return prepared;
+}
+
+const taken = (what: string, field?: string): SkepError =>
+  new SkepError('ResourceExists', what, {
+    field,
+    hint: 'choose another one, or ask an operator: their `skep up --plan` says who has it',
+  });
+
+/** A refusal may name others. So the caller gets the one that a cluster without them gives, or else only the fact. */
+async function ownReason(
+  context: ApiContext,
+  name: string,
+  wish: Wish,
+  error: unknown,
+  signal: AbortSignal,
+): Promise<unknown> {
+  if (!(error instanceof SkepError) || error.retryable || signal.aborted) return error;
+  return await prepare(narrowed(context, name), name, wish, signal).then(
+    () =>
+      taken(
+        `a name, a port, a route or a volume of ${name} clashes with something outside of it`,
+        error.field,
+      ),
+    (own: unknown) => own,
+  );
+}
+
+/** The grants that the application needs. Throws for what no grant can give. */
+function needsIn(state: ClusterState, spec: ApplicationSpec): Need[] {
+  const { name: application } = spec;
+  const grants = state.grants.get(application)?.value;
+  const isOwnSecret = ownSecrets(state, application);
+  const isOwn = (guid: string): boolean =>
+    spec.services.some(({ lrp }) => lrp.guid === guid) || isOwnLrp(state, application, guid);
+  const refusal = (text: string) =>
+    new SkepError('Unauthorized', `a user for ${application} may not ${text}`, { hint: 'leave it out' });
+  const resolve = ({ kind, name }: Asked): Need[] => {
+    if (kind === 'unknown') throw refusal(`set the field ${name}`);
+    if (kind === 'secret' || kind === 'file')
+      return isOwnSecret({ kind, name }) ? [] : [{ kind: 'secrets', name }];
+    if (kind !== 'lrp' && kind !== 'login')
+      return kind === 'reach' && name === application ? [] : [{ kind, name }];
+    const domain = state.desired.get(name as ProcessGuid)?.value.domain;
+    if (isOwn(name) || (domain !== undefined && isGranted(grants, { kind: 'reach', name: domain })))
+      return [];
+    throw refusal(`name the LRP ${name}, which is neither its own nor of an application that it may reach`);
+  };
+  const volumes = [...state.volumes.all.values()].flatMap(({ value }) =>
+    value.domain === application && value.isNew !== true ? value.name : [],
+  );
+  const needs = needsOfSpec(spec, new Set(volumes)).flatMap(resolve);
+  // A grant lets it read a secret. To store a value would make it the owner.
+  const foreign = spec.secrets.find((one) => !one.external && !isOwnSecret(one));
+  if (foreign !== undefined && isGranted(grants, { kind: 'secrets', name: foreign.name }))
+    throw refusal(`store ${foreign.kind} ${foreign.name}: declare it as external`);
+  if (needs.every((need) => isGranted(grants, need))) refuseTakenRoutes(state, spec);
+  return needs;
+}
+
+/** A longer path would take requests from the route of somebody else. That needs a grant of this very name. */
+function refuseTakenRoutes(state: ClusterState, { name, routes }: ApplicationSpec): void {
+  const grants = state.grants.get(name)?.value;
+  const others = [...state.edge.routes.values()].filter(({ value }) => !leadsOnlyTo(state, name, value));
+  const clash = routes.find((route) =>
+    others.some(
+      ({ value }) =>
+        routeName(value) === routeName(route) ||
+        (route.host !== undefined && value.host === route.host && !grants?.hosts.includes(route.host)),
+    ),
+  );
+  if (clash !== undefined) throw taken(`the route ${routeName(clash)} clashes with one outside of ${name}`);
+}

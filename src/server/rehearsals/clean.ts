@@ -1,0 +1,130 @@
+/** Removes what a rehearsal has made. A name alone deletes nothing: each record must bear the id that was noted. */
+
+import { SkepError } from '../../base/core/errors.ts';
+import { removeLrp } from '../../model/desired-lrp.ts';
+import { type Rehearsal, rehearsalLimits } from '../../model/rehearsal.ts';
+import { backupKeysKey, desiredKey, discardKey, volumeKey } from '../../store/core/keys.ts';
+import type { Put } from '../../store/core/records.ts';
+import { secretOf } from '../../store/core/secrets.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { usersOf } from '../../store/core/volumes.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { removeSecret } from '../secrets/handlers.ts';
+import { journal, latestState, nounOf, put, write } from '../write.ts';
+import { unfinishedSet } from './fill.ts';
+import { actorOf, changeRehearsal, copyRevisionKey, rehearsalKey, rehearsalsOf } from './records.ts';
+import { ownCopy } from './run.ts';
+
+/** After this the data is given up anyway. A cell deletes it when its containers have ended. */
+const stopDeadlineMs = 10 * 60_000;
+const reportMs = 30 * 86_400_000;
+
+/** Does the next step. The last one ends the rehearsal. */
+export async function removeCopy(context: ApiContext, call: Call, rehearsal: Rehearsal): Promise<void> {
+  const now = context.clock.now();
+  const state = await latestState(context, call.signal);
+  const lrps = rehearsal.services.flatMap(
+    ({ guid }) => ownCopy(state.desired.get(guid)?.value, rehearsal) ?? [],
+  );
+  const living = lrps.filter(({ removedAt }) => removedAt === undefined);
+  if (living.length > 0)
+    return await stop(
+      context,
+      call,
+      rehearsal,
+      living.map(({ guid }) => desiredKey(guid)),
+    );
+  const mayRun = lrps.some(({ guid }) =>
+    [...(state.actual.get(guid)?.values() ?? [])].some(({ ordinary }) => ordinary !== undefined),
+  );
+  if (mayRun && now - rehearsal.since < stopDeadlineMs) return;
+  const notes = await removeSecrets(context, call, rehearsal);
+  await removeVolumes(context, call, rehearsal, notes);
+}
+
+async function stop(context: ApiContext, call: Call, rehearsal: Rehearsal, keys: readonly string[]) {
+  const message = `removed at the end of ${rehearsal.name}`;
+  await changeRehearsal(
+    context,
+    call,
+    rehearsal,
+    (stored, records) => ({
+      next: stored,
+      puts: records.flatMap((record) => {
+        const lrp = ownCopy(nounOf('desired', record), stored);
+        if (lrp === undefined || lrp.removedAt !== undefined) return [];
+        const line = journal(context, call, { type: 'lrp.removed', subject: lrp.guid, message });
+        return [put(desiredKey(lrp.guid), removeLrp(lrp, context.clock.now())), line];
+      }),
+    }),
+    keys,
+  );
+}
+
+/** Returns a note for each that stays. */
+async function removeSecrets(context: ApiContext, call: Call, rehearsal: Rehearsal): Promise<string[]> {
+  const notes: string[] = [];
+  for (const { kind, name } of rehearsal.secrets) {
+    const secret = secretOf(context.replica.state, { kind, name });
+    if (secret === undefined) continue;
+    const stays = () => notes.push(`${kind} ${name} stays, because somebody else has changed it or uses it`);
+    if (secret.versions.some(({ by }) => by !== actorOf(rehearsal))) stays();
+    else
+      await removeSecret(context, { params: { name }, query: { kind } }, call).catch((error: unknown) => {
+        if (!(error instanceof SkepError) || error.code !== 'ResourceConflict') throw error;
+        stays();
+      });
+  }
+  return notes;
+}
+
+async function removeVolumes(
+  context: ApiContext,
+  call: Call,
+  rehearsal: Rehearsal,
+  notes: readonly string[],
+) {
+  const at = context.clock.now();
+  await changeRehearsal(
+    context,
+    call,
+    rehearsal,
+    (stored, records) => {
+      const puts: Put[] = stored.volumes.flatMap((one) => unfinishedSet(one, at));
+      const [deletes, left] = [[copyRevisionKey(stored)], [...notes]];
+      for (const [place, { id: volumeId, name }] of stored.volumes.entries()) {
+        const volume = nounOf('volume', records[place]);
+        if (volume?.id !== volumeId) continue;
+        const [user] = usersOf(context.replica.state, volume);
+        if (user !== undefined || volume.job !== undefined) {
+          left.push(`volume ${stored.name}/${name} stays, because ${user?.guid ?? 'a job'} uses it`);
+          continue;
+        }
+        const { home, data, sets, spares = [] } = volume;
+        for (const { id, cellId } of [...(home ? [{ id: data, cellId: home }] : []), ...sets, ...spares])
+          puts.push(put(discardKey(cellId, id), { v: 1, cellId, id, volumeId, at }));
+        deletes.push(volumeKey(volume), backupKeysKey('backup', volume));
+      }
+      const volumes = stored.volumes.map(({ set: _set, ...one }) => one);
+      return {
+        next: { ...stored, phase: 'over', since: at, volumes, notes: [...stored.notes, ...left] },
+        puts,
+        deletes,
+      };
+    },
+    rehearsal.volumes.map(({ name }) => volumeKey({ domain: rehearsal.name, name })),
+  );
+}
+
+/** Each purpose has a count of its own, so many drills push out no result that an update waits for. */
+function oldReports(state: ClusterState, now: number): Rehearsal[] {
+  const over = rehearsalsOf(state).filter(({ phase }) => phase === 'over');
+  return [...Map.groupBy(over, ({ application, purpose }) => `${application} ${purpose}`).values()].flatMap(
+    (own) => own.filter(({ since }, place) => place >= rehearsalLimits.reports || now - since > reportMs),
+  );
+}
+
+export async function forgetOldReports(context: ApiContext, call: Call): Promise<void> {
+  const deletes = oldReports(context.replica.state, context.clock.now()).map(rehearsalKey);
+  if (deletes.length > 0) await write(context, call, [], () => ({ deletes, result: undefined }));
+}

@@ -1,0 +1,174 @@
+/**
+ * The LRP that stands in for a real one in a rehearsal. It gets only the fields that are listed here, so a field of a
+ * later release is left out until somebody has judged it.
+ */
+
+import { rightsOf } from '../../../model/container-rights.ts';
+import type { DesiredLrpSpec } from '../../../model/desired-lrp.ts';
+import { isWithin, timeFiles } from '../../../model/host-mounts.ts';
+import type { Mount } from '../../../model/mount.ts';
+import { serviceNameSchema, serviceNames } from '../../../model/service.ts';
+import type { Sidecar } from '../../../model/sidecar.ts';
+import { allLeaves, isLeaf, type Step } from '../../../model/step-tree.ts';
+
+/** Of the main container and of a sidecar. */
+const containerFields = [
+  'image',
+  'pull',
+  'action',
+  'entrypoint',
+  'env',
+  'secrets',
+  'files',
+  'templates',
+  'memoryMb',
+  'memoryReservationMb',
+  'diskMb',
+  'cpuWeight',
+  'cpuMilli',
+  'maxPids',
+  'shmMb',
+  'tmpfs',
+  'dockerDefaults',
+  'capDrop',
+  'groupAdd',
+  'readOnly',
+  'init',
+  'tty',
+  'stopSignal',
+  'stopGraceMs',
+  'checks',
+  'healthcheck',
+  'readinessChecks',
+  'startTimeoutMs',
+  'completes',
+  'logLinesPerSecond',
+  'logBytesPerSecond',
+] as const;
+const lrpFields = ['restart', 'noRestart', 'hostname', 'domainname', 'extraHosts', 'dnsOptions'] as const;
+const sidecarFields = ['name', 'imageDigest', 'after', 'waitsFor'] as const;
+const placementFields = ['os', 'arch', 'tags', 'runtime', 'constraints'] as const;
+
+const picked = <T extends object, K extends keyof T>(from: T, fields: readonly K[]): Pick<T, K> =>
+  Object.fromEntries(
+    fields.flatMap((name) => (from[name] === undefined ? [] : [[name, from[name]]])),
+  ) as Pick<T, K>;
+
+const some = <T>(list: T[]): T[] | undefined => (list.length > 0 ? list : undefined);
+
+export interface Copying {
+  /** Of the copy. */
+  readonly guid: DesiredLrpSpec['guid'];
+  readonly domain: string;
+  readonly instances: number;
+  /** More names by which the other services may ask for the real one. */
+  readonly aliases: readonly string[];
+  /** Whether a volume of the real application is storage that every cell reaches. */
+  hasDriver(volume: string): boolean;
+  /** Hears what the copy lacks, such as `the directory /srv of the host`. */
+  lacks(what: string): void;
+}
+
+/** A read-only mount does not keep anybody from a socket or a device, and these directories hold them. */
+const socketFolders = ['/run', '/var/run', '/tmp', '/dev', '/proc', '/sys', '/var/lib', '/var/snap'];
+
+const mayHoldSocket = (source: string): boolean =>
+  /\.sock(et)?$/.test(source) || socketFolders.some((one) => isWithin(source, one) || isWithin(one, source));
+
+function mountOf(mount: Mount, everyCell: boolean, { hasDriver, lacks }: Copying): Mount[] {
+  if (mount.kind === 'volume' && !hasDriver(mount.volume)) {
+    const own = picked(mount, ['kind', 'volume', 'each', 'noCopy', 'subpath', 'path', 'readOnly']);
+    return [everyCell ? { ...own, each: true } : own];
+  }
+  if (mount.kind === 'volume') lacks(`volume ${mount.volume} at ${mount.path}, which is shared storage`);
+  else if (timeFiles.includes(mount.source) || (mount.readOnly === true && !mayHoldSocket(mount.source)))
+    return [{ kind: 'host', source: mount.source, path: mount.path, readOnly: true }];
+  else lacks(`${mount.source} of the host at ${mount.path}`);
+  return [];
+}
+
+function containerOf(real: DesiredLrpSpec | Sidecar, everyCell: boolean, copying: Copying) {
+  const isPlain = (asked: object): boolean => rightsOf({ privileged: false, ...asked }).length === 0;
+  for (const { name } of rightsOf({ ...real, sidecars: undefined }).filter((one) => !one.isDockers))
+    copying.lacks(real.privileged ? 'privileges' : `the right ${name}`);
+  if ((real.gpus ?? real.devices) !== undefined) copying.lacks('its devices');
+  return {
+    ...picked(real, containerFields),
+    privileged: false,
+    // Programs on the host, such as a proxy, act on labels.
+    labels: {},
+    mounts: some((real.mounts ?? []).flatMap((mount) => mountOf(mount, everyCell, copying))),
+    capAdd: some((real.capAdd ?? []).filter((one) => isPlain({ capAdd: [one] }))),
+    sysctls: some((real.sysctls ?? []).filter((one) => isPlain({ sysctls: [one] }))),
+    ulimits: some((real.ulimits ?? []).filter((one) => isPlain({ ulimits: [one] }))),
+  };
+}
+
+/** Undefined: only uploads were there. */
+function withoutUploads(step: Step | undefined): Step | undefined {
+  if (step === undefined || isLeaf(step)) return step?.kind === 'upload' ? undefined : step;
+  if ('action' in step) {
+    const action = withoutUploads(step.action);
+    return action && { ...step, action };
+  }
+  const actions = some(step.actions.flatMap((one) => withoutUploads(one) ?? []));
+  return actions && { ...step, actions };
+}
+
+/** Every port answers inside the copy, and none on a host. */
+function exposedBy({ ports, fixedPorts, expose = [], service }: DesiredLrpSpec): DesiredLrpSpec['expose'] {
+  const all = [
+    ...expose,
+    ...ports.map((port) => ({ port, protocol: 'tcp' as const })),
+    ...[...fixedPorts, ...(service?.publish ?? [])].map(({ containerPort, protocol }) => ({
+      port: containerPort,
+      protocol: protocol ?? ('tcp' as const),
+    })),
+  ];
+  return some([...new Map(all.map((one) => [`${one.port}/${one.protocol}`, one])).values()].slice(0, 256));
+}
+
+function namesOf(real: DesiredLrpSpec, { aliases }: Copying): NonNullable<DesiredLrpSpec['service']> {
+  const all = new Set([...serviceNames(real), ...aliases]);
+  const [name, ...more] = [...all].filter((one) => serviceNameSchema.safeParse(one).success);
+  return {
+    name,
+    aliases: some(more.slice(0, 64)),
+    ...picked(real.service ?? {}, ['nameInstances', 'dnsrr']),
+  };
+}
+
+export function copyOf(real: DesiredLrpSpec, copying: Copying): DesiredLrpSpec {
+  const { guid, domain, instances, lacks } = copying;
+  const everyCell = real.everyCell === true;
+  const kinds = new Set(allLeaves(real).map(({ kind }) => kind));
+  if (kinds.has('upload')) lacks('its uploads');
+  if (kinds.has('download')) lacks('downloads from outside the copy');
+  if (real.networks !== undefined) lacks('its shared networks');
+  if (real.service?.mayReach !== undefined) lacks('its way to other applications');
+  const network =
+    real.networkMode === 'none'
+      ? { networkMode: real.networkMode }
+      : { expose: exposedBy(real), service: { ...namesOf(real, copying), egress: [] } };
+  return {
+    ...containerOf(real, everyCell, copying),
+    ...picked(real, lrpFields),
+    ...network,
+    guid,
+    domain,
+    instances,
+    setup: withoutUploads(real.setup),
+    main: withoutUploads(real.main),
+    sidecars: real.sidecars?.map((one) => ({
+      ...containerOf(one, everyCell, copying),
+      ...picked(one, sidecarFields),
+    })),
+    placement: { ...picked(real.placement, placementFields), volumeDrivers: [], sticky: false, notWith: [] },
+    // It never pushes a real instance away, and gives way to one.
+    priority: -1_000,
+    ports: [],
+    fixedPorts: [],
+    routes: {},
+    annotation: '',
+  };
+}

@@ -1,0 +1,99 @@
+/** Lets a leader loop wait for a rehearsal before it changes something. */
+
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import type { Rehearsal } from '../../model/rehearsal.ts';
+import { clipReason } from '../../model/workload.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { latestState, put, write } from '../write.ts';
+import { beginRehearsal } from './begin.ts';
+import { drawnName, planFor } from './plan.ts';
+import { rehearsalKey, rehearsalsOf, resultLine } from './records.ts';
+import { type Subject, type Wish, wishedSubject } from './subjects.ts';
+
+export type Demand = {
+  readonly application: string;
+  readonly purpose: 'follow' | 'watch';
+  /** Stands for the change, such as a commit. Each key is rehearsed once. */
+  readonly key: string;
+} & ({ readonly wish: Wish } | { readonly subject: () => Promise<Subject> });
+
+export interface Verdict {
+  /** `going` lasts until the copy is removed, so that the real change finds its room. */
+  readonly state: 'going' | 'passed' | 'failed';
+  /** For `skep rehearsal show`. Absent: it cannot begin yet. */
+  readonly name?: string;
+  /** The result, or what it waits for. */
+  readonly text: string;
+}
+
+/** Whether the same request may succeed later, without anybody's help. */
+export const mayPass = (error: unknown): boolean => !(error instanceof SkepError) || error.retryable;
+
+export const isTermOver = (call: Call, error: unknown): boolean =>
+  call.signal.aborted || (error instanceof SkepError && error.code === 'Fenced');
+
+export const refusalText = (error: unknown): string => clipReason(`it cannot begin: ${messageOf(error)}`);
+
+/** Call it in each pass. It begins the rehearsal of a new key. A refusal counts as a failure, and is stored too. */
+export async function demandRehearsal(context: ApiContext, call: Call, demand: Demand): Promise<Verdict> {
+  const { application, purpose, key } = demand;
+  const known = rehearsalsOf(await latestState(context, call.signal), application).find(
+    (one) => one.purpose === purpose && one.key === key,
+  );
+  if (known !== undefined) return verdictOf(known);
+  try {
+    const subject = await ('wish' in demand
+      ? wishedSubject(context, application, demand.wish, call)
+      : demand.subject());
+    return verdictOf(
+      await beginRehearsal(context, call, await planFor(context, subject, call), { purpose, key }),
+    );
+  } catch (error) {
+    if (isTermOver(call, error)) throw error;
+    if (mayPass(error)) return { state: 'going', text: `the rehearsal waits: ${messageOf(error)}` };
+    return verdictOf(await storeRefusal(context, call, demand, refusalText(error)));
+  }
+}
+
+function verdictOf({ name, phase, result }: Rehearsal): Verdict {
+  if (phase !== 'over' || result === undefined)
+    return { state: 'going', name, text: `${name} is in progress` };
+  return { state: result.outcome === 'passed' ? 'passed' : 'failed', name, text: result.text };
+}
+
+async function storeRefusal(
+  context: ApiContext,
+  call: Call,
+  { application, purpose, key }: Demand,
+  text: string,
+) {
+  const at = context.clock.now();
+  const names = {
+    name: drawnName(context, application),
+    id: randomName(context.rng),
+    application,
+    purpose,
+    key,
+  };
+  const none = { pauseLimitMs: 0, volumes: [], secrets: [], services: [], notes: [] };
+  const result = { outcome: 'failed', at, text } as const;
+  const refused: Rehearsal = {
+    v: 1,
+    ...names,
+    by: call.actor,
+    at,
+    phase: 'over',
+    since: at,
+    ...none,
+    result,
+  };
+  await write(context, call, [rehearsalKey(refused)], ([record]) => {
+    if (record !== undefined) throw new SkepError('Busy', `the name ${refused.name} is taken`);
+    return {
+      puts: [put(rehearsalKey(refused), refused), resultLine(context, call, refused)],
+      result: undefined,
+    };
+  });
+  return refused;
+}

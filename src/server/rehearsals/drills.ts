@@ -1,0 +1,72 @@
+/** When a drill is due, and how it begins. */
+
+import { nextRun } from '../../api/schedules/calendar.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Rehearsal } from '../../model/rehearsal.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { changeVolumes } from '../volumes/change.ts';
+import { beginRehearsal } from './begin.ts';
+import { isTermOver, mayPass, refusalText } from './demand.ts';
+import { planFor } from './plan.ts';
+import { rehearsalsOf } from './records.ts';
+import { drillSubject } from './subjects.ts';
+
+/** A cell or the store may be away for so long before a drill that is due counts as failed. */
+const patienceMs = 3_600_000;
+
+/** A time zone takes a millisecond. */
+const known = new WeakMap<Volume, number | undefined>();
+
+/** A time that was missed is made up for once. */
+function dueAt(volume: Volume): number | undefined {
+  const { drill, lastDrill, backup } = volume;
+  if (drill === undefined || backup === undefined) return undefined;
+  if (!known.has(volume)) known.set(volume, nextRun(drill, Math.max(drill.since, lastDrill?.at ?? 0)));
+  return known.get(volume);
+}
+
+/** The volume whose drill comes next. One drill runs at a time, because each takes room and a line. */
+export function nextDrill(state: ClusterState): { readonly volume: Volume; readonly at: number } | undefined {
+  const drills = rehearsalsOf(state).filter(({ purpose }) => purpose === 'drill');
+  if (drills.some(({ phase }) => phase !== 'over')) return undefined;
+  const all = [...state.volumes.all.values()].flatMap(({ value: volume }) => {
+    const due = dueAt(volume);
+    if (due === undefined || volume.drill === undefined) return [];
+    // A drill that somebody has cancelled leaves no result in the volume.
+    const begunAt = drills.find(({ key }) => key === volume.id)?.at ?? 0;
+    return { volume, at: begunAt < due ? due : (nextRun(volume.drill, begunAt) ?? Infinity) };
+  });
+  return all.sort((a, b) => a.at - b.at)[0];
+}
+
+export async function beginDrill(context: ApiContext, call: Call, volume: Volume): Promise<Rehearsal> {
+  const planned = await planFor(context, await drillSubject(context, volume, call.signal), call);
+  return await beginRehearsal(context, call, planned, { purpose: 'drill', key: volume.id });
+}
+
+/** A drill that cannot begin has failed: nobody knows that the backup works. */
+export async function beginDueDrill(
+  context: ApiContext,
+  call: Call,
+  volume: Volume,
+  at: number,
+): Promise<void> {
+  try {
+    await beginDrill(context, call, volume);
+  } catch (error) {
+    const leaderSince = context.replica.state.leader?.value.since ?? 0;
+    const isEarly = context.clock.now() - Math.max(at, leaderSince) < patienceMs;
+    if (isTermOver(call, error) || (mayPass(error) && isEarly)) throw error;
+    const lastDrill = { at: context.clock.now(), hasPassed: false, text: refusalText(error) };
+    await changeVolumes(context, call, [volume], {
+      change(stored) {
+        if (stored.id === volume.id) return { ...stored, lastDrill };
+        throw new SkepError('ResourceConflict', `volume ${volumeText(volume)} was replaced meanwhile`);
+      },
+      line: { type: 'volume.failed', message: `its drill has failed: ${lastDrill.text}` },
+    });
+  }
+}

@@ -1,0 +1,179 @@
+/** Gives the volumes of a copy their data: from backups, or from the real volumes in one pause on each cell. */
+
+import { z } from 'zod';
+import { copiedSchema } from '../../api/volumes/backup-asks.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { CopiedVolume, DataSource, Rehearsal } from '../../model/rehearsal.ts';
+import { switchData, type Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { discardKey, volumeKey } from '../../store/core/keys.ts';
+import type { Put } from '../../store/core/records.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { askAboutBackups, storedRepository } from '../volumes/backups/repository.ts';
+import { joinedFolders } from '../volumes/image-data.ts';
+import { nounOf, put } from '../write.ts';
+import { namesOf } from './plan.ts';
+import { changeRehearsal } from './records.ts';
+
+/** Work that ends every leader must not continue for ever. */
+const triesMax = 3;
+/** A new leader may not have the link of the cell yet. */
+const linkDeadlineMs = 60_000;
+const lacksSchema = z.object({ lacks: z.array(z.string()).default([]) });
+
+type Open = CopiedVolume & { readonly from: DataSource };
+/** With the set of this try. */
+type Filling = Open & { readonly set: string };
+
+interface Work {
+  readonly context: ApiContext;
+  /** Its signal aborts when the rehearsal no longer copies. */
+  readonly call: Call;
+  readonly rehearsal: Rehearsal;
+}
+
+/** Has the cell delete a set that was begun for the volume, and does not count. */
+export const unfinishedSet = ({ id: volumeId, from, set: id }: CopiedVolume, at: number): Put[] =>
+  from === undefined || id === undefined
+    ? []
+    : [put(discardKey(from.cellId, id), { v: 1, cellId: from.cellId, id, volumeId, isCopy: true, at })];
+
+/** Ends with the phase `starting`, or throws. */
+export async function fillVolumes(context: ApiContext, call: Call, seen: Rehearsal): Promise<void> {
+  const rehearsal = await changeRehearsal(context, call, seen, (stored) => {
+    const tries = (stored.tries ?? 0) + 1;
+    if (tries > triesMax)
+      throw new SkepError('Unavailable', `the leader changed ${triesMax} times meanwhile`);
+    return { next: { ...stored, tries } };
+  });
+  const work = { context, call, rehearsal };
+  const open = rehearsal.volumes.filter((one): one is Open => one.from !== undefined && !one.isFilled);
+  for (const one of open.filter(({ from }) => from.how === 'backup'))
+    await fill(work, one.from.cellId, [one], fetchBackups);
+  const live = open.filter(({ from }) => from.how !== 'backup');
+  for (const [cellId, some] of Map.groupBy(live, ({ from }) => from.cellId))
+    await fill(work, cellId, some, copy);
+  await changeRehearsal(context, call, rehearsal, (stored) => ({
+    next: { ...stored, phase: 'starting', since: context.clock.now() },
+  }));
+}
+
+/** Each try fills sets of its own, and names them first. So a deposed leader writes into none that counts. */
+async function fill(
+  work: Work,
+  cellId: CellId,
+  open: readonly Open[],
+  how: (work: Work, cellId: CellId, some: readonly Filling[]) => Promise<Filling[]>,
+): Promise<void> {
+  const { context, call, rehearsal } = work;
+  const { clock, dispatcher, rng } = context;
+  const giveUpAt = clock.monotonic() + linkDeadlineMs;
+  while (!dispatcher.isConnected(cellId) && clock.monotonic() < giveUpAt) await clock.sleep(500, call.signal);
+  const replaced = (stored: Rehearsal, some: readonly CopiedVolume[]): Rehearsal => ({
+    ...stored,
+    volumes: stored.volumes.map((one) => some.find(({ id }) => id === one.id) ?? one),
+  });
+  const begun = open.map((one) => ({ ...one, set: randomName(rng) }));
+  await changeRehearsal(context, call, rehearsal, (stored) => ({
+    next: replaced(stored, begun),
+    puts: open.flatMap((one) => unfinishedSet(one, clock.now())),
+  }));
+  const filled = await how(work, cellId, begun);
+  for (const one of filled) {
+    const ask = { action: 'completeSet', set: setOf(rehearsal, one) } as const;
+    await askAboutBackups({ context, signal: call.signal }, cellId, ask, z.unknown());
+  }
+  const keys = filled.map(({ name }) => volumeKey({ domain: rehearsal.name, name }));
+  await changeRehearsal(
+    context,
+    call,
+    rehearsal,
+    (stored, records) => ({
+      next: replaced(
+        stored,
+        filled.map(({ set: _set, ...one }) => ({ ...one, isFilled: true })),
+      ),
+      puts: filled.map(({ id, name, set }, place) => {
+        const own = nounOf('volume', records[place]);
+        if (own?.id !== id || own.isNew !== true)
+          throw new SkepError('ResourceConflict', `somebody has changed the copy of volume ${name}`);
+        const { hold: _hold, ...next } = switchData(own, { id: set, cellId }, clock.now());
+        return put(volumeKey(own), next);
+      }),
+    }),
+    keys,
+  );
+}
+
+const setOf = ({ name: domain }: Rehearsal, { id: volumeId, name, set: id }: Filling) => ({
+  id,
+  volumeId,
+  domain,
+  name,
+  epoch: 1,
+});
+
+function realVolume({ context, rehearsal }: Work, { name, id }: DataSource): Volume {
+  const names = { domain: rehearsal.application, name };
+  const volume = volumeOf(context.replica.state, names);
+  if (volume?.id === id) return volume;
+  throw new SkepError('ResourceNotFound', `volume ${volumeText(names)} was removed or renamed meanwhile`);
+}
+
+async function copy(work: Work, cellId: CellId, some: readonly Filling[]): Promise<Filling[]> {
+  const { context, call, rehearsal } = work;
+  const copies = some.map((one) => {
+    const real = realVolume(work, one.from);
+    if (real.home === cellId) return { volume: namesOf(real), set: setOf(rehearsal, one) };
+    throw new SkepError('ResourceConflict', `volume ${volumeText(real)} has moved meanwhile`);
+  });
+  const ask = { action: 'copyVolumes', copies, pauseLimitMs: rehearsal.pauseLimitMs } as const;
+  const { pauseMs, snapshots } = await askAboutBackups(
+    { context, signal: call.signal },
+    cellId,
+    ask,
+    copiedSchema,
+  );
+  return some.map((one) => ({
+    ...one,
+    pauseMs,
+    from: { ...one.from, how: snapshots.includes(one.set) ? 'snapshot' : 'copy' },
+  }));
+}
+
+/** The cell compares each name, size and content with the backup. */
+async function fetchBackups(work: Work, cellId: CellId, some: readonly Filling[]): Promise<Filling[]> {
+  const { context, call, rehearsal } = work;
+  const fetched: Filling[] = [];
+  for (const one of some) {
+    const real = realVolume(work, one.from);
+    const { last } = real.backup ?? {};
+    if (last === undefined)
+      throw new SkepError('ResourceNotFound', `volume ${volumeText(real)} has no backup`);
+    const repository = await storedRepository(context, 'backup', real, call.signal);
+    const joined = joinedFolders(context.replica.state, real);
+    const ask = {
+      action: 'fetchBackup',
+      set: setOf(rehearsal, one),
+      repository,
+      backupId: last.id,
+      joined,
+    } as const;
+    const { lacks } = await askAboutBackups({ context, signal: call.signal }, cellId, ask, lacksSchema).catch(
+      (cause: unknown) => {
+        if (!(cause instanceof SkepError) || call.signal.aborted) throw cause;
+        throw new SkepError(cause.code, `backup ${last.id} cannot be restored: ${cause.message}`, { cause });
+      },
+    );
+    if (lacks.length > 0)
+      throw new SkepError(
+        'InvalidStateTransition',
+        `backup ${last.id} has nothing in ${lacks.join(', ')}, a VOLUME of the image`,
+      );
+    fetched.push({ ...one, from: { ...one.from, bytes: last.bytes, backup: { id: last.id, at: last.at } } });
+  }
+  return fetched;
+}

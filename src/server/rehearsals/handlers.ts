@@ -1,0 +1,107 @@
+/** Plans, begins, lists and ends rehearsals and drills. rehearsals/loop.ts does the work. */
+
+import { nextRun } from '../../api/schedules/calendar.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import type { Rehearsal } from '../../model/rehearsal.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { clipReason } from '../../model/workload.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import { changeVolumes } from '../volumes/change.ts';
+import { existingVolume } from '../volumes/lookup.ts';
+import { latestState } from '../write.ts';
+import { beginRehearsal } from './begin.ts';
+import { beginDrill } from './drills.ts';
+import { planFor } from './plan.ts';
+import { conclude, rehearsalsOf } from './records.ts';
+import { drillSubject, wishedSubject } from './subjects.ts';
+
+async function planned(context: ApiContext, { params, body }: HandlerInput<'planRehearsal'>, call: Call) {
+  const { pauseLimitMs, keepMs: _keepMs, ...wish } = body;
+  return await planFor(context, await wishedSubject(context, params.name, wish, call), call, pauseLimitMs);
+}
+
+const planRehearsal: Handler<'planRehearsal'> = async (context, input, call) =>
+  (await planned(context, input, call)).plan;
+
+const startRehearsal: Handler<'startRehearsal'> = async (context, input, call) =>
+  await beginRehearsal(context, call, await planned(context, input, call), {
+    purpose: 'up',
+    keepMs: input.body.keepMs,
+  });
+
+const listRehearsals: Handler<'listRehearsals'> = async (context, { query }, call) => {
+  const state = await currentState(context, call.signal);
+  return { revision: state.revision, rows: rehearsalsOf(state, query.domain) };
+};
+
+function existing(state: ClusterState, { name, id }: HandlerInput<'getRehearsal'>['params']): Rehearsal {
+  const rehearsal = state.rehearsals.get(id)?.value;
+  if (rehearsal?.application === name) return rehearsal;
+  throw new SkepError('ResourceNotFound', `${name} has no rehearsal "${id}"`, { hint: 'skep rehearsal ls' });
+}
+
+const getRehearsal: Handler<'getRehearsal'> = async (context, { params }, call) => {
+  const state = await currentState(context, call.signal);
+  // Another server may have begun it a moment ago.
+  return existing(state.rehearsals.has(params.id) ? state : await latestState(context, call.signal), params);
+};
+
+const endRehearsal: Handler<'endRehearsal'> = async (context, { params }, call) => {
+  // The leader may begin the next phase meanwhile, but there are only so many.
+  for (;;) {
+    const rehearsal = existing(await latestState(context, call.signal), params);
+    if (rehearsal.phase === 'removing' || rehearsal.phase === 'over') return rehearsal;
+    try {
+      return await conclude(context, call, rehearsal, {
+        outcome: 'cancelled',
+        text: `${call.actor} ended it`,
+      });
+    } catch (error) {
+      if (call.signal.aborted || !(error instanceof SkepError) || error.code !== 'Cancelled') throw error;
+    }
+  }
+};
+
+const planDrill: Handler<'planDrill'> = async (context, { params }, call) => {
+  const volume = existingVolume(await currentState(context, call.signal), params);
+  return (await planFor(context, await drillSubject(context, volume, call.signal), call)).plan;
+};
+
+const startDrill: Handler<'startDrill'> = async (context, { params }, call) =>
+  await beginDrill(context, call, existingVolume(await currentState(context, call.signal), params));
+
+const setDrill: Handler<'setDrill'> = async (context, { params, body: { schedule, timeZone } }, call) => {
+  refuseOlderHosts(await currentState(context, call.signal), capabilities.rehearsals, 'drills');
+  const since = context.clock.now();
+  let nextAt: number | undefined;
+  const change = ({ drill: before, ...volume }: Volume): Volume => {
+    if (volume.backup === undefined)
+      throw new SkepError('ResourceNotFound', `volume ${volumeText(volume)} has no backups`, {
+        hint: `choose a target first: skep volume backup ${volumeText(volume)} --to TARGET`,
+      });
+    const drill = { schedule, timeZone: timeZone ?? before?.timeZone ?? volume.backup.timeZone, since };
+    nextAt = nextRun(drill, since);
+    return nextAt === undefined ? volume : { ...volume, drill };
+  };
+  const line = {
+    type: 'volume.changed',
+    message: clipReason(`its drills have the schedule ${schedule}`),
+  } as const;
+  await changeVolumes(context, call, [params], { change, line });
+  return { nextAt };
+};
+
+export const rehearsalHandlers = {
+  planRehearsal,
+  startRehearsal,
+  listRehearsals,
+  getRehearsal,
+  endRehearsal,
+  planDrill,
+  startDrill,
+  setDrill,
+};

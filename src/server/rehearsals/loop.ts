@@ -1,0 +1,180 @@
+/**
+ * Drives every rehearsal to its end, and begins the drills that are due. It runs on the leader and decides from records
+ * alone, so the next leader continues where this one died.
+ */
+
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { spanOf } from '../../base/core/words.ts';
+import type { Revision } from '../../model/application-record.ts';
+import type { Rehearsal } from '../../model/rehearsal.ts';
+import { decode } from '../../store/core/codec.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { Versioned } from '../../store/core/versioned.ts';
+import type { ApiContext } from '../context.ts';
+import { leaderLoop, type Term } from '../leader-loop.ts';
+import { forgetOldReports, removeCopy } from './clean.ts';
+import { isTermOver, mayPass } from './demand.ts';
+import { beginDueDrill, nextDrill } from './drills.ts';
+import { fillVolumes } from './fill.ts';
+import { reserveOf } from './plan.ts';
+import { changeRehearsal, conclude, copyRevisionKey } from './records.ts';
+import { startServices, watchServices } from './run.ts';
+
+/** Time alone ends some steps. */
+const tickMs = 500;
+const retryMs = 30_000;
+const hourMs = 3_600_000;
+/** Each step has a shorter deadline of its own. A server that stores secrets may have died. */
+const deadlineMs = { preparing: 3 * 60_000, copying: 24 * hourMs, starting: 24 * hourMs, watching: hourMs };
+
+export const rehearser = leaderLoop({
+  name: 'rehearsals',
+  everyMs: 30_000,
+  debounceMs: 20,
+  maxDelayMs: 200,
+  isNeeded: ({ rehearsals, volumes }) => rehearsals.size + volumes.all.size > 0,
+  wakesOn: ({ rehearsals, volumes }) => rehearsals || volumes.size > 0,
+  begin(context, term) {
+    const driver = new Driver(context, term);
+    return () => driver.pass();
+  },
+});
+
+/** A cell with data of the copy whose disk is almost full. The real services may write to that disk too. */
+function fullCell({ cells }: ClusterState, { volumes }: Rehearsal): string | undefined {
+  return volumes.find(({ from }) => {
+    const { freeMb = Infinity, totalMb = 0 } = (from && cells.get(from.cellId)?.value.volumeDisk) ?? {};
+    return freeMb * 2 ** 20 < reserveOf(totalMb * 2 ** 20) / 2;
+  })?.from?.cellId;
+}
+
+class Driver {
+  readonly #context: ApiContext;
+  readonly #term: Term;
+  /** By the id of the rehearsal. */
+  readonly #copying = new Map<string, AbortController>();
+  readonly #revisions = new Map<string, Revision>();
+  /** Infinity: a drill is being begun. */
+  #noDrillBefore = 0;
+
+  constructor(context: ApiContext, term: Term) {
+    this.#context = context;
+    this.#term = term;
+  }
+
+  /** Returns when the next pass is due. One rehearsal that fails holds up no other. */
+  async pass(): Promise<number> {
+    const { replica, clock } = this.#context;
+    const open = [...replica.state.rehearsals.values()].filter(({ value }) => value.phase !== 'over');
+    const isIn = (id: string, phase: Rehearsal['phase']) =>
+      open.some(({ value }) => value.id === id && value.phase === phase);
+    for (const [id, stop] of this.#copying)
+      if (!isIn(id, 'copying')) stop.abort(new SkepError('Cancelled', 'the rehearsal has ended'));
+    for (const id of this.#revisions.keys()) if (!isIn(id, 'starting')) this.#revisions.delete(id);
+    const drillAt = this.#beginDrill();
+    const outcomes = await Promise.allSettled(open.map((record) => this.#advance(record)));
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+    await forgetOldReports(this.#context, this.#term.call);
+    const times = open.map(({ value: { phase, since, keepMs = 0 } }) =>
+      phase === 'kept' ? since + keepMs : phase === 'copying' ? Infinity : clock.now() + tickMs,
+    );
+    return Math.min(drillAt, ...times);
+  }
+
+  async #advance(record: Versioned<Rehearsal>): Promise<void> {
+    const [context, { call }, { value: rehearsal }] = [this.#context, this.#term, record];
+    try {
+      await this.#step(record);
+    } catch (error) {
+      // Somebody has cancelled it meanwhile, and the next pass sees that.
+      if (error instanceof SkepError && error.code === 'Cancelled') return;
+      if (isTermOver(call, error) || mayPass(error) || rehearsal.result !== undefined) throw error;
+      await conclude(context, call, rehearsal, { outcome: 'failed', text: messageOf(error) });
+    }
+  }
+
+  async #step(record: Versioned<Rehearsal>): Promise<unknown> {
+    const [context, { call }, { value: rehearsal }] = [this.#context, this.#term, record];
+    const { phase, since, keepMs = 0 } = rehearsal;
+    const now = context.clock.now();
+    if (phase === 'removing' || phase === 'over') return await removeCopy(context, call, rehearsal);
+    const full = fullCell(context.replica.state, rehearsal);
+    const giveUp = (text: string) =>
+      conclude(context, call, rehearsal, { outcome: 'failed', text }, { mayKeep: false });
+    if (full !== undefined)
+      return await giveUp(`the disk of ${full} is almost full, and the real services need it`);
+    if (phase === 'kept') {
+      if (now < since + keepMs) return undefined;
+      return await changeRehearsal(context, call, rehearsal, (stored) => ({
+        next: { ...stored, phase: 'removing', since: now },
+      }));
+    }
+    if (now - since > deadlineMs[phase])
+      return await giveUp(`it was still ${phase} after ${spanOf(deadlineMs[phase])}`);
+    switch (phase) {
+      case 'preparing':
+        return undefined;
+      case 'copying':
+        return this.#copy(rehearsal);
+      case 'starting':
+        return await startServices(context, call, record, await this.#revisionOf(rehearsal));
+      case 'watching':
+        return await watchServices(context, call, rehearsal);
+    }
+  }
+
+  async #revisionOf(rehearsal: Rehearsal): Promise<Revision> {
+    const known = this.#revisions.get(rehearsal.id);
+    if (known !== undefined) return known;
+    const { records } = await this.#context.bbs.read([copyRevisionKey(rehearsal)], {
+      signal: this.#term.call.signal,
+    });
+    const decoded = records[0] && decode('revision', records[0].value);
+    if (decoded?.ok !== true)
+      throw new SkepError('ResourceNotFound', 'the record of its services cannot be read');
+    this.#revisions.set(rehearsal.id, decoded.value);
+    return decoded.value;
+  }
+
+  /** It takes long, so no pass waits for it. */
+  #copy(rehearsal: Rehearsal): void {
+    if (this.#copying.has(rehearsal.id)) return;
+    const [context, { call, wake }] = [this.#context, this.#term];
+    const stop = new AbortController();
+    const signal = AbortSignal.any([call.signal, stop.signal]);
+    this.#copying.set(rehearsal.id, stop);
+    const failed = async (error: unknown): Promise<void> => {
+      if (signal.aborted) return;
+      const hint = error instanceof SkepError && error.hint !== undefined ? `; ${error.hint}` : '';
+      await conclude(context, call, rehearsal, { outcome: 'failed', text: messageOf(error) + hint });
+    };
+    void fillVolumes(context, { ...call, signal }, rehearsal)
+      .catch(failed)
+      .then(wake, (error: unknown) => this.#warn('rehearsal.not_ended', error))
+      .finally(() => this.#copying.delete(rehearsal.id));
+  }
+
+  /** Returns when to look again. */
+  #beginDrill(): number {
+    const { replica, clock } = this.#context;
+    const next = nextDrill(replica.state);
+    const at = Math.max(next?.at ?? Infinity, this.#noDrillBefore);
+    if (next === undefined || at > clock.now()) return at;
+    this.#noDrillBefore = Infinity;
+    void beginDueDrill(this.#context, this.#term.call, next.volume, next.at).then(
+      () => {
+        this.#noDrillBefore = 0;
+        this.#term.wake();
+      },
+      (error: unknown) => {
+        this.#noDrillBefore = clock.now() + retryMs;
+        this.#warn('drill.not_begun', error);
+      },
+    );
+    return Infinity;
+  }
+
+  #warn(what: string, error: unknown): void {
+    if (!this.#term.call.signal.aborted) this.#context.log.warn(what, { reason: messageOf(error) });
+  }
+}

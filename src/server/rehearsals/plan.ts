@@ -1,0 +1,183 @@
+/** Asks the cells what the copy of a subject takes, and refuses one that does not fit. It changes nothing. */
+
+import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
+import { measuredSchema } from '../../api/volumes/backup-asks.ts';
+import { sizeText } from '../../api/volumes/volume-text.ts';
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import { desireLrp } from '../../model/desired-lrp.ts';
+import type { CellId } from '../../model/ids.ts';
+import { type CopiedVolume, type DataSource, rehearsalLimits } from '../../model/rehearsal.ts';
+import { newVolume, type Volume } from '../../model/volume.ts';
+import { backupDefaults } from '../../model/volume-backup.ts';
+import { volumeKey } from '../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { mountersOf } from '../../store/core/volumes.ts';
+import { withParts } from '../applications/refusals.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { planOf } from '../status/questions.ts';
+import { askAboutBackups, homeWithData } from '../volumes/backups/repository.ts';
+import { type Draft, draftOf } from './draft.ts';
+import { rehearsalsOf } from './records.ts';
+import type { Subject } from './subjects.ts';
+
+const measureDeadlineMs = 90_000;
+
+/** The real services write to the same disk, and keep this much of it. */
+export const reserveOf = (totalBytes: number): number => Math.min(512 * 2 ** 20, totalBytes / 10);
+
+export interface Planned {
+  readonly draft: Draft;
+  /** The records of the copy's volumes, and what the rehearsal notes about each. */
+  readonly volumes: readonly { readonly record: Volume; readonly copied: CopiedVolume }[];
+  readonly plan: RehearsalPlan;
+}
+
+export function drawnName({ rng }: ApiContext, application: string): string {
+  const stem = application.toLowerCase().replaceAll('.', '-').slice(0, 32);
+  return `${stem}-rehearsal-${randomName(rng, 5)}`;
+}
+
+export function refuseMore(state: ClusterState, application: string): void {
+  const open = rehearsalsOf(state).filter(({ phase }) => phase !== 'over');
+  const own = open.filter((one) => one.application === application);
+  const hint = 'wait for one to end, or remove one: skep rehearsal ls';
+  if (own.length >= rehearsalLimits.perApplication)
+    throw new SkepError('Busy', `${application} has ${own.length} rehearsals already`, { hint });
+  if (open.length >= rehearsalLimits.atOnce)
+    throw new SkepError('Busy', `the cluster has ${open.length} rehearsals already`, { hint });
+}
+
+function refuseCluster(state: ClusterState, { revision }: Draft): void {
+  const cells = [...state.cells.values()];
+  const hasNetwork = revision.services.some(({ lrp }) => lrp.networkMode !== 'none');
+  if (!hasNetwork || cells.some(({ value }) => cellKnows(value, capabilities.services))) return;
+  throw new SkepError(
+    'InvalidStateTransition',
+    'no host has service addresses, so Skep cannot keep a copy away from the real services',
+    {
+      hint: 'a host needs Docker and an IPv4 address other than 127.0.0.1. To see what it lacks: skep doctor',
+    },
+  );
+}
+
+export async function planFor(
+  context: ApiContext,
+  subject: Subject,
+  call: Call,
+  pauseLimitMs: number = subject.drilled?.backup?.pauseLimitMs ?? backupDefaults.pauseLimitMs,
+): Promise<Planned> {
+  const { clock, rng, replica } = context;
+  const { application } = subject;
+  refuseOlderHosts(replica.state, capabilities.rehearsals);
+  refuseMore(replica.state, application);
+  const draft = draftOf(subject, drawnName(context, application));
+  if (draft.services.length === 0 && subject.drilled === undefined)
+    throw new SkepError(
+      'InvalidRequest',
+      `no service of ${application} would run, so there is nothing to try`,
+    );
+  refuseCluster(replica.state, draft);
+  const real = [...new Set([...draft.volumes.values()].flatMap((one) => one ?? []))];
+  const byCell = Map.groupBy(real, (one) => homeWithData(replica.state, one));
+  const measured = await Promise.all(
+    [...byCell].map(([cellId, volumes]) => measure(context, subject, cellId, volumes, call.signal)),
+  );
+  const sources = measured.flatMap((one) => one.sources);
+  const volumes = [...draft.volumes].map(([name, source]) => {
+    const from = sources.find(({ id }) => id === source?.id);
+    const fresh = newVolume({ domain: draft.revision.name, name, home: from?.cellId }, clock.now(), () =>
+      randomName(rng),
+    );
+    const record = { ...fresh, startsEmpty: true };
+    return { record, copied: { name, id: record.id, from } };
+  });
+  await refuseUnplaced(context, draft, volumes, call);
+  const copied = real.filter(({ id }) => sources.some((one) => one.id === id && one.how !== 'backup'));
+  const pauses = rehearsalsOf(replica.state, application)
+    .map((one) => one.volumes.flatMap(({ pauseMs }) => pauseMs || []))
+    .find((all) => all.length > 0);
+  const plan = {
+    application,
+    services: draft.revision.services.map(({ name, lrp: { image, instances } }) => ({
+      name,
+      image,
+      instances,
+    })),
+    volumes: volumes.map(({ copied: { name, from } }) => ({ name, from })),
+    room: measured.map(({ room }) => room),
+    pauses: [
+      ...new Set(copied.flatMap((one) => mountersOf(replica.state, one).map(({ guid }) => guid))),
+    ].sort(),
+    pauseLimitMs,
+    lastPauseMs: pauses && Math.max(...pauses),
+    notes: [...draft.notes],
+  };
+  return { draft, volumes, plan };
+}
+
+/** A drill takes each volume from its backups if it has some, as a real restore would. */
+async function measure(
+  context: ApiContext,
+  { drilled }: Subject,
+  cellId: CellId,
+  volumes: readonly Volume[],
+  signal: AbortSignal,
+) {
+  const backupOf = (volume: Volume) => drilled && volume.backup?.last;
+  const live = volumes.filter((one) => backupOf(one) === undefined);
+  const late = () =>
+    new SkepError(
+      'Timeout',
+      `cell ${cellId} did not measure the volumes within ${measureDeadlineMs / 1_000} s`,
+    );
+  const ask = { action: 'measure', volumes: live.map(namesOf) } as const;
+  const { sets, freeBytes, totalBytes } = await withDeadline(
+    context.clock,
+    measureDeadlineMs,
+    signal,
+    late,
+    (within) => askAboutBackups({ context, signal: within }, cellId, ask, measuredSchema),
+  );
+  const sources = volumes.map((volume): DataSource => {
+    const [backup, set] = [backupOf(volume), sets[live.indexOf(volume)]];
+    const known = { name: volume.name, id: volume.id, cellId };
+    if (backup)
+      return { ...known, how: 'backup', bytes: backup.bytes, backup: { id: backup.id, at: backup.at } };
+    return { ...known, how: set?.canSnapshot ? 'snapshot' : 'copy', bytes: set?.bytes ?? 0 };
+  });
+  const neededBytes = sources.reduce((sum, { how, bytes }) => sum + (how === 'snapshot' ? 0 : bytes), 0);
+  // The services of the copy write too.
+  const spare = neededBytes / 10 + reserveOf(totalBytes);
+  if (neededBytes + spare > freeBytes)
+    throw new SkepError(
+      'InsufficientResources',
+      `the copy does not fit: it needs ${sizeText(neededBytes)} on ${cellId} and ${sizeText(spare)} to spare, but ${sizeText(freeBytes)} are free`,
+      { hint: 'make room there. `skep volume show` lists old copies that you can remove' },
+    );
+  return { sources, room: { cellId, neededBytes, freeBytes } };
+}
+
+/** A volume with its active copy, as a cell is told it. */
+export const namesOf = ({ id, data, domain, name, epoch }: Volume) => ({ id, data, domain, name, epoch });
+
+async function refuseUnplaced(context: ApiContext, draft: Draft, volumes: Planned['volumes'], call: Call) {
+  const { state } = context.replica;
+  if (draft.services.length === 0) return;
+  const all = new Map(state.volumes.all);
+  for (const { record } of volumes)
+    all.set(volumeKey(record), { key: volumeKey(record), revision: 0, value: record });
+  const withCopies = withParts(state, { volumes: withParts(state.volumes, { all }) });
+  const lrps = draft.revision.services.map(({ lrp }) => ({
+    next: desireLrp(lrp, context.clock.now(), 'planned'),
+  }));
+  const [first] = (await planOf(context, withCopies, { kind: 'application', lrps, gone: [] }, call)).unplaced;
+  if (first === undefined) return;
+  const name = draft.services.find(({ guid }) => guid === first.guid)?.name;
+  throw new SkepError('InsufficientResources', `the copy of ${name} does not fit: ${first.refusal.message}`, {
+    hint: 'a copy runs beside the real services, on the cell that has their volumes. Make room there',
+  });
+}

@@ -1,0 +1,144 @@
+/** What a rehearsal runs, still under its real names: a wish for an application, or what runs now. */
+
+import { SkepError } from '../../base/core/errors.ts';
+import { type ApplicationService, withNeeded } from '../../model/application.ts';
+import { defaultDomain } from '../../model/defaults.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { usersOf } from '../../store/core/volumes.ts';
+import { askedFor } from '../applications/kept.ts';
+import { prepare } from '../applications/prepare.ts';
+import { readRevision } from '../applications/records.ts';
+import type { ComparedSecret } from '../applications/secrets.ts';
+import type { ApiContext, Call, HandlerInput } from '../context.ts';
+
+export type Wish = HandlerInput<'planApplication'>['body'];
+
+export interface Subject {
+  readonly application: string;
+  readonly services: readonly ApplicationService[];
+  /** By LRP: the exact image. */
+  readonly digests: Readonly<Record<string, string | undefined>>;
+  /** One-shot services that have completed, and that the change would not run again. */
+  readonly completed: ReadonlySet<string>;
+  readonly secrets: readonly ComparedSecret[];
+  /** Has the volumes with a driver that the change would create. */
+  readonly state: ClusterState;
+  /** The volume whose backup is tried. */
+  readonly drilled?: Volume;
+  readonly notes: readonly string[];
+}
+
+export function hasCompleted({ actual }: ClusterState, guid: ProcessGuid): boolean {
+  const records = [...(actual.get(guid)?.values() ?? [])];
+  return records.length > 0 && records.every(({ ordinary }) => ordinary?.value.state === 'COMPLETED');
+}
+
+/** The application as `skep up` would leave it. It throws what that would refuse. */
+export async function wishedSubject(
+  context: ApiContext,
+  name: string,
+  wish: Wish,
+  call: Call,
+): Promise<Subject> {
+  const { state, target, services, secrets, volumes } = await prepare(context, name, wish, call.signal);
+  const adopted = volumes.find(({ action }) => action === 'adopt');
+  if (adopted !== undefined)
+    throw new SkepError(
+      'InvalidStateTransition',
+      `volume ${adopted.name} would be adopted from Docker, and a rehearsal copies only volumes of Skep`,
+      { hint: 'bring the application up once as it runs in Docker, and then rehearse the change' },
+    );
+  const unchanged = services.filter(({ action, guid }) => action === 'keep' && hasCompleted(state, guid));
+  return {
+    application: name,
+    services: target.services,
+    digests: target.digests,
+    completed: new Set(unchanged.map((one) => one.name)),
+    secrets,
+    state,
+    notes: volumes.flatMap((one) =>
+      one.action === 'fill' || one.action === 'refill'
+        ? `volume ${one.name} is not filled from ${one.folder}`
+        : [],
+    ),
+  };
+}
+
+/** All LRPs of a domain as they run. Those of an application keep their order. */
+async function runningSubject(context: ApiContext, domain: string, signal: AbortSignal): Promise<Subject> {
+  const { state } = context.replica;
+  const application = state.applications.get(domain)?.value;
+  const revision =
+    application && (await readRevision(context, application, application.history[0].number, signal));
+  const lrps = [...state.desired.values()].flatMap(({ value }) =>
+    value.domain === domain && value.removedAt === undefined ? [value] : [],
+  );
+  const services = lrps.map((lrp): ApplicationService => {
+    const applied = revision?.services.find((one) => one.lrp.guid === lrp.guid);
+    const plain = { name: lrp.guid, update: {}, dependsOn: [], dialled: [] };
+    return { ...(applied ?? plain), lrp: askedFor(lrp, applied?.lrp ?? lrp) };
+  });
+  return {
+    application: domain,
+    services,
+    digests: Object.fromEntries(lrps.map(({ guid, imageDigest }) => [guid, imageDigest])),
+    completed: new Set(services.flatMap(({ name, lrp }) => (hasCompleted(state, lrp.guid) ? name : []))),
+    secrets: [],
+    state,
+    notes: [],
+  };
+}
+
+/** These LRPs, with all that they depend on or dial. */
+function narrowed(subject: Subject, guids: readonly string[]): Subject {
+  const linked = subject.services.map((service) => {
+    const dials = subject.services.filter(({ dialled }) => dialled.some(({ by }) => by === service.name));
+    const more = dials.map(({ name }) => ({ service: name, condition: 'started' as const }));
+    return { ...service, dependsOn: [...service.dependsOn, ...more] };
+  });
+  const names = linked.flatMap(({ name, lrp }) => (guids.includes(lrp.guid) ? name : []));
+  const needed = new Set(withNeeded(linked, names).map(({ name }) => name));
+  return { ...subject, services: subject.services.filter(({ name }) => needed.has(name)) };
+}
+
+/** The application of an LRP, in which that one has another image. LRPs without an application have nothing in common. */
+export async function newImageSubject(
+  context: ApiContext,
+  { guid, domain }: DesiredLrp,
+  { image, digest }: { readonly image: string; readonly digest: string },
+  signal: AbortSignal,
+): Promise<Subject> {
+  const all = await runningSubject(context, domain, signal);
+  const subject = domain === defaultDomain ? narrowed(all, [guid]) : all;
+  return {
+    ...subject,
+    services: subject.services.map((one) =>
+      one.lrp.guid === guid ? { ...one, lrp: { ...one.lrp, image } } : one,
+    ),
+    digests: { ...subject.digests, [guid]: digest },
+  };
+}
+
+/** The services that mount a volume. One that is stopped runs too, because it would meet the restored data. */
+export async function drillSubject(
+  context: ApiContext,
+  volume: Volume,
+  signal: AbortSignal,
+): Promise<Subject> {
+  const text = volumeText(volume);
+  if (volume.backup?.last === undefined)
+    throw new SkepError('ResourceNotFound', `volume ${text} has no backup`, {
+      hint: `make one first: skep volume backup ${text}${volume.backup ? '' : ' --to TARGET'}`,
+    });
+  const all = await runningSubject(context, volume.domain, signal);
+  const guids = usersOf(all.state, volume).flatMap(({ kind, guid }) => (kind === 'lrp' ? guid : []));
+  const { services, ...subject } = narrowed(all, guids);
+  const started = services.map((one) =>
+    one.lrp.instances === 0 ? { ...one, lrp: { ...one.lrp, instances: 1 } } : one,
+  );
+  return { ...subject, services: started, drilled: volume };
+}

@@ -1,0 +1,106 @@
+/** The runner of scripts, with a real ssh, sshd and sudo. */
+import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Readable, Writable } from 'node:stream';
+import { afterAll, describe, expect, it } from 'vitest';
+import { systemClock } from '../../src/base/node/system-clock.ts';
+import type { Cli } from '../../src/cli/cli.ts';
+import { loginsOf, rememberLogins } from '../../src/cli/hosts/logins.ts';
+import { openLocal, openRemote } from '../../src/cli/hosts/ssh.ts';
+import type { Io } from '../../src/cli/io.ts';
+import { TestInput } from '../kit/cli/cli-run.ts';
+import { sshHosts } from '../kit/install/ssh-hosts.ts';
+import { because, noRoot } from '../kit/skips.ts';
+
+const hosts = sshHosts();
+afterAll(() => hosts.remove());
+
+/** With `typed`, it has a terminal. */
+function cliOf(typed?: string, env: Record<string, string> = {}): Cli {
+  const stdin = new TestInput(typed !== undefined);
+  stdin.type(typed);
+  const io = {
+    env: { ...hosts.env, ...env },
+    clock: systemClock,
+    stdin,
+    stderr: { write: () => true },
+    readFile: (path: string) => readFileSync(path, 'utf8'),
+  } as unknown as Io;
+  return { io, flags: { input: true }, signal: new AbortController().signal } as Cli;
+}
+
+/** A host whose user `ann` has the password `sesame`, and this rule in sudoers. */
+function withAnn(name: string, rule: string, more: Parameters<typeof hosts.add>[1] = {}): void {
+  const hash = execFileSync('openssl', ['passwd', '-6', 'sesame'], { encoding: 'utf8' }).trim();
+  const files = {
+    passwd: `${readFileSync('/etc/passwd', 'utf8')}ann:x:54321:54321::/:/bin/sh\n`,
+    shadow: `root:*:20000::::::\nann:${hash}:20000::::::\n`,
+    sudoers: `Defaults !fqdn, !lecture\n${rule}\n`,
+  };
+  for (const [file, text] of Object.entries(files))
+    writeFileSync(join(hosts.folder, `${name}.${file}`), text, { mode: file === 'passwd' ? 0o644 : 0o440 });
+  const before = Object.keys(files).map(
+    (file) => `mount --bind ${hosts.folder}/${name}.${file} /etc/${file}`,
+  );
+  hosts.add(name, { ...more, ssh: ['User ann'], before: before.join('\n') });
+}
+
+describe.skipIf(because(noRoot))('over ssh', () => {
+  it('runs any text as it is, and passes bytes both ways behind a talkative login', async () => {
+    const sshd = ['ForceCommand echo Welcome; eval "$SSH_ORIGINAL_COMMAND"'];
+    hosts.add('plain', { sshd, ssh: ['RequestTTY force', 'RemoteCommand tmux'] });
+    const remote = await openRemote(cliOf(), 'plain');
+    const ran = await remote.run(`printf '%s\\n' "it's $(uname -n)!"\necho oh >&2; exit 3`);
+    expect(ran).toEqual({ code: 3, stdout: "it's plain!\n", stderr: 'oh\n' });
+    const bytes = randomBytes(300_000);
+    const got: Buffer[] = [];
+    const output = new Writable({ write: (chunk: Buffer, _, done) => done(void got.push(chunk)) });
+    await remote.must('cat', { input: Readable.from([bytes]), output });
+    expect(Buffer.concat(got).equals(bytes)).toBe(true);
+    await expect(remote.must('echo no room >&2; false')).rejects.toThrow('no room');
+    await expect(remote.run('kill -s KILL $PPID')).rejects.toMatchObject({ kind: 'broken' });
+    await expect(remote.run('cat >/dev/null; sleep 5', { deadlineMs: 1 })).rejects.toMatchObject({
+      code: 'Timeout',
+    });
+  });
+
+  it('becomes root with sudo, and asks for its password at a terminal', async () => {
+    withAnn('free', 'ann ALL=(ALL) NOPASSWD: ALL');
+    withAnn('asks', 'ann ALL=(ALL) ALL');
+    for (const remote of [await openRemote(cliOf(), 'free'), await openRemote(cliOf('sesame\r'), 'asks')])
+      expect(await remote.must('id -un; cat', { input: 'secret' })).toBe('root\nsecret');
+    await expect(openRemote(cliOf(), 'asks')).rejects.toThrow('sudo asks for a password');
+  });
+
+  it('lets ssh ask for a password at a terminal, once for all scripts', async () => {
+    const sshd = ['PasswordAuthentication yes', 'AuthorizedKeysFile none'];
+    withAnn('typed', 'ann ALL=(ALL) NOPASSWD: ALL', { sshd });
+    const asked = join(hosts.folder, 'askpass');
+    writeFileSync(asked, `#!/bin/sh\necho >>${asked}.count; echo sesame\n`, { mode: 0o755 });
+    const remote = await openRemote(cliOf('', { SSH_ASKPASS: asked, SSH_ASKPASS_REQUIRE: 'force' }), 'typed');
+    try {
+      expect(await remote.must('id -un')).toBe('root\n');
+      expect(readFileSync(`${asked}.count`, 'utf8')).toBe('\n');
+    } finally {
+      remote.close();
+    }
+  });
+
+  it.each(['-oProxyCommand=true', 'a b', 'root@-x', 'a;b', 'a:22', ''])('refuses the host %j', (host) =>
+    expect(openRemote(cliOf(), host)).rejects.toMatchObject({ code: 'InvalidRequest' }),
+  );
+
+  it('runs the same scripts on this machine', async () => {
+    expect(await (await openLocal(cliOf())).must('cat', { input: 'here' })).toBe('here');
+  });
+});
+
+it('remembers logins for each cluster', () => {
+  const { io } = cliOf();
+  rememberLogins(io, 'one', [['a', 'root@a']]);
+  rememberLogins(io, 'one', [['b', 'ann@b']]);
+  expect(Object.fromEntries(loginsOf(io, 'one'))).toEqual({ a: 'root@a', b: 'ann@b' });
+  expect(loginsOf(io, 'two').size).toBe(0);
+});

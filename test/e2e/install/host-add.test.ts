@@ -1,0 +1,121 @@
+/** What `skep host add` does with bad hosts and a bad line, through a real sshd. Rows 81 and 100 install whole clusters. */
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { systemClock } from '../../../src/base/node/system-clock.ts';
+import type { Cli } from '../../../src/cli/cli.ts';
+import { install, upload } from '../../../src/cli/hosts/install.ts';
+import { openRemote } from '../../../src/cli/hosts/ssh.ts';
+import { sha256Of } from '../../../src/cli/upgrade/release-bytes.ts';
+import { run } from '../../kit/e2e-cluster.ts';
+import { sshHosts } from '../../kit/install/ssh-hosts.ts';
+import { skepProgram } from '../../kit/program.ts';
+import { because, noRoot } from '../../kit/skips.ts';
+
+const hosts = sshHosts();
+afterAll(() => hosts.remove());
+
+const [node, ...program] = skepProgram;
+const add = (...words: string[]) =>
+  run(node, [...program, 'host', 'add', '--new', ...words], { env: hosts.env, deadlineMs: 150_000 });
+
+/** On the host, no directory of the PATH has these commands. */
+const without = (...commands: string[]): string =>
+  `for at in /usr/bin /usr/sbin /usr/local/bin /usr/local/sbin; do
+    mkdir -p /run/hide$at; for name in ${commands.join(' ')}; do mknod /run/hide$at/$name c 0 0; done
+    mount -t overlay -o lowerdir=/run/hide$at:$at overlay $at
+  done`;
+const noDocker = ['docker', 'dockerd', 'podman'];
+
+function memberOf(cluster: string, name: string): void {
+  const root = hosts.add(name);
+  for (const folder of ['var/lib/skep/pki', 'opt/skep']) mkdirSync(join(root, folder), { recursive: true });
+  writeFileSync(join(root, 'var/lib/skep/pki/host.json'), JSON.stringify({ v: 1, clusterId: cluster }));
+  symlinkSync('0.2.0-abc', join(root, 'opt/skep/current'));
+}
+
+describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
+  it('names every host that it cannot use, with what to do, and changes none', async () => {
+    const good = hosts.add('good');
+    hosts.add('locked', { sshd: ['AuthorizedKeysFile none'] });
+    hosts.add('changed', { knownKey: 'other' });
+    hosts.add('unknown', { knownKey: 'none' });
+    hosts.add('asking', { sshd: ['AuthorizedKeysFile none', 'PasswordAuthentication yes'] });
+    memberOf('ours', 'member');
+    memberOf('theirs', 'foreign');
+    const { code, stderr } = await add(
+      '--yes',
+      'good',
+      'locked',
+      'changed',
+      'unknown',
+      'asking',
+      'member',
+      'foreign',
+    );
+    expect(stderr).toMatch(/^locked: it refuses your key\n {2}hint: .*ssh-add/m);
+    expect(stderr).toMatch(/^changed: its host key has changed\n {2}hint: .*ssh-keygen -f .* -R .changed/m);
+    expect(stderr).toMatch(/^unknown: ssh does not know its host key\n {2}hint: .*ssh unknown true/m);
+    expect(stderr).toMatch(/^asking: .* asks for a password\n {2}hint: .*ssh-copy-id asking/m);
+    expect(stderr).toMatch(/^foreign: it is in another cluster, theirs\n {2}hint: .*--purge/m);
+    expect(stderr).toContain('5 hosts cannot be added, so nothing was changed');
+    expect([code, readdirSync(good)]).toEqual([8, []]);
+  });
+
+  it('refuses too little disk, and no Docker where it cannot install one', async () => {
+    hosts.add('full', { before: `mount -t tmpfs -o size=50m tmpfs $root\n${without(...noDocker)}` });
+    hosts.add('alien', { before: without(...noDocker, 'apt-get') });
+    const { code, stderr } = await add('--yes', 'full', 'alien');
+    expect(stderr).toMatch(/^full: .*\n.* has 50 MB free/m);
+    expect(stderr).toMatch(/^alien: .*\n.*neither Docker nor Podman answers, and there is no apt-get/m);
+    expect(code).toBe(4);
+  });
+
+  it('plans Docker for a host without it, and waits for a yes', async () => {
+    const root = hosts.add('bare', { address: '10.9.1.7', before: without(...noDocker) });
+    const { code, stdout, stderr } = await add('bare');
+    expect(stdout, stderr).toMatch(/^ {2}bare +bare +server and cell +10\.9\.1\.7 +Skep [\d.]+, Docker$/m);
+    expect(stderr).toContain('Set up 1 host? There is no terminal');
+    expect([code, readdirSync(root)]).toEqual([2, []]);
+  });
+
+  it('continues an upload and an installation when the connection breaks', async () => {
+    // The first connection that carries more than 300 kB breaks there.
+    const cutOnce = `[ -e $root/cut ] || { mkfifo /run/line; exec 5<&0
+      (dd bs=1 count=300000 <&5 2>/run/said; if grep -q '^300000+0' /run/said; then touch $root/cut; fi) >/run/line &
+      exec </run/line; }`;
+    const root = hosts.add('shaky', { before: `echo $$ >$root/sshd.pid\n${cutOnce}` });
+    const signal = new AbortController().signal;
+    const cli = {
+      io: { env: hosts.env, clock: systemClock, newRequestId: () => 'r1' },
+      flags: {},
+      signal,
+    } as unknown as Cli;
+    // In place of install.sh: it ends the connection that watches it, and continues.
+    const installer = `echo "$* $(cat)" >>${root}/ran; echo '==> 2/8 Container engine... '
+      while [ ! -e ${root}/seen ]; do sleep 0.1; done
+      kill -s KILL $(cat ${root}/sshd.pid); echo '    ufw is active. Other hosts need: a rule'; exit 0\n`;
+    const bytes = Buffer.concat([Buffer.from(installer), randomBytes(1_000_000)]);
+    const release = { bytes, sha256: sha256Of(bytes) };
+    const steps: string[] = [];
+    const tell = (step: string): void => {
+      if (steps.at(-1) !== step) steps.push(step);
+      if (step.includes('2/8')) writeFileSync(join(root, 'seen'), '');
+    };
+    const remote = await openRemote(cli, 'shaky');
+    await upload(cli, remote, release, tell);
+    const notes = await install(cli, remote, { release, words: ['both'], token: 'secret' }, tell);
+    const broke = 'the connection broke; trying again';
+    expect(steps).toEqual([
+      'receiving the release',
+      broke,
+      'receiving the rest of the release',
+      'step 2/8 Container engine',
+      broke,
+    ]);
+    expect(notes).toEqual(['ufw is active. Other hosts need: a rule']);
+    expect(readFileSync(join(root, 'ran'), 'utf8')).toBe('both --allow-unsigned secret\n');
+    expect(existsSync(join(root, `var/cache/skep-host-add/${release.sha256}.run`))).toBe(false);
+  });
+});

@@ -1,0 +1,85 @@
+/**
+ * Hosts behind a real sshd, without a port: for each connection, ssh starts sshd as its proxy, in a network and mounts
+ * of its own. install.sh works below a directory for each host there.
+ */
+import { execFileSync } from 'node:child_process';
+import {
+  appendFileSync,
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+export interface SshHostWishes {
+  readonly address?: string;
+  /** Lines for sshd's config. They win over the usual ones. */
+  readonly sshd?: readonly string[];
+  /** Lines for this host in the user's config. They win too. */
+  readonly ssh?: readonly string[];
+  /** What known_hosts has for it. */
+  readonly knownKey?: 'right' | 'other' | 'none';
+  /** Shell commands before sshd starts. `$root` is the host's directory. Their mounts last for one connection. */
+  readonly before?: string;
+}
+
+export interface SshHosts {
+  readonly folder: string;
+  /** With this, `ssh` reads the config of these hosts and no other. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Returns the directory that install.sh takes for `/`. */
+  add(name: string, wishes?: SshHostWishes): string;
+  remove(): void;
+}
+
+export function sshHosts(): SshHosts {
+  const folder = mkdtempSync(join(tmpdir(), 'skep-ssh-'));
+  chmodSync(folder, 0o755);
+  const at = (name: string): string => join(folder, name);
+  const publicKey = (name: string): string => readFileSync(at(`${name}.pub`), 'utf8');
+  for (const key of ['user', 'host', 'other'])
+    execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at(key)]);
+  mkdirSync(at('bin'));
+  writeFileSync(at('bin/ssh'), `#!/bin/sh\nexec /usr/bin/ssh -F ${at('config')} "$@"\n`, { mode: 0o755 });
+  let count = 0;
+  return {
+    folder,
+    env: { PATH: `${at('bin')}:${process.env['PATH']}`, HOME: folder, XDG_CONFIG_HOME: at('.config') },
+    add(name, { address = `10.9.0.${++count}`, sshd = [], ssh = [], knownKey = 'right', before = '' } = {}) {
+      const root = at(`${name}.root`);
+      mkdirSync(root);
+      const server = [
+        ...sshd,
+        `HostKey ${at('host')}`,
+        `AuthorizedKeysFile ${at('user.pub')}`,
+        'StrictModes no\nPermitRootLogin yes\nPasswordAuthentication no\nKbdInteractiveAuthentication no',
+        'KexAlgorithms curve25519-sha256',
+        `SetEnv SKEP_INSTALL_ROOT=${root} HOME=${root}`,
+      ];
+      writeFileSync(at(`${name}.sshd`), `${server.join('\n')}\n`);
+      const start = [
+        `set -e; root=${root}; hostname ${name}; mount -t tmpfs -o mode=755 tmpfs /run; mkdir /run/sshd`,
+        `ip link add eth0 type veth peer name far; ip addr add ${address}/24 dev eth0; ip link set eth0 up`,
+        'ip link set lo up; ip link set far up',
+        before,
+        `exec /usr/sbin/sshd -i -E /dev/null -f ${at(`${name}.sshd`)}`,
+      ];
+      writeFileSync(at(`${name}.sh`), `${start.join('\n')}\n`);
+      const client = [
+        `Host ${name}`,
+        ...ssh,
+        `ProxyCommand unshare --net --mount --uts sh ${at(`${name}.sh`)}`,
+        `User root\nIdentityFile ${at('user')}\nIdentitiesOnly yes\nUserKnownHostsFile ${at('known_hosts')}`,
+      ];
+      appendFileSync(at('config'), `${client.join('\n')}\n`);
+      if (knownKey !== 'none')
+        appendFileSync(at('known_hosts'), `${name} ${publicKey(knownKey === 'right' ? 'host' : 'other')}`);
+      return root;
+    },
+    remove: () => rmSync(folder, { recursive: true, force: true }),
+  };
+}

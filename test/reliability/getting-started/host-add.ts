@@ -1,0 +1,115 @@
+/** Row 100: the two lines of the README from a checkout, and then what goes wrong later. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import { checkout } from '../../kit/install/install.ts';
+import type { Notes } from '../notes.ts';
+import type { Played } from '../session.ts';
+import { threeHosts } from './page.ts';
+import { checkCluster, fileOn, inWorld, laptop, loadImages, rig, type, usePebble } from './world.ts';
+
+export const hostAddRow = {
+  id: 100,
+  fault: "the README's two lines; then broken connections, and a lost laptop",
+};
+
+const all = ['h1', 'h2', 'h3', 'h4'];
+const nextVersion = '99.0.0';
+
+export const playHostAdd = (): Promise<Played> =>
+  inWorld(hostAddRow, async (notes) => {
+    await rig.must(laptop, `ln -sf ${checkout}/bin/skep /usr/local/bin/; echo DB_PASSWORD=sesame >shop/.env`);
+    const watch = `while :; do grep -lsa 'SKEP1-[a-z2-7]\\{52\\}' /proc/[0-9]*/cmdline; sleep 0.2; done`;
+    for (const host of [laptop, 'h2']) await rig.run(['spawn', host, 'tokens', 'sh', '-c', watch]);
+    const [add = '', up = ''] = threeHosts;
+    const from = Date.now();
+    await answerYes(notes, add);
+    notes.time('three bare hosts are a cluster', Date.now() - from, 600_000);
+    for (const host of [laptop, 'h2']) {
+      const seen = await rig.must(host, 'kill $(cat /run/tokens.pid); cat /var/log/tokens.log');
+      notes.holds(`no command line on ${host} had a token`, seen === '', seen);
+    }
+    await loadImages();
+    await type(notes, usePebble);
+    await answerYes(notes, up);
+    await checkCluster(notes);
+    await addOverBadLine(notes);
+    await loseLaptop(notes);
+    await removeLastKeeper(notes);
+  });
+
+/** At a terminal, as the reader does. */
+const answerYes = (notes: Notes, line: string): Promise<string> =>
+  type(
+    notes,
+    `echo y | NO_COLOR=1 script -qec '${line}' /dev/null >typed; status=$?; tail -n 12 typed; exit $status`,
+  );
+
+const onAll = async (command: string): Promise<Set<string>> =>
+  new Set(await Promise.all(all.map((host) => rig.must(host, command))));
+
+async function addOverBadLine(notes: Notes): Promise<void> {
+  const user = 'useradd -m -p "*" ann && cp -r /root/.ssh ~ann/ && chown -R ann ~ann';
+  await rig.must('h4', `${user} && echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann`);
+  writeFileSync(
+    fileOn(laptop, 'root/.ssh/config'),
+    'Host far\nHostName h4\nUser ann\nProxyJump root@host-b\n',
+  );
+  const cut = (when: string): Promise<string> =>
+    eventually(when, 300_000, () => rig.must('h4', `${when} && kill $(pgrep -u ann -x sshd)`));
+  await rig.run(['rate', 'h2', '40mbit']);
+  // The first run ends with Ctrl-C while install.sh works.
+  const first = type(notes, 'echo $$ >/run/add.pid; exec skep host add far --yes', 130);
+  first.catch(() => undefined);
+  await cut('find /var/cache/skep-host-add -size +5M | grep -q .');
+  await cut("grep -q 'Container engine' /var/cache/skep-host-add/log");
+  await rig.must(laptop, 'kill -s INT $(cat /run/add.pid)');
+  notes.holds('a cut upload continues', (await first).includes('receiving the rest of the release'));
+  await rig.run(['rate', 'h2', 'none']);
+  await type(notes, 'skep host add far --yes');
+  notes.holds('the fourth host is a cell', (await type(notes, 'skep cells -o name')).includes('h4'));
+  const releases = await onAll(
+    'readlink /opt/skep/current; grep "^PINNED_KEY=...." /opt/skep/current/install.sh',
+  );
+  notes.count('releases and pinned keys on four hosts', releases.size, 1);
+  const kept = await rig.shell('h4', 'test -e /etc/skep/release-key.pem');
+  notes.holds('the cell has no private key', kept.code === 1);
+}
+
+/** Another admin has only root on the hosts, and a newer checkout. */
+async function loseLaptop(notes: Notes): Promise<void> {
+  const pinned = 'grep ^PINNED_KEY= /opt/skep/current/install.sh';
+  const before = await rig.must('h1', pinned);
+  const parts = 'bin src scripts packaging install.sh package.json';
+  await rig.must(
+    laptop,
+    `rm -r .config/skep; mkdir next; cd ${checkout}; cp -r ${parts} ~/next; ln -s $PWD/node_modules ~/next/`,
+  );
+  const manifest = fileOn(laptop, 'root/next/package.json');
+  writeFileSync(
+    manifest,
+    readFileSync(manifest, 'utf8').replace(/"version": ".*"/, `"version": "${nextVersion}"`),
+  );
+  await rig.must(laptop, 'ln -sf ~/next/bin/skep /usr/local/bin/');
+  await type(notes, 'skep host add root@host-c');
+  await type(notes, 'skep upgrade --yes');
+  const after = await onAll(`skep --version; ${pinned}`);
+  const isSame = after.size === 1 && after.has(`${nextVersion}\n${before}`);
+  notes.holds(
+    'another admin has upgraded all hosts, and the pinned key is the same',
+    isSame,
+    [...after].join(),
+  );
+}
+
+async function removeLastKeeper(notes: Notes): Promise<void> {
+  const key = '/etc/skep/release-key.pem';
+  for (const host of ['h1', 'h2']) await rig.must(host, `rm ${key}`);
+  // The fourth host has no images, so it could take no instances.
+  await type(notes, 'skep down shop --yes');
+  await type(notes, 'skep host rm h3 --yes');
+  const copies = await onAll(`if [ -s ${key} ]; then uname -n; fi`);
+  notes.holds(
+    'host rm has handed the last copy of the key to another server',
+    copies.size === 2 && !copies.has('h3\n'),
+  );
+}

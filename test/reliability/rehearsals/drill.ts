@@ -1,0 +1,102 @@
+/** Row 109: drills of a backup of PostgreSQL, with real restic. One passes, and two fail. */
+import type { Volume } from '../../../src/model/volume.ts';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import type { Played } from '../session.ts';
+import { homes, isClean, onHosts, query, type Scene, up } from './hosts.ts';
+
+export const drillRow = {
+  id: 109,
+  fault: 'a backup holds a database that cannot start, and then its repository is damaged',
+} as const;
+
+const [home, application] = [homes.ext4, `shop-${homes.ext4}`];
+const backup = `skep volume backup ${application}/data`;
+const repository = '/var/backups/skep/data';
+
+const volumeOf = async ({ rig }: Scene): Promise<Volume> =>
+  JSON.parse(await rig.must('h1', `skep volume show ${application}/data -o json`)) as Volume;
+
+const until = (what: string, isSo: () => Promise<boolean>) =>
+  eventually(what, 300_000, async () => {
+    if (!(await isSo())) throw new Error('not yet');
+  }).then(
+    () => true,
+    () => false,
+  );
+
+/** The running server does not notice, and the backup has the file as it is. */
+async function cannotStart(scene: Scene): Promise<void> {
+  const { notes, types, must } = scene;
+  const version = (text: string) => must(`skep exec ${application}_db -- sh -c 'cd $PGDATA; ${text}'`);
+  await version('cp PG_VERSION /tmp/version; echo 9 >PG_VERSION');
+  await must(backup);
+  await version('cat /tmp/version >PG_VERSION');
+  const { code, said } = await types(`${backup} --drill --yes`);
+  notes.holds(
+    'a drill fails when the database does not start on the backup, and shows its log',
+    code === 1 && /db +FAILED/.test(said) && said.includes('database files are incompatible'),
+  );
+  notes.holds(
+    'the failed drill is an alert',
+    await until('the alert', async () => /drill of volume \S+ failed/.test(await scene.alerts())),
+  );
+}
+
+async function scheduled(scene: Scene): Promise<void> {
+  const { notes, types, must } = scene;
+  await must(backup);
+  const before = JSON.stringify((await volumeOf(scene)).backup);
+  await must(`${backup} --drill --schedule 'every 1m'`);
+  const hasPassed = await until(
+    'a drill passes',
+    async () => (await volumeOf(scene)).lastDrill?.hasPassed === true,
+  );
+  notes.holds('a drill begins on its schedule, and passes on a good backup', hasPassed);
+  await must(`${backup} --drill --schedule never; skep rehearsal ls; skep volume show ${application}/data`);
+  notes.holds(
+    'drills change no setting of the backups',
+    JSON.stringify((await volumeOf(scene)).backup) === before,
+  );
+  notes.holds('the problem ends with it', !(await types('skep status')).said.includes('drill of'));
+}
+
+async function damaged({ notes, types, must }: Scene): Promise<void> {
+  await must(
+    `pack=$(ls -S ${repository}/data/*/* | head -n 1); dd if=/dev/zero of=$pack bs=64k seek=1 count=8 conv=notrunc`,
+  );
+  const { code, said } = await types(`${backup} --drill --yes`);
+  notes.holds(
+    'a drill fails when the repository is damaged',
+    code === 1 && /backup \w+ cannot be restored/.test(said),
+  );
+}
+
+async function play(scene: Scene): Promise<void> {
+  const { notes, types, must } = scene;
+  await must(up(home));
+  await query(
+    scene,
+    application,
+    "INSERT INTO people (mail) SELECT 'p' || n FROM generate_series(1, 50000) n",
+  );
+  await must(`${backup} --to ${repository} --schedule never --pause-limit 1m`);
+  const { code, said } = await types(`${backup} --drill --yes`);
+  notes.holds(
+    'a drill passes without a pause: the files match, and the database is healthy',
+    code === 0 && said.includes('Pause: none.') && /files match backup \w+; db became healthy/.test(said),
+  );
+  await cannotStart(scene);
+  await scheduled(scene);
+  await damaged(scene);
+  notes.holds(
+    'the real database has its rows',
+    (await query(scene, application, 'SELECT count(*) FROM people')) === '50000',
+  );
+  await isClean(scene, 'after the drills');
+  notes.holds(
+    'no alert is about a service of a copy',
+    !/-rehearsal-\w+_db (is|keeps)/.test(await scene.alerts()),
+  );
+}
+
+export const playDrill = (): Promise<Played> => onHosts(drillRow, play);

@@ -1,0 +1,156 @@
+/** Rows 101 and 102: `skep host reboot` and `skep host rm`, typed on a laptop. The caller makes the release file. */
+import type { Servers } from '../../../src/api/auth/server-shapes.ts';
+import type { Status } from '../../../src/api/status/status-shapes.ts';
+import { messageOf } from '../../../src/base/core/errors.ts';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import { Notes } from '../notes.ts';
+import type { Played } from '../session.ts';
+import { allowReboot, attempt, hosts, install, json, makeWorld, rig, sql, type, underLoad } from './world.ts';
+
+export const upkeepRows = [
+  { id: 101, fault: 'three hosts with systemd are all rebooted under load', play: rebootAll },
+  { id: 102, fault: 'a server with the volume of PostgreSQL is removed under load', play: removeServer },
+];
+
+export async function playUpkeep(rows: typeof upkeepRows, release: string): Promise<Played[]> {
+  const played: Played[] = [];
+  const interrupt = (): void => void rig.attempt(['down']);
+  process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
+  await rig.run(['down']);
+  for (const { id, fault, play } of rows) {
+    process.stderr.write(`\nrow ${id}: ${fault}\n`);
+    const notes = new Notes();
+    const failure = await (played.length === 0 ? makeWorld(notes, release) : Promise.resolve())
+      .then(() => play(notes, release))
+      .then(() => undefined, messageOf);
+    if (failure !== undefined) notes.say(`BROKE OFF ${failure}`);
+    const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
+    played.push({ id, fault, seconds, figures: notes.figures, verdict: undefined, failure });
+  }
+  await rig.run(['down']);
+  process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+  return played;
+}
+
+const boots = (): Promise<string[]> =>
+  Promise.all(hosts.map((host) => rig.must(host, 'cat /proc/sys/kernel/random/boot_id')));
+
+async function refuses(
+  notes: Notes,
+  what: string,
+  command: string,
+  status: number,
+  words: RegExp,
+): Promise<void> {
+  const { code, said } = await attempt(notes, command);
+  notes.holds(`it refuses ${what}`, code === status && words.test(said), `status ${code}`);
+}
+
+async function drainedHosts(): Promise<number> {
+  const cells = await json<{ spec?: { drain?: object } }[]>('skep cells');
+  return cells.filter(({ spec }) => spec?.drain !== undefined).length;
+}
+
+async function rebootAll(notes: Notes): Promise<void> {
+  await refuses(notes, 'without the setting', 'skep host reboot --all --yes', 4, /allowReboot/);
+  await Promise.all(hosts.map(allowReboot));
+  await refuses(notes, 'a viewer', 'skep host reboot h2 --yes --context viewer', 8, /admin/);
+  await rig.must('h2', 'touch /run/reboot-required; echo libc6 >/run/reboot-required.pkgs');
+  const needed = await json<{ host: string }[]>('skep host reboot --needed --plan');
+  notes.holds('--needed takes the host that asks', needed.map(({ host }) => host).join() === 'h2');
+  const before = await boots();
+  await underLoad(notes, async () => {
+    const said = await type(notes, 'skep host reboot --all --yes');
+    notes.holds('the plan says that the database pauses', /shop_db pauses[^]*draining/.test(said));
+  });
+  notes.count(
+    'hosts that have booted',
+    (await boots()).filter((boot) => !before.includes(boot)).length,
+    3,
+    true,
+  );
+  notes.holds('the database has its rows', (await sql('SELECT count(*) FROM orders')) === '100000');
+  const log = await rig.must('client', 'skep logs shop_db 2>&1');
+  notes.holds(
+    'the database was shut down cleanly',
+    /was shut down/.test(log) && !/was interrupted/.test(log),
+  );
+  const audit = await json<{ type: string; actor: string }[]>('skep audit');
+  const ordered = audit.filter((event) => event.type === 'cell.rebooting' && event.actor.includes('admin'));
+  notes.holds('the audit has each reboot once', ordered.length === 3, String(ordered.length));
+  notes.count('hosts that stay drained', await drainedHosts(), 0);
+  await rebootOwnHost(notes);
+}
+
+/** The command dies with the host, so only the cluster can end the drain. */
+async function rebootOwnHost(notes: Notes): Promise<void> {
+  const [before] = await boots();
+  await attempt(notes, 'timeout 150 ssh -o ServerAliveInterval=5 h1 skep host reboot h1 --yes');
+  await eventually('h1 is back and in service', 180_000, async () => {
+    if ((await boots())[0] === before) throw new Error('it has not booted');
+    const { problems } = await json<Status>('skep status');
+    if (problems.length > 0) throw new Error(problems.join('; '));
+  });
+  notes.count('hosts that stay drained after a command on the host itself', await drainedHosts(), 0);
+}
+
+async function removeServer(notes: Notes, release: string): Promise<void> {
+  const { home } = await json<{ home: string }>('skep volume show shop/data');
+  const remove = `skep host rm ${home} --yes`;
+  await refuses(notes, 'to leave two servers', remove, 4, /2 servers instead of 3/);
+  await install('h4', release, 'cell');
+  await refuses(notes, 'a viewer', `${remove} --context viewer`, 8, /admin/);
+  await type(notes, `skep cell label ${home} disk=fast`);
+  const pinned = '--constraint node.labels.disk==fast -v notes:/notes';
+  await type(notes, `skep run pinned skep-test/nginx:1 ${pinned}`);
+  await refuses(notes, 'the only copy of a volume', remove, 4, /only copy of volume notes/);
+  await type(notes, 'skep rm pinned --yes');
+  await eventually('the volume is free', 60_000, () => rig.must('client', 'skep volume rm notes --yes'));
+  await rig.must(home, 'docker commit -c "LABEL own=1" $(docker create skep-test/nginx:1) skep-test/own:1');
+  await type(notes, 'skep run rare skep-test/own:1 -n 0');
+  await refuses(notes, 'the only copy of an image', remove, 4, /only copy of image skep-test\/own:1/);
+  notes.count('hosts that a refusal has drained', await drainedHosts(), 0);
+  await type(notes, 'skep image push skep-test/own:1 --all', home);
+  await underLoad(notes, async () => {
+    const cut = await attempt(
+      notes,
+      `${remove} >out 2>&1 & until grep -q draining out || ! kill -0 $!; do sleep 0.2; done; sleep 1; kill $!; wait; cat out`,
+    );
+    notes.holds(
+      'an interrupted command says how to continue',
+      cut.said.includes('To continue: skep host rm'),
+    );
+    notes.holds(
+      'skep status names the removal',
+      (await attempt(notes, 'skep status')).said.includes('for its removal'),
+    );
+    await type(notes, remove);
+  });
+  await checkRemoved(notes, home);
+}
+
+async function checkRemoved(notes: Notes, host: string): Promise<void> {
+  const { rows, survives } = await json<Servers>('skep server ls');
+  const voters = rows.filter(
+    ({ role, isReachable, server }) => role === 'voter' && isReachable && server !== host,
+  );
+  notes.holds(
+    'three other servers vote when it returns',
+    voters.length === 3 && rows.length === 3 && survives === 1,
+  );
+  const count = await eventually('db answers', 120_000, () => sql('SELECT count(*) FROM orders'));
+  notes.holds('the database has its rows', count === '100000', count);
+  const left = await rig.shell(
+    host,
+    'test ! -e /opt/skep/current && test -z "$(docker ps -q)" && ! pidof etcd haproxy',
+  );
+  notes.holds('nothing of Skep runs on the host', left.code === 0, left.stdout);
+  const kept = await rig.must(host, 'find /var/lib/skep -name PG_VERSION | wc -l');
+  notes.count('files of the old copy that stay there', Number(kept), 1, true);
+  const certificates = await json<{ name: string; revokedAt?: number }[]>('skep cert ls');
+  const valid = certificates.filter(({ name, revokedAt }) => name === host && revokedAt === undefined);
+  notes.count('its certificates that are valid', valid.length, 0);
+  await type(notes, `skep host rm ${host} --yes; skep status; skep volume show shop/data; skep ctx show`);
+  const { problems } = await json<Status>('skep status');
+  notes.holds('skep status has no problems', problems.length === 0, problems.join('; '));
+}
