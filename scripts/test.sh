@@ -108,6 +108,7 @@ system_packages() {
     missing rsync rsync
     missing mkfs.xfs xfsprogs
     missing restic restic
+    missing git git
     missing promtool prometheus
     missing python3 python3
     missing ssh openssh-client

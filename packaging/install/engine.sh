@@ -135,6 +135,7 @@ mount_cgroups() {
 
 step_etcd() {
   step 'etcd' 6
+  git_packages
   if release_has etcd; then
     brought=$(header etcd)
     step_ok "${brought:+version $brought, }in the release"

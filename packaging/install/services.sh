@@ -47,6 +47,11 @@ haproxy_note() {
   esac
 }
 
+git_packages() {
+  if ! is_server; then return 0; fi
+  try_packages 'no application can follow a repository' git:git ssh:openssh-client update-ca-certificates:ca-certificates
+}
+
 # restic reaches an SFTP server through ssh.
 volume_packages() {
   if ! runs_containers; then return 0; fi

@@ -25,6 +25,7 @@ import {
   settingsChangeSchema,
 } from './cells/cell-shapes.ts';
 import { usageQuerySchema, usageSchema } from './cells/usage-shapes.ts';
+import { followRoutes } from './follow/follow-routes.ts';
 import { upkeepRoutes } from './hosts/upkeep-routes.ts';
 import { imageListRoutes } from './images/image-list-routes.ts';
 import { registryRoutes } from './images/registry-routes.ts';
@@ -303,6 +304,7 @@ export const routes = {
   ...httpsRoutes,
   ...alertRoutes,
   ...sinkRoutes,
+  ...followRoutes,
   ...upkeepRoutes,
   ...registryRoutes,
   ...addressRoutes,

@@ -164,6 +164,29 @@ export const paths = {
   removeAlertChannel: { method: 'DELETE', path: '/v1/alerts/channels/:name', right: 'admin' },
   muteAlerts: { method: 'POST', path: '/v1/alerts/mutes', right: 'change' },
   unmuteAlerts: { method: 'DELETE', path: '/v1/alerts/mutes', right: 'change' },
+  listFollows: { method: 'GET', path: '/v1/follows', right: 'read', limit: 'narrowed' },
+  // These two make a server call an address.
+  scanGitHost: { method: 'POST', path: '/v1/follows/host-keys', right: 'admin' },
+  setFollow: { method: 'PUT', path: '/v1/applications/:name/follow', right: 'admin' },
+  planFollow: {
+    method: 'POST',
+    path: '/v1/applications/:name/follow/plan',
+    right: 'change',
+    limit: 'checked',
+  },
+  approveFollow: {
+    method: 'POST',
+    path: '/v1/applications/:name/follow/approve',
+    right: 'change',
+    limit: 'checked',
+  },
+  steerFollow: {
+    method: 'POST',
+    path: '/v1/applications/:name/follow/steer',
+    right: 'change',
+    limit: 'checked',
+  },
+  removeFollow: { method: 'DELETE', path: '/v1/applications/:name/follow', right: 'admin' },
   listSinks: { method: 'GET', path: '/v1/sinks', right: 'read' },
   // A sink makes every cell send logs to an address.
   addSink: { method: 'POST', path: '/v1/sinks', right: 'admin' },

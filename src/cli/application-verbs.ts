@@ -17,6 +17,14 @@ export const applicationVerbs = [
     load: async () => (await import('./applications/apps.ts')).appsCommand,
   },
   {
+    name: 'app',
+    summary: 'let an application follow a git repository',
+    group: applications,
+    commands: ['follow', 'status', 'approve', 'sync', 'resume', 'pause', 'unfollow'],
+    reads: ['status'],
+    load: async () => (await import('./app/command.ts')).appCommand,
+  },
+  {
     name: 'rehearsal',
     summary: 'list, show and end rehearsals and drills',
     group: applications,

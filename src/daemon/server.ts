@@ -4,6 +4,7 @@
  * as soon as the cluster's id is known, and says what is missing.
  */
 
+import { secretFolder } from '../agent/host/secret-folder.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { tcpProblem } from '../base/node/tcp-probe.ts';
 import { wsAccept } from '../base/node/ws-socket.ts';
@@ -27,6 +28,7 @@ import type { ApiContext } from '../server/context.ts';
 import { createDispatcher } from '../server/dispatcher/dispatcher.ts';
 import { TroubledHosts } from '../server/dispatcher/troubled-hosts.ts';
 import { Figures } from '../server/figures.ts';
+import { systemGit } from '../server/follow/git/system-git.ts';
 import { createApi } from '../server/http/app.ts';
 import { identifier } from '../server/http/identify.ts';
 import { listenApi } from '../server/http/listen.ts';
@@ -190,9 +192,18 @@ class Server implements RunningServer {
     return nodeAcme({ ...this.#context, ...lego, nameServers: acme.nameServers, httpPort: 80 });
   }
 
-  #acmeForHandlers(): Pick<ApiContext, 'addressesOf' | 'checkProvider'> {
+  #outsideForHandlers(): Pick<ApiContext, 'addressesOf' | 'checkProvider' | 'git'> {
+    const { config, clock } = this.#context;
+    const reader = async () => (await import('../cli/app/reader/program.ts')).readerProgram;
+    const folder = `${config.dataDir}/git`;
+    const git = systemGit({
+      folder,
+      keys: secretFolder({ socket: config.socket, dataDir: folder }),
+      clock,
+      reader,
+    });
     const acme = this.#acme();
-    return { addressesOf: (host) => acme.addresses(host), checkProvider: acme.checkProvider };
+    return { addressesOf: (host) => acme.addresses(host), checkProvider: acme.checkProvider, git };
   }
 
   #runLeaderLoops(api: ApiContext): void {
@@ -266,7 +277,7 @@ class Server implements RunningServer {
       reach: tcpProblem,
       alertSender: nodeSender(clock),
       ready,
-      ...this.#acmeForHandlers(),
+      ...this.#outsideForHandlers(),
       accept: meteredAccept(wsAccept, metrics),
     };
     const api = createApi(options);

@@ -68,6 +68,8 @@ export const revisionFactsSchema = z.object({
   at: z.number(),
   by: z.string(),
   message: z.string(),
+  /** The commit of a followed repository that it applies. */
+  commit: z.string().optional(),
   /** It returns to this earlier revision. */
   from: revisionNumberSchema.optional(),
   /** What it changed, such as `web: image, env`. It names no values. */

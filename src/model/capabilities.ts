@@ -141,6 +141,15 @@ export const capabilities = {
     format: newestFormat,
     fields: { event: ['type=sink.changed'] },
   },
+  // As the leader, an older server would apply no commit.
+  follows: {
+    servers: 'follows',
+    what: 'followed repositories',
+    format: newestFormat,
+    fields: { event: ['type=follow.changed'] },
+  },
+  // The message of the revision names the commit too.
+  commits: { what: 'the commits of revisions', format: 1, fields: { application: ['history.commit'] } },
   droppedEvents: {
     servers: 'dropped-events',
     what: 'gaps in the events',

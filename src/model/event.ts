@@ -40,6 +40,7 @@ export const eventTypes = [
   'alert.changed',
   'alert.sent',
   'sink.changed',
+  'follow.changed',
   'secret.set',
   'secret.imported',
   'secret.removed',

@@ -29,6 +29,7 @@ import type { AskingStatuses, EtcdFigures, MemberStatus, Members } from '../stor
 import type { Replica } from '../store/replica.ts';
 import type { AlertSender } from './alerts/channels/sender.ts';
 import type { Figures } from './figures.ts';
+import type { Git } from './follow/git.ts';
 import type { ImageDesk } from './images/desk.ts';
 import type { EdgeReports } from './routes/feed.ts';
 import type { BackupLock, Vault } from './vault.ts';
@@ -172,6 +173,8 @@ export interface ApiContext {
   readonly addressesOf?: ((host: string) => Promise<string[]>) | undefined;
   /** Throws why the lego of this server cannot use the provider. */
   readonly checkProvider?: ((provider: DnsProvider, signal: AbortSignal) => Promise<void>) | undefined;
+  /** Absent: this server follows no repository. */
+  readonly git?: Git | undefined;
   /** Absent: this server sends no alerts. */
   readonly alertSender?: AlertSender | undefined;
   /** The backups of this server. Absent: the routes answer `Unavailable`. */

@@ -89,6 +89,11 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const facts = { changedAt: 0, changedBy: 'ann', doneUntil: 0, runs: [] };
     return seed(context, call, scheduleKey('night'), { v: 1, name: 'night', ...spec, ...facts });
   },
+  // This server has no git, and that is stored.
+  follow: (context, call) => {
+    const body = routes.setFollow.body.parse({ url: 'https://git.test/shop' });
+    return operations.setFollow(context, { params: { name: 'shop' }, body }, call);
+  },
   // It gets its record.
   'image-watch': (context, call) => {
     const lrp = buildDesired({ watchImage: {} });

@@ -4,6 +4,7 @@ import { alerter } from './alerts/loop.ts';
 import { applier } from './applications/applier.ts';
 import { autoscaler } from './autoscale/loop.ts';
 import { callbackSender } from './callbacks/loop.ts';
+import { follower } from './follow/loop.ts';
 import { imageWatcher } from './images/watch/loop.ts';
 import type { LeaderLoop } from './leader-loop.ts';
 import { rehearser } from './rehearsals/loop.ts';
@@ -25,4 +26,5 @@ export const leaderLoops: readonly LeaderLoop<Issuing>[] = [
   scheduleRunner,
   imageWatcher,
   callbackSender,
+  follower,
 ];

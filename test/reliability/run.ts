@@ -23,6 +23,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { releaseFactory } from '../kit/install/release.ts';
 import { engineRows, playEngine } from './engines/rows.ts';
+import { followRow, playFollow } from './follow/rows.ts';
 import { hostAddRow, playHostAdd } from './getting-started/host-add.ts';
 import { gettingStartedRow, playGettingStarted } from './getting-started/rows.ts';
 import { hosts, openCluster, prepareHost, servers } from './hosts/cluster.ts';
@@ -231,6 +232,7 @@ async function everything(): Promise<number> {
       : []),
     ...(isWanted(hostAddRow) ? [async () => reportMore([await playHostAdd()], withSystemd)] : []),
     ...(upkeepRows.some(isWanted) ? [onSystemdHosts] : []),
+    ...(isWanted(followRow) ? [async () => reportMore([await playFollow()], 'this machine')] : []),
     ...(isWanted(watchedImagesRow)
       ? [async () => reportMore([await playWatchedImages()], 'this machine')]
       : []),
@@ -255,6 +257,7 @@ if (flags.list) {
     hostAddRow,
     watchedImagesRow,
     ...upkeepRows,
+    followRow,
   ])
     process.stdout.write(`${String(id).padStart(2)}  ${fault}\n`);
 } else {

@@ -4,7 +4,7 @@
 
 base_packages=systemd,systemd-sysv,dbus,procps,ca-certificates,netbase,curl,sudo,openssh-server
 cached_packages='docker.io etcd-server iptables nftables dnsmasq-base conntrack iproute2 haproxy keepalived rsync restic
-  busybox-static wireguard-tools wireguard-go'
+  git busybox-static wireguard-tools wireguard-go'
 
 in_base() { env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive chroot "$RIG_BASE.new" "$@"; }
 

@@ -2,6 +2,7 @@
 
 import type { Application, Revision } from '../../src/model/application-record.ts';
 import type { Definition } from '../../src/model/definition.ts';
+import type { Follow } from '../../src/model/follow.ts';
 import type { ImageWatch } from '../../src/model/image-watch.ts';
 import type { Route } from '../../src/model/route.ts';
 import type { RouteCertificate } from '../../src/model/route-certificate.ts';
@@ -55,8 +56,19 @@ export function applicationProblems(cluster: Cluster): string[] {
     scheduleProblems,
     callbackProblems,
     rehearsalProblems,
+    followProblems,
   ].flatMap((of) => of(cluster));
 }
+
+const followProblems = (cluster: Cluster): string[] =>
+  list<Follow>(cluster, 'follow/')
+    .filter(
+      ({ isDue, paused, head }) =>
+        !paused && (isDue || !['applied', 'failed', 'refused'].includes(head?.state ?? '')),
+    )
+    .map(
+      ({ name, head, failure }) => `the commit of ${name} has no result: ${JSON.stringify(failure ?? head)}`,
+    );
 
 const callbackProblems = ({ checker }: Cluster): string[] =>
   [...checker.tasks.values()]

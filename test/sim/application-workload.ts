@@ -15,6 +15,7 @@ import { hasFailedApply, hasFailedSecret } from './application-liveness.ts';
 import type { Client } from './client.ts';
 import { checkedPort, tcpCheck } from './images.ts';
 import { bringUpLab, rehearseLab } from './rehearsal-work.ts';
+import { siteUrl } from './site-repository.ts';
 
 const hosts = ['a', 'b', 'c', 'd'].map((name) => `${name}.shop.internal`);
 const size = { memoryMb: 64, diskMb: 100, stopGraceMs: 1_000 };
@@ -43,6 +44,7 @@ export class ApplicationWorkload {
     while (await pause(cluster.world.clock, 1_000 + Math.floor(rng.next() * 2 * meanMs), signal)) {
       const chance = rng.next();
       if (chance < 0.2 && !this.#has('feed')) this.#run('feed', { image: 'feed:1.1', watchImage });
+      if (chance > 0.3 && chance < 0.5) this.#follow(chance < 0.4);
       if (chance > 0.6 && chance < 0.7) this.#callBack();
       if (chance > 0.3 && chance < 0.6) this.#rehearse(chance < 0.5 ? 'job' : 'failing-job');
       if (chance < 0.4) this.#up(this.#nextShop());
@@ -111,6 +113,17 @@ export class ApplicationWorkload {
   #rehearse(migration: string): void {
     if (this.#has('lab_db')) this.#client.call(`up lab --rehearse with ${migration}`, rehearseLab(migration));
     else this.#client.call('up lab', bringUpLab);
+  }
+
+  #follow(rehearse: boolean): void {
+    const body = routes.setFollow.body.parse({ url: siteUrl, everyMs: 10_000, rehearse });
+    const grants = routes.changeGrants.body.parse({ add: { images: ['web'] } });
+    this.#client.call('user grant site', (context, call) =>
+      operations.changeGrants(context, { params: { name: 'site' }, body: grants }, call),
+    );
+    this.#client.call('app follow site', (context, call) =>
+      operations.setFollow(context, { params: { name: 'site' }, body }, call),
+    );
   }
 
   #down(): void {

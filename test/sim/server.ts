@@ -21,6 +21,7 @@ import { testVault } from '../kit/secrets/vault.ts';
 import { instantMaker, noAcme } from './issuer.ts';
 import type { LoopWrite } from './loop-writes.ts';
 import { SimProcess } from './process.ts';
+import { siteRepository } from './site-repository.ts';
 import { type StoreFaults, StoreView } from './store-view.ts';
 import type { World } from './world.ts';
 
@@ -140,6 +141,7 @@ export class SimServer {
       planner: createPlanner(),
       explainer: createExplainer(),
       version: '0.0.0',
+      git: siteRepository(clock),
       alertSender: this.#options.senderOf(process),
     };
     const api = { ...parts, images: hasApplications ? new AskingDesk(parts) : undefined };

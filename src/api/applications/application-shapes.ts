@@ -5,6 +5,7 @@ import { actualLrpSchema } from '../../model/actual-lrp.ts';
 import { applySchema, revisionFactsSchema, stepSchema } from '../../model/application-record.ts';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 import { secretKindSchema } from '../../model/secret.ts';
+import { followViewSchema } from '../follow/follow-shapes.ts';
 import { differenceSchema, planSchema } from '../status/plan-shapes.ts';
 import { dockerVolumeSchema } from './foreign-shapes.ts';
 
@@ -36,6 +37,8 @@ export const applicationRowSchema = z.object({
   traffic: z.object({ rate: z.number(), errorRate: z.number() }).optional(),
   /** The names of the middlewares that it defines. */
   middlewares: z.array(z.string()),
+  /** Absent: it follows no repository. */
+  follow: followViewSchema.optional(),
 });
 export type ApplicationRow = z.infer<typeof applicationRowSchema>;
 

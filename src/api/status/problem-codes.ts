@@ -246,6 +246,26 @@ const kinds = {
     warning: 'servers send no alerts',
     means: 'it runs an older release, so no alert is sent while it leads',
   },
+  'follow.failed': {
+    subject: 'application',
+    warning: 'commits have failed',
+    means: 'the newest commit of its repository was refused, or its rehearsal or its apply has failed',
+  },
+  'follow.waiting': {
+    subject: 'application',
+    warning: 'commits wait for you',
+    means: 'the newest commit of its repository removes a service, touches data, or comes from a forced push',
+  },
+  'follow.failing': {
+    subject: 'application',
+    warning: 'repositories cannot be followed',
+    means: 'Skep has failed for 5 minutes to get the newest commit of its repository',
+  },
+  'follow.paused': {
+    subject: 'application',
+    warning: 'applications get no commits',
+    means: 'a rollback, or a restore of the store, has paused the following of its repository',
+  },
   'sink.failing': {
     subject: 'sink',
     warning: 'sinks fail',

@@ -79,7 +79,7 @@ export async function planAndApply(
     return code === exitCodes.done ? await inForce() : code;
   };
   if (!plan.hasChanges) return await unchanged();
-  await ask(cli, plan, flags);
+  await askAboutPlan(cli, plan, flags);
   await besides?.agreed(plan);
   const applied = besides?.applied?.(plan) ?? wish;
   const { basis } = besides?.isReplanned === true ? await planned(applied) : plan;
@@ -112,7 +112,11 @@ async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promi
   throw error;
 }
 
-async function ask(cli: Cli, plan: ApplicationPlan, { deleteData }: ApplyFlags): Promise<void> {
+export async function askAboutPlan(
+  cli: Cli,
+  plan: ApplicationPlan,
+  { deleteData }: ApplyFlags,
+): Promise<void> {
   const losing = plan.services.filter(({ deletes }) => deletes.length > 0);
   const missing = plan.services.flatMap(({ name, startsWithout }) =>
     startsWithout ? startsWithoutText(name, startsWithout) : [],

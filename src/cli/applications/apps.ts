@@ -2,6 +2,7 @@
 
 import { Command } from 'commander';
 import type { ApplicationRow, ApplicationServiceView } from '../../api/applications/application-shapes.ts';
+import { commitCell, followLines } from '../../api/follow/follow-text.ts';
 import { sidecarCounts } from '../../api/lrps/sidecar-text.ts';
 import { type ProcessGuid } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
@@ -41,7 +42,7 @@ const readyText = ({ ready, wanted, completed }: ApplicationRow | ApplicationSer
 const rateText = (rate: number | undefined): string =>
   rate === undefined ? '' : String(Number(rate.toFixed(rate < 10 ? 1 : 0)));
 
-const rowColumns = (now: number): Column<ApplicationRow>[] => [
+const rowColumns = (now: number, hasCommits: boolean): Column<ApplicationRow>[] => [
   { title: 'NAME', cell: ({ name }) => name },
   {
     title: 'STATE',
@@ -50,6 +51,9 @@ const rowColumns = (now: number): Column<ApplicationRow>[] => [
   },
   { title: 'READY', align: 'right', cell: readyText },
   { title: 'REVISION', align: 'right', cell: ({ revision }) => String(revision) },
+  ...(hasCommits
+    ? [{ title: 'COMMIT', cell: ({ follow }: ApplicationRow) => (follow ? commitCell(follow) : '') }]
+    : []),
   { title: 'ADDRESSES', cell: ({ addresses }) => addresses.join(',') },
   { title: 'REQ/S', align: 'right', cell: ({ traffic }) => rateText(traffic?.rate) },
   { title: 'ERR/S', align: 'right', cell: ({ traffic }) => rateText(traffic?.errorRate) },
@@ -67,7 +71,10 @@ async function listAll(cli: Cli): Promise<undefined> {
   const { rows } = await cli.client.call('listApplications', {}, { signal: cli.signal });
   const none = 'There is no application yet: skep up -f docker-compose.yml';
   await printListing(cli, {
-    columns: rowColumns(cli.io.clock.now()),
+    columns: rowColumns(
+      cli.io.clock.now(),
+      rows.some(({ follow }) => follow !== undefined),
+    ),
     rows,
     nameOf: ({ name }) => name,
     none,
@@ -112,6 +119,7 @@ async function listOne(cli: Cli, name: string): Promise<undefined> {
   await printListing(cli, { columns: serviceColumns, rows, nameOf: ({ guid }) => guid, none });
   if (cli.format === 'name') return undefined;
   if (addresses.length > 0) cli.note(escapeText(`Addresses: ${addresses.join(', ')}`));
+  for (const { text } of view.follow ? followLines(view.follow) : []) cli.note(escapeText(`Git: ${text}`));
   if (state === 'up' || state === 'down') return undefined;
   const what = apply.kind === 'down' ? 'skep down' : `Revision ${revision}`;
   cli.print(`\n${what} by ${escapeText(apply.by)} ${state === 'failed' ? 'failed' : 'is in progress'}:`);

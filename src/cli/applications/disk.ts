@@ -19,7 +19,7 @@ export async function loadDisk(reading: Reading, signal: AbortSignal): Promise<D
   return disk;
 }
 
-async function itemAt(path: string, signal: AbortSignal): Promise<DiskItem> {
+export async function itemAt(path: string, signal: AbortSignal): Promise<DiskItem> {
   const found = await stat(path).catch((error: unknown) => ({ error }));
   if ('error' in found && errnoOf(found.error) === 'ENOENT') return { kind: 'missing' };
   try {

@@ -64,12 +64,16 @@ async function down(
   name: string,
   { forget = false, detach = false, timeout = applyTimeoutMs }: Flags,
 ): Promise<number> {
-  const { state, services, wanted, volumes, addresses } = await findApplication(cli, name);
+  const { state, services, wanted, volumes, addresses, follow } = await findApplication(cli, name);
   const runs = `${plural(services.length, 'service')} with ${plural(wanted, 'instance')}`;
   await tellImageData(cli, { domain: name }, { container: leavesText });
   const guids = services.map(({ guid }) => guid);
   await tellLostLogins(cli, guids);
   await tellLostSchedules(cli, name, guids);
+  if (follow !== undefined)
+    cli.note(
+      `${name} follows a repository, and gets no commit after this. To end that for good: skep app unfollow ${name}`,
+    );
   if (state !== 'down')
     await confirm(cli, `Take ${name} down (${runs})${forget ? ', and delete its history and secrets' : ''}?`);
   else if (forget) await confirm(cli, `Delete the history and the secrets of ${name}?`);

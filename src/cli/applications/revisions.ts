@@ -1,5 +1,7 @@
 /** `skep history` and `skep rollback` of an application. */
+
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
+import { followLines } from '../../api/follow/follow-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { RevisionFacts } from '../../model/application-record.ts';
 import { type Cli, printListing } from '../cli.ts';
@@ -11,7 +13,7 @@ import { withData } from './undo.ts';
 
 export async function printRevisions(
   cli: Cli,
-  { name, history, state, revision }: ApplicationView,
+  { name, history, state, revision, follow }: ApplicationView,
 ): Promise<undefined> {
   const now = cli.io.clock.now();
   const stateOf = ({ number, outcome }: RevisionFacts): string => {
@@ -36,6 +38,7 @@ export async function printRevisions(
     nameOf: ({ number }) => String(number),
     none: `${name} has no revision`,
   });
+  for (const { text } of follow ? followLines(follow) : []) cli.note(escapeText(`Git: ${text}`));
   return undefined;
 }
 

@@ -28,7 +28,7 @@ const namedMax = 10;
 export const namesText = (names: readonly string[]): string => someOf(names, namedMax);
 
 export const howToSetAgain =
-  'skep secret set NAME < FILE, skep registry login HOST, skep https add FILE, skep https dns PROVIDER, skep alert add URL, skep sink add URL';
+  'skep secret set NAME < FILE, skep registry login HOST, skep https add FILE, skep https dns PROVIDER, skep alert add URL, skep sink add URL, skep app follow NAME URL';
 
 interface KeyFacts {
   readonly server: string;

@@ -1,5 +1,6 @@
 /** Lists, plans, applies and removes applications. applications/applier.ts carries out the steps. */
 
+import { seesValues } from '../../api/access.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
@@ -11,7 +12,9 @@ import { clipReason } from '../../model/workload.ts';
 import { encode } from '../../store/core/codec.ts';
 import { applicationKey, revisionKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import { followView } from '../follow/core/view.ts';
+import { followKey, followWarnings, pausePuts } from '../follow/records.ts';
 import { prepareFor } from '../limits/prepare-for.ts';
 import { routeViewer } from '../routes/view.ts';
 import { journal, nounOf, put, write } from '../write.ts';
@@ -28,13 +31,17 @@ import { storeSecrets } from './secrets.ts';
 import { applicationRow, applicationView, type Seeing } from './view.ts';
 import { settleVolumes } from './volumes.ts';
 
-async function seeingOf(context: ApiContext, { signal }: Call): Promise<Seeing> {
+async function seeingOf(context: ApiContext, { signal, caller }: Call): Promise<Seeing> {
   const state = await currentState(context, signal);
   const now = context.clock.now();
   const view = routeViewer(state, now, context.dispatcher.edge?.reports());
   return {
     state,
     now,
+    followOf(name) {
+      const follow = state.follows.get(name)?.value;
+      return follow && followView(state, follow, seesValues(caller));
+    },
     routeOf(name) {
       const route = state.edge.routes.get(name)?.value;
       return route && view(route);
@@ -84,8 +91,13 @@ function asItRuns(state: ClusterState, spec: ApplicationSpec): ApplicationSpec {
   return { ...spec, services, secrets: [...secrets.values()], routes: [...routes.values()] };
 }
 
-export const planApplication: Handler<'planApplication'> = async (context, { params, body }, call) =>
-  await planAnswer(context, await prepareFor(context, params.name, body, call), call);
+export const planApplication: Handler<'planApplication'> = async (context, { params, body }, call) => {
+  const plan = await planAnswer(context, await prepareFor(context, params.name, body, call), call);
+  const more = plan.hasChanges
+    ? followWarnings(context.replica.state, params.name, body.to !== undefined)
+    : [];
+  return { ...plan, warnings: [...plan.warnings, ...more] };
+};
 
 const changedMeanwhile = (name: string): SkepError =>
   new SkepError(
@@ -103,11 +115,17 @@ const authorOf = ({ rng, clock }: ApiContext, { actor }: Call) => ({
   by: actor,
 });
 
-export const applyApplication: Handler<'applyApplication'> = async (
-  context,
-  { params: { name }, body },
-  call,
-) => {
+export const applyApplication: Handler<'applyApplication'> = (context, { params, body }, call) =>
+  applyCommit(context, params.name, body, call, undefined);
+
+/** @param commit of a followed repository, for the history */
+export async function applyCommit(
+  context: ApiContext,
+  name: string,
+  body: HandlerInput<'applyApplication'>['body'],
+  call: Call,
+  commit: string | undefined,
+) {
   const prepared = await prepareFor(context, name, body, call);
   const { state } = context.replica;
   const { application, target, services, secrets, basis } = prepared;
@@ -120,25 +138,31 @@ export const applyApplication: Handler<'applyApplication'> = async (
   await noteEmptied(context, call, prepared.emptied);
   await settleVolumes(context, call, withoutKeptVolumes(target, prepared.kept));
   const author = authorOf(context, call);
-  const { revision } = await write(context, call, [applicationKey(name)], ([record]) => {
-    const stored = nounOf('application', record);
-    if (!basis.startsWith(runningBasis(state, stored, target))) throw changedMeanwhile(name);
-    const next = afterApply(prepared, author, { message: body.message, from: body.to });
-    const surplus = (application?.history ?? []).filter(
-      (old) => !next.history.some(({ number }) => number === old.number),
-    );
-    return {
-      puts: [
-        put(applicationKey(name), next),
-        { key: revisionKey(name, target.number), value: encode('revision', target) },
-        journal(context, call, { type: 'application.applied', subject: name, message: appliedText(next) }),
-      ],
-      deletes: surplus.map(({ number }) => revisionKey(name, number)),
-      result: undefined,
-    };
-  });
+  const { revision } = await write(
+    context,
+    call,
+    [applicationKey(name), followKey(name)],
+    ([record, follow]) => {
+      const stored = nounOf('application', record);
+      if (!basis.startsWith(runningBasis(state, stored, target))) throw changedMeanwhile(name);
+      const next = afterApply(prepared, author, { message: body.message, from: body.to, commit });
+      const surplus = (application?.history ?? []).filter(
+        (old) => !next.history.some(({ number }) => number === old.number),
+      );
+      return {
+        puts: [
+          put(applicationKey(name), next),
+          { key: revisionKey(name, target.number), value: encode('revision', target) },
+          journal(context, call, { type: 'application.applied', subject: name, message: appliedText(next) }),
+          ...(body.to === undefined ? [] : pausePuts(context, call, follow, 'rollback')),
+        ],
+        deletes: surplus.map(({ number }) => revisionKey(name, number)),
+        result: undefined,
+      };
+    },
+  );
   return { revision, id: author.id };
-};
+}
 
 /** A service that started on it would take the empty volume for its data. */
 function refuseUnfilled({ target, volumes }: Prepared): void {
@@ -164,8 +188,8 @@ const removeApplication: Handler<'removeApplication'> = async (
   const { revision, result } = await write<string | undefined>(
     context,
     call,
-    [applicationKey(name)],
-    ([record]) => {
+    [applicationKey(name), followKey(name)],
+    ([record, follow]) => {
       const application = nounOf('application', record) ?? existingApplication(state, name);
       const { services, routes, apply } = application;
       if (apply.kind === 'down' && !query.forget && services.length + routes.length === 0)
@@ -173,7 +197,10 @@ const removeApplication: Handler<'removeApplication'> = async (
       const next = afterDown(application, authorOf(context, call), query.forget);
       const message = `is taken down${query.forget ? ' and forgotten' : ''}; its volumes stay`;
       const line = journal(context, call, { type: 'application.removed', subject: name, message });
-      return { puts: [put(applicationKey(name), next), line], result: next.apply.id };
+      return {
+        puts: [put(applicationKey(name), next), line, ...pausePuts(context, call, follow, 'down')],
+        result: next.apply.id,
+      };
     },
   );
   return { revision, id: result };

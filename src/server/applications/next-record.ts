@@ -56,7 +56,7 @@ function kept(history: readonly RevisionFacts[]): RevisionFacts[] {
 export function afterApply(
   prepared: Prepared,
   author: Author,
-  { message, from }: Pick<RevisionFacts, 'message' | 'from'>,
+  { message, from, commit }: Pick<RevisionFacts, 'message' | 'from' | 'commit'>,
 ): Application {
   const { application, target, services, routes, secrets } = prepared;
   const { at, by } = author;
@@ -81,7 +81,7 @@ export function afterApply(
     v: 1,
     name: target.name,
     history: [
-      { number: target.number, at, by, message, from, changes: changesOf(prepared) },
+      { number: target.number, at, by, message, from, commit, changes: changesOf(prepared) },
       ...kept(application?.history ?? []),
     ],
     services: [

@@ -25,6 +25,7 @@ import { volumesIn } from './volumes.ts';
 export interface Seeing {
   readonly state: ClusterState;
   readonly now: number;
+  followOf(name: string): ApplicationRow['follow'];
   /** Undefined: there is no such route. */
   routeOf(name: string): RouteView | undefined;
 }
@@ -84,6 +85,7 @@ export function applicationRow(seeing: Seeing, application: Application): Applic
       traffic: { rate: sum(counted, (one) => one.rate), errorRate: sum(counted, (one) => one.errorRate) },
     }),
     middlewares,
+    follow: seeing.followOf(name),
   };
 }
 

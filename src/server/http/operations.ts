@@ -15,6 +15,7 @@ import { cellHandlers } from '../cells/cells.ts';
 import { drainHandlers } from '../cells/drain.ts';
 import { usageHandlers } from '../cells/usage.ts';
 import type { Handler } from '../context.ts';
+import { followHandlers } from '../follow/handlers.ts';
 import { rebootHandlers } from '../hosts/reboot.ts';
 import { removalHandlers } from '../hosts/removal.ts';
 import { imageHandlers } from '../images/handlers.ts';
@@ -58,6 +59,7 @@ import { undoHandlers } from '../volumes/undo-handlers.ts';
 export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...alertHandlers,
   ...sinkHandlers,
+  ...followHandlers,
   ...foreignHandlers,
   ...applicationHandlers,
   ...rehearsalHandlers,

@@ -66,6 +66,7 @@ function narrowState(state: ClusterState, application: string): ClusterState {
     // These hold only keys, which lead nowhere without their records.
     order: state.order,
     applications: only(state.applications, isNamed),
+    follows: only(state.follows, isNamed),
     grants: only(state.grants, isNamed),
     desired,
     definitions: only(state.definitions, ofLrp),

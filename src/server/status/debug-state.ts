@@ -60,6 +60,7 @@ function* keysOf(state: ClusterState): Generator<string> {
     state.applications,
     state.alertChannels,
     state.sinks,
+    state.follows,
     state.schedules,
     state.volumes.all,
     ...state.volumes.discards.values(),
@@ -87,6 +88,9 @@ function valueAt(state: ClusterState, text: string): unknown {
   if (key?.kind === 'event') return state.events.get(key.id);
   // Nobody needs the options of a driver or the commands of a backup here, and both may hold a password.
   if (key?.kind === 'volume') return withoutValues(state.volumes.all.get(text)?.value);
+  const follow = key?.kind === 'follow' ? state.follows.get(key.name)?.value : undefined;
+  // The refusals may quote the files of the repository.
+  if (follow !== undefined) return { ...follow, head: follow.head && { ...follow.head, details: [] } };
   const task = key?.kind === 'task' ? state.tasks.get(key.guid)?.value : undefined;
   if (task?.completionCallbackUrl)
     return { ...task, completionCallbackUrl: shownUrl(task.completionCallbackUrl) };

@@ -8,6 +8,7 @@ import { alertProblems } from '../alerts/problems.ts';
 import { diskProblems, hostProblems } from '../cells/core/host-problems.ts';
 import { drainProblems, lostCellProblems, reachProblems, zoneProblems } from '../cells/problems.ts';
 import type { ApiContext } from '../context.ts';
+import { followProblems } from '../follow/core/problems.ts';
 import { upkeepProblems } from '../hosts/problems.ts';
 import { watchProblems } from '../images/watch/view.ts';
 import {
@@ -64,6 +65,7 @@ function allProblems(
     ...placementProblems(state),
     ...updateProblems(state),
     ...watchProblems(state, now),
+    ...followProblems(state, now),
     ...drainProblems(state),
     ...upkeepProblems(state),
     ...instanceProblems(state),

@@ -21,6 +21,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { withNotes } from '../autoscale/explain.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { pauseFollowing } from '../follow/records.ts';
 import { pinNotes, pinWished } from '../images/images.ts';
 import { cellsWithoutImages, sidecarNotes, withPinnedSidecars } from '../images/sidecars.ts';
 import { noSuchLrp } from '../lookup.ts';
@@ -55,7 +56,10 @@ export const startUpdate: Handler<'startUpdate'> = async (context, { params: { g
   await admitNewVolumes(context, wished, shown, call.signal);
   const imageDigest = await pinWished(context, state, shown, body, call.signal);
   const pinned = await withPinnedSidecars(context, shown, body, call.signal);
-  return await beginUpdate(context, shown, { ...pinned, imageDigest }, call);
+  const begun = await beginUpdate(context, shown, { ...pinned, imageDigest }, call);
+  const isRollback = body.to !== undefined && begun.id !== undefined;
+  const paused = isRollback ? await pauseFollowing(context, call, shown.domain, 'rollback') : [];
+  return paused.length === 0 ? begun : { ...begun, notes: [...(begun.notes ?? []), ...paused] };
 };
 
 function mountsAfter(state: ClusterState, shown: DesiredLrp, { change, to }: UpdateWish) {

@@ -111,7 +111,17 @@ export const keyringKey = `${root}auth/keyring`;
 export const sealedPrefix = `${root}sealed/`;
 /** @param name may have several parts, such as `NAME/VERSION` */
 export const sealedKey = (
-  kind: 'secret' | 'login' | 'certificate' | 'authority' | 'backup' | 'restore' | 'dns' | 'alert' | 'sink',
+  kind:
+    | 'secret'
+    | 'login'
+    | 'certificate'
+    | 'authority'
+    | 'backup'
+    | 'restore'
+    | 'dns'
+    | 'alert'
+    | 'sink'
+    | 'git',
   name: string,
 ): string => `${sealedPrefix}${kind}/${name}`;
 /** The DNS provider that proves wildcards, with its token. */

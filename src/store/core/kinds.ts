@@ -10,6 +10,7 @@ import { type BrainSettings, brainSettingsSchema, cellSpecSchema } from '../../m
 import { definitionSchema } from '../../model/definition.ts';
 import { type DesiredLrp, desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { journalEventSchema } from '../../model/event.ts';
+import { followSchema } from '../../model/follow.ts';
 import { grantsSchema } from '../../model/grants.ts';
 import { imageWatchSchema } from '../../model/image-watch.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
@@ -139,6 +140,7 @@ export const recordKinds = {
   alertMutes: { path: 'alert/mutes', schema: alertMutesSchema, state: 'alertMutes', touches: 'alerts' },
   /** What fires, and which channel has got which message. */
   alertState: { path: 'alert/state', schema: alertStateSchema, state: 'alertState' },
+  follow: { path: 'follow/:name', schema: followSchema, state: 'follows', touches: 'follows' },
   sink: { path: 'sink/:name', schema: sinkSchema, state: 'sinks', touches: 'sinks' },
   leader: { path: 'brain/leader', schema: leaderSchema, state: 'leader', touches: 'leader' },
   server: { path: 'server/:server', schema: serverSchema, state: 'servers', touches: 'servers' },

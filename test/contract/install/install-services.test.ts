@@ -147,6 +147,18 @@ describe('the packages for volumes', () => {
   });
 });
 
+describe('the packages for followed repositories', () => {
+  it.each([
+    [
+      { COMMANDS: 'ssh update-ca-certificates apt-get', DRY_RUN: '1', ROLE: 'server' },
+      ['change: apt-get install git'],
+    ],
+    [{ COMMANDS: '', ROLE: 'cell' }, []],
+  ])('with %o', (settings, expected) => {
+    expect(run('git_packages', settings)).toEqual(expected);
+  });
+});
+
 describe('the package for actions', () => {
   it.each([
     [{ COMMANDS: 'apt-get', DRY_RUN: '1' }, ['change: apt-get install busybox-static']],

@@ -27,6 +27,7 @@ import {
   reportStarted,
   reportStopped,
 } from '../../../src/server/dispatcher/cell-instances.ts';
+import { follower } from '../../../src/server/follow/loop.ts';
 import { operations } from '../../../src/server/http/operations.ts';
 import { AskingDesk } from '../../../src/server/images/images.ts';
 import { imageWatcher } from '../../../src/server/images/watch/loop.ts';
@@ -41,6 +42,7 @@ import { buildCell } from '../builders.ts';
 import { CellRequests, netInfo } from '../cells/cell-requests.ts';
 import { testVault } from '../secrets/vault.ts';
 import { socketPair } from '../socket-pair.ts';
+import { FakeGit } from './fake-git.ts';
 
 type Service = ApplicationInput['services'][number];
 
@@ -104,6 +106,7 @@ export class ApplicationWorld {
   readonly dockerVolumes: DockerVolume[] = [];
   /** The owner of each directory that has joined a volume, by its path from the mount. */
   readonly joined = new Map<string, string>();
+  readonly git = new FakeGit();
   readonly #seen = new Set<string>();
   readonly #context: ApiContext;
   #term = new AbortController();
@@ -138,6 +141,7 @@ export class ApplicationWorld {
       bbs,
       replica,
       dispatcher,
+      git: this.git,
       vault: testVault(),
       planner: createPlanner(),
       ...names,
@@ -228,6 +232,7 @@ export class ApplicationWorld {
     void scheduleRunner.run(this.#context, signal);
     void imageWatcher.run(this.#context, signal);
     void rehearser.run(this.#context, signal);
+    void follower.run(this.#context, signal);
   }
 
   /** Calls a handler as the HTTP server would. */

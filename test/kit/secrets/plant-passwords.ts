@@ -109,6 +109,7 @@ export class Planter {
   /** So that nothing goes on failing. */
   async remove(): Promise<void> {
     for (const name of ['hook', 'mail']) await this.#call('removeAlertChannel', { params: { name } });
+    await this.#call('removeFollow', { params: { name: 'site' } });
     await this.#call('removeSink', { params: { name: 'loki' } });
     for (const name of this.#scheduled) await this.#call('removeSchedule', { params: { name } });
     await this.#call('removeApplication', { params: { name: 'shop' } });
@@ -203,10 +204,17 @@ export class Planter {
     const loki = `http://ann:${mark('loki')}@${this.#places.rude}/${mark('push')}`;
     await this.#call('addSink', { body: { url: loki, tenant: mark('tenant') } });
     await this.#call('testSink', { params: { name: 'loki' } });
-    // These two are refused, and a refusal can reach the events.
+    const [site, url] = [{ name: 'site' }, `https://${this.#places.rude}/site.git`];
+    await this.#call('setFollow', {
+      params: site,
+      body: { url, token: { user: mark('git'), value: mark('pat') } },
+    });
+    await this.#until('listFollows', {}, 'cannot follow the repository');
+    // These are refused, and a refusal can reach the events.
     const { request } = await x509Maker.request('z');
     const join = { tokenId: 'abcdefgh', secret: mark('join'), role: 'cell' as const, name: 'z', request };
     await Promise.allSettled([
+      this.#call('setFollow', { params: site, body: { url, key: mark('deploy') } }),
       this.#call('join', { body: { ...join, addresses: ['127.0.0.4'] } }),
       this.#call('addRouteCertificate', { body: { certificate: 'none', key: mark('key') } }),
     ]);

@@ -29,6 +29,7 @@ export const hiddenFields = words({
   setHttpsSettings: 'dns.variables.value',
   addAlertChannel: 'url to from',
   addSink: 'url tenant',
+  setFollow: 'key token.user token.value',
   join: 'secret',
 });
 
@@ -58,6 +59,9 @@ export const shownFields = words({
   addAddress: 'interface',
   addAlertChannel: 'ca',
   addSink: 'ca',
+  setFollow: 'url branch paths envFiles profiles hostKeys ca',
+  scanGitHost: 'url',
+  approveFollow: 'commit basis',
   muteAlerts: 'target reason',
   unmuteAlerts: 'target',
   route: `name users.name removeUsers allowFrom requestHeaders.name responseHeaders.name

@@ -30,6 +30,10 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'volume.changed': { isEvent: true, afterMs: 10 * second },
   // On a host that runs only a server, this is how its loss shows.
   'server.silent': { afterMs: 40 * second },
+  // Whoever has pushed believes that it runs.
+  'follow.waiting': { afterMs: 10 * second },
+  'follow.failed': { afterMs: 10 * second },
+  'follow.paused': advice,
   'lrp.memory': advice,
   'volume.standby': advice,
   'volume.backup-target': advice,

@@ -7,6 +7,7 @@ import type {
 } from '../../../api/applications/application-shapes.ts';
 import { stepWord } from '../../../api/applications/application-text.ts';
 import type { RouteOutput } from '../../../api/endpoints.ts';
+import { commitCell, followLines } from '../../../api/follow/follow-text.ts';
 import { sidecarCounts } from '../../../api/lrps/sidecar-text.ts';
 import { personOf } from '../../../api/status/event-text.ts';
 import { instanceName } from '../../../model/instance-name.ts';
@@ -48,6 +49,12 @@ const applicationKeys = (row: ApplicationRow, pages: PageFactories): Keys => ({
   copy: copies(row.name),
 });
 
+const gitLines = ({ follow }: ApplicationRow): TextLine[] =>
+  (follow ? followLines(follow) : []).map(({ text, needsLook }) => ({
+    text,
+    role: needsLook ? 'warn' : 'text',
+  }));
+
 function headLines(row: ApplicationRow, context: PageContext): TextLine[] {
   const { name, state, revision, at, by, addresses } = row;
   const stands = {
@@ -62,6 +69,7 @@ function headLines(row: ApplicationRow, context: PageContext): TextLine[] {
       text: `${name} ${stands}: revision ${revision}, by ${personOf(by)} ${timeText(at, context)}`,
       role: state === 'failed' ? 'warn' : 'strong',
     },
+    ...gitLines(row),
     ...(addresses.length === 0 ? [] : [{ text: `reached at ${addresses.join(', ')}` }]),
   ];
 }
@@ -71,10 +79,11 @@ const figure = (id: string, title: string) => ({
   givesWay: true as const,
 });
 
-const listColumns = (isWide: boolean) => [
+const listColumns = (isWide: boolean, hasCommits: boolean) => [
   localColumn('name', 'APP', 1, [6, 40]),
   localColumn('ready', 'READY', 1, [5, 9], 'count'),
   localColumn('revision', 'REV', 2, [3, 5], 'count'),
+  ...(hasCommits ? [localColumn('commit', 'COMMIT', 1, [7, 28])] : []),
   { ...localColumn('addresses', 'ADDRESSES', 1, [9, isWide ? 60 : 22]), givesWay: true as const },
   figure('rate', 'REQ/S'),
   figure('errors', 'ERR/S'),
@@ -92,6 +101,7 @@ function listRow(row: ApplicationRow, pages: PageFactories, context: PageContext
       name,
       ready: readyText(row),
       revision,
+      commit: row.follow ? commitCell(row.follow) : '',
       addresses: addresses.join(' '),
       rate: traffic ? Math.ceil(traffic.rate) : unknown,
       errors: traffic ? Math.ceil(traffic.errorRate) : unknown,
@@ -118,7 +128,10 @@ export const applicationsPage = (filter: string, pages: PageFactories): Page =>
       actions: ['enter', 'editApp', 'drawApp', 'history', 'appDown'],
       detailRows: 4,
       content: ({ rows }, context) => ({
-        columns: listColumns(context.size.columns >= 132),
+        columns: listColumns(
+          context.size.columns >= 132,
+          rows.some(({ follow }) => follow !== undefined),
+        ),
         rows: rows.map((row) => listRow(row, pages, context)).sort(brokenFirst),
         none: 'There is no application. To run a Compose file: skep up -f docker-compose.yml',
       }),
@@ -348,7 +361,7 @@ const revisionsPage = (name: string, pages: PageFactories): Page =>
       detailRows: 6,
       command: `skep history --app ${name}`,
     },
-    (view) => ({ columns: revisionColumns, rows: revisionRows(view, pages) }),
+    (view) => ({ above: gitLines(view), columns: revisionColumns, rows: revisionRows(view, pages) }),
   );
 
 export const applicationsCommand: Command = {

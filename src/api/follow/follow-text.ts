@@ -1,0 +1,101 @@
+/** A followed repository in words, for problems, the command line and the terminal UI. */
+import { someOf } from '../../base/core/text.ts';
+import { type Follow, type PauseCause, shortCommit } from '../../model/follow.ts';
+import { personOf } from '../status/event-text.ts';
+import type { FollowView } from './follow-shapes.ts';
+
+type Standing = Pick<FollowView, 'name' | 'paused' | 'failure' | 'head'>;
+
+export interface FollowNews {
+  /** For a column. */
+  readonly word: string;
+  readonly text: string;
+  /** The next command. Absent: nobody has to do anything. */
+  readonly hint?: string;
+}
+
+export const sourceText = ({ url, branch }: Pick<Follow, 'url' | 'branch'>): string => `${branch} of ${url}`;
+
+export const commitText = ({ commit, subject }: { commit: string; subject: string }): string =>
+  subject === '' ? shortCommit(commit) : `${shortCommit(commit)} "${subject}"`;
+
+export function pauseText({ cause, by }: { readonly cause: PauseCause; readonly by: string }): string {
+  const who = personOf(by);
+  return {
+    asked: `${who} has asked for that`,
+    rollback: `${who} has rolled back`,
+    down: `${who} has taken it down`,
+    restore: 'the store was restored from a backup',
+  }[cause];
+}
+
+export function headNews({ name, head }: Pick<Standing, 'name' | 'head'>): FollowNews {
+  if (head === undefined) return { word: 'new', text: 'Skep has not read a commit yet' };
+  const { state, text } = head;
+  const words = {
+    waiting: 'waits for you',
+    rehearsing: 'is being rehearsed',
+    applying: 'is being applied',
+    applied: 'is in force',
+    refused: 'is refused',
+    failed: 'has failed',
+  }[state];
+  const sentence = `commit ${shortCommit(head.commit)} ${words}${text ? `: ${text}` : ''}`;
+  if (state === 'waiting') return { word: state, text: sentence, hint: `skep app approve ${name}` };
+  if (state !== 'refused' && state !== 'failed') return { word: state, text: sentence };
+  return { word: state, text: sentence, hint: `push a fix, or try it again: skep app sync ${name}` };
+}
+
+/** What matters most comes first. */
+export function followNews(view: Standing): FollowNews[] {
+  const { name, paused, failure } = view;
+  const pause = paused && {
+    word: 'paused',
+    text: `the following is paused, because ${pauseText(paused)}`,
+    hint: `skep app resume ${name}`,
+  };
+  const trouble = failure && {
+    word: 'failing',
+    text: failure.text,
+    hint: `Skep tries again by itself. To try now: skep app sync ${name}`,
+  };
+  const first = pause ?? trouble;
+  if (first === undefined) return [headNews(view)];
+  return view.head === undefined ? [first] : [first, headNews(view)];
+}
+
+/** `a1b2c3d`, with what keeps it from being the whole truth. */
+export function commitCell(view: FollowView): string {
+  const [news] = followNews(view);
+  const notes = [
+    news?.word === 'applied' ? [] : (news?.word ?? []),
+    view.byHand.length > 0 ? 'edited' : [],
+  ].flat();
+  const commit = view.current === undefined ? '-' : shortCommit(view.current.commit);
+  return notes.length === 0 ? commit : `${commit} (${notes.join(', ')})`;
+}
+
+export interface FollowLine {
+  readonly text: string;
+  readonly needsLook: boolean;
+}
+
+export function followLines(view: FollowView): FollowLine[] {
+  const { current, byHand, isBusy, paused } = view;
+  const at = current === undefined ? '' : `, at ${commitText(current)}`;
+  const news = followNews(view).filter(({ word }) => word !== 'applied');
+  const isHeld = isBusy && paused === undefined && view.head?.state !== 'applying';
+  return [
+    { text: `follows ${sourceText(view)}${at}`, needsLook: false },
+    ...news.map(({ text, hint }) => ({
+      text: hint ? `${text}; ${hint}` : text,
+      needsLook: hint !== undefined,
+    })),
+    ...(isHeld
+      ? [{ text: 'new commits wait until the change in progress has ended', needsLook: false }]
+      : []),
+    ...(byHand.length > 0
+      ? [{ text: `changed by hand since: ${someOf(byHand, 8, ';')}`, needsLook: true }]
+      : []),
+  ];
+}

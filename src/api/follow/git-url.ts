@@ -1,0 +1,52 @@
+/** The addresses of repositories that a server may call. Git knows many more, and some of them run commands. */
+import { SkepError } from '../../base/core/errors.ts';
+
+export interface GitAddress {
+  readonly kind: 'ssh' | 'https';
+  /** An IPv6 address has no brackets. */
+  readonly host: string;
+  readonly port: number;
+}
+
+const host = String.raw`(?<host>[a-zA-Z\d][\w.-]*|\[[\da-fA-F:]+\])`;
+const user = String.raw`\w[\w.-]*@`;
+const port = String.raw`(?::(?<port>\d{1,5}))?`;
+const path = String.raw`(?!-)(?:[\w.~+@/-]|%20)+`;
+
+const forms = [
+  ['https', `https://${host}${port}/${path}`],
+  ['ssh', `ssh://(?:${user})?${host}${port}/${path}`],
+  ['ssh', `(?:${user})?${host}:(?!//)${path}`],
+] as const;
+
+const refusals: readonly (readonly [RegExp, string])[] = [
+  [/^-/, 'begins with a dash'],
+  [/^(file:|[./~])|^[^:]*$/i, 'names a local path, and a server reads none of its own'],
+  [/^(http|git):\/\//i, 'is not encrypted, so anybody on the line could change what runs'],
+  [/^https:\/\/[^/]*@|^[\w+]+:\/\/[^/@]*:[^/@]*@/i, 'holds a login. Give a token with --token-stdin'],
+];
+
+/** A refusal does not repeat the URL, because it may hold a password. */
+export function parseGitUrl(url: string): GitAddress {
+  const refusal = refusals.find(([form]) => form.test(url))?.[1];
+  for (const [kind, form] of refusal === undefined ? forms : []) {
+    const found = new RegExp(`^${form}$`).exec(url)?.groups;
+    const number = Number(found?.['port'] ?? (kind === 'ssh' ? 22 : 443));
+    if (found?.['host'] !== undefined && number >= 1 && number <= 65_535)
+      return { kind, host: found['host'].replace(/^\[|\]$/g, '').toLowerCase(), port: number };
+  }
+  throw new SkepError(
+    'InvalidRequest',
+    `the URL of the repository ${refusal ?? 'has a form that Skep does not take'}`,
+    {
+      field: 'url',
+      hint: 'use git@HOST:PATH, ssh://git@HOST:PORT/PATH or https://HOST/PATH',
+    },
+  );
+}
+
+/** A key, a token and the keys of a host count only for the server that they were given for. */
+export function isSameServer(url: string, other: string): boolean {
+  const [a, b] = [parseGitUrl(url), parseGitUrl(other)];
+  return a.kind === b.kind && a.host === b.host && a.port === b.port;
+}

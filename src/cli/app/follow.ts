@@ -1,0 +1,153 @@
+/** `skep app follow`: makes a push the deployment. */
+import { Command } from 'commander';
+import type { FollowView } from '../../api/follow/follow-shapes.ts';
+import { sourceText } from '../../api/follow/follow-text.ts';
+import { isSameServer, parseGitUrl } from '../../api/follow/git-url.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { withFollowFlags } from '../applications/follow-flags.ts';
+import { textAt } from '../applications/project-files.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { parseDurationMs } from '../core/quantity.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { collect } from '../lrps/spec-flags.ts';
+import { confirm, readPassword } from '../prompt.ts';
+import { followsOf, untilSettled, type WatchFlags } from './status.ts';
+
+interface Flags extends WatchFlags {
+  readonly branch?: string;
+  readonly every?: number;
+  readonly envFile?: string[];
+  readonly profile?: string[];
+  readonly rehearse?: boolean;
+  readonly key?: string;
+  readonly hostKey?: string[];
+  readonly tokenStdin?: boolean;
+  readonly user?: string;
+  readonly ca?: string;
+}
+
+const manual = `
+The leader asks the repository, so no port is opened. Only an admin may set this up. A commit
+has the rights of a user for the application: see skep user grant.
+Over SSH, Skep makes a deploy key and prints it. The repository needs it only for reading.
+To change a setting, repeat the whole command. The login and the host keys stay.
+
+Examples:
+  $ skep app follow shop git@git.example.com:ops/stacks.git shop
+  $ skep app follow shop git@git.example.com:ops/shop.git compose.yml prod.yml --branch live
+  $ skep app follow shop https://git.example.com/ops/shop.git --token-stdin < token.txt`;
+
+const serverDeadlineMs = 60_000;
+
+export function followCommand(host: Host): Command {
+  const command = new Command('follow')
+    .summary('apply each new commit of a branch')
+    .description('Lets the cluster ask a git repository, and apply the Compose file of each new commit.')
+    .argument('<name>', 'name of the application')
+    .argument('<url>', 'git@HOST:PATH, ssh://git@HOST:PORT/PATH or https://HOST/PATH')
+    .argument('[paths...]', 'a directory of the repository, or Compose files in it (default: its top)')
+    .option('--branch <name>', 'the branch (default: main)')
+    .option('--every <duration>', 'how often to ask (default: 1m)', (text) =>
+      parseDurationMs('--every', text),
+    )
+    .option(
+      '--env-file <path>',
+      'a file of the repository that counts in place of .env; may be repeated',
+      collect,
+    )
+    .option('--profile <name>', 'also run the services of this profile; may be repeated', collect)
+    .option('--rehearse', 'try each update on a copy of the data first, and apply it only if that passes')
+    .option('--key <file>', 'use this private key for SSH, and make none')
+    .option(
+      '--host-key <fingerprint>',
+      "trust the SSH server's key SHA256:… without a question; may be repeated",
+      collect,
+    )
+    .option('--token-stdin', 'read a token for HTTPS from standard input')
+    .option('--user <name>', 'the user of the token (default: git)')
+    .option('--ca <file>', 'trust this CA for HTTPS');
+  withFollowFlags(command)
+    .addHelpText('after', manual)
+    .action((name: string, url: string, paths: string[], flags: Flags) =>
+      runCli(host, command, (cli) => setUp(cli, { name, url, paths }, flags)),
+    );
+  return withGlobals(command);
+}
+
+function fileText(flag: string, path: string | undefined): string | undefined {
+  if (path === undefined) return undefined;
+  try {
+    const text = textAt(path);
+    if (text === undefined) throw new Error('it does not exist');
+    return text;
+  } catch (cause) {
+    throw new SkepError('InvalidRequest', `${flag}: Skep cannot read the file: ${messageOf(cause)}`, {
+      field: flag,
+      cause,
+    });
+  }
+}
+
+/** The server scans, because this machine may not reach the git server. */
+async function trustedKeys(cli: Cli, url: string, wanted: readonly string[] | undefined): Promise<string[]> {
+  const { host } = parseGitUrl(url);
+  const limits = { signal: cli.signal, deadlineMs: serverDeadlineMs };
+  const { keys } = await cli.client.call('scanGitHost', { body: { url } }, limits);
+  if (wanted === undefined) {
+    cli.warn(`The git server ${host} shows these keys. Compare them with those that its owner publishes:`);
+    for (const { key, fingerprint } of keys) cli.warn(escapeText(`  ${fingerprint} (${key.split(' ')[0]})`));
+    await confirm(cli, 'Trust them?');
+    return keys.map(({ key }) => key);
+  }
+  const trusted = keys.filter(({ fingerprint }) => wanted.includes(fingerprint));
+  if (trusted.length > 0) return trusted.map(({ key }) => key);
+  throw new SkepError(
+    'InvalidRequest',
+    `${host} shows no such key, but ${keys.map((one) => one.fingerprint).join(', ')}`,
+    {
+      field: '--host-key',
+      hint: 'ask the owner of the git server which one is right. Nothing was changed',
+    },
+  );
+}
+
+async function setUp(
+  cli: Cli,
+  { name, url, paths }: Pick<FollowView, 'name' | 'url' | 'paths'>,
+  flags: Flags,
+): Promise<number> {
+  const isSsh = parseGitUrl(url).kind === 'ssh';
+  if (flags.user !== undefined && flags.tokenStdin !== true)
+    throw new SkepError('InvalidRequest', '--user needs --token-stdin', { field: '--user' });
+  const [key, ca] = [fileText('--key', flags.key), fileText('--ca', flags.ca)];
+  const before = (await followsOf(cli)).find((one) => one.name === name);
+  const isKnown = before !== undefined && isSameServer(before.url, url);
+  const body = {
+    url,
+    branch: flags.branch,
+    paths: paths.length > 0 ? paths : undefined,
+    envFiles: flags.envFile,
+    profiles: flags.profile,
+    everyMs: flags.every,
+    rehearse: flags.rehearse,
+    key,
+    ca,
+    token: flags.tokenStdin
+      ? { user: flags.user ?? 'git', value: await readPassword(cli, 'Token') }
+      : undefined,
+    hostKeys: flags.hostKey || (isSsh && !isKnown) ? await trustedKeys(cli, url, flags.hostKey) : undefined,
+  };
+  const limits = { signal: cli.signal, deadlineMs: serverDeadlineMs };
+  const { follow } = await cli.client.call('setFollow', { params: { name }, body }, limits);
+  cli.note(escapeText(`${name} follows ${sourceText(follow)}.`));
+  if (key !== undefined || follow.publicKey === undefined || follow.publicKey === before?.publicKey)
+    return await untilSettled(cli, follow, flags);
+  cli.note('Add this deploy key to the repository. It needs only the right to read:');
+  if (isData(cli)) await printData(cli, follow);
+  else cli.print(escapeText(follow.publicKey));
+  cli.note(`Skep applies the newest commit as soon as the key works. To watch that: skep app sync ${name}`);
+  return exitCodes.done;
+}

@@ -1,0 +1,101 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { type Files, writeTree } from '../../../../test/kit/applications/git-server.ts';
+import type { CheckoutRequest } from '../../../api/follow/checkout.ts';
+import { readCheckout } from './read-checkout.ts';
+
+const web = (service = '', top = '') => `services:\n  web:\n    image: web:1\n    ${service}\n${top}`;
+
+async function read(files: Files, request: Partial<CheckoutRequest> = {}) {
+  const folder = mkdtempSync(join(tmpdir(), 'skep-checkout-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const root = join(folder, 'files');
+  writeTree(folder, { private: 'A=of-the-server' });
+  writeTree(root, files);
+  const links = Object.entries(files).flatMap(([path, one]) =>
+    typeof one === 'object' && one !== null && 'link' in one ? [[path, one.link] as const] : [],
+  );
+  const usual = {
+    name: 'shop',
+    paths: ['.'],
+    envFiles: [],
+    profiles: [],
+    stored: [],
+    earlier: { volumes: [] },
+  };
+  const answer = await readCheckout({ ...usual, ...request, root, links });
+  const refused = answer.findings.flatMap(({ severity, text }) => (severity === 'refused' ? text : []));
+  return { ...answer, refused: refused.join('\n') };
+}
+
+test.each([
+  ['env_file', web('env_file: ../private')],
+  ['an absolute env_file', web('env_file: /nowhere/a.env')],
+  ['env_file through a link', web('env_file: out')],
+  ['label_file', web('label_file: out')],
+  ['include', web('', 'include: [out]')],
+  ['extends', web('extends: { file: ../private, service: a }')],
+  ['a mounted file', web('volumes: [./out:/a:ro]')],
+  ['a mounted directory', web('volumes: [../:/a:ro]')],
+  ['a file below a link', web('volumes: [./above/private:/a:ro]')],
+  ['a link in a mounted directory', web('volumes: [./www:/a:ro]')],
+  ['a config', web('configs: [a]', 'configs: { a: { file: out } }')],
+])('%s cannot lead outside', async (_what, text) => {
+  const links = { out: { link: '../private' }, above: { link: '..' }, 'www/a': { link: '../out' } };
+  const answer = await read({ 'compose.yaml': text, ...links });
+  expect(answer.refused).toContain('leads out of the repository');
+  expect(answer.spec).toBeUndefined();
+  expect(JSON.stringify(answer)).not.toContain('of-the-server');
+});
+
+test.each([
+  [web('build: .'), 'A server never builds'],
+  [web('x-skep: { build: { command: [make, "{image}"] } }'), 'A server never builds'],
+  [web('environment: { DB_PASSWORD: hunter2x }'), 'skep secret set shop_DB_PASSWORD'],
+  [web('environment: { DB: "pg://ann:hunter2x@db" }'), 'This password comes from git'],
+  [web('environment: { A: "${DB_PASSWORD:-hunter2x}" }'), 'skep secret set shop_DB_PASSWORD'],
+  [web('command: redis-server --requirepass hunter2x'), 'This password comes from git'],
+  [web('environment: { A: "${API_TOKEN}" }'), 'skep secret set shop_API_TOKEN'],
+  [web('secrets: [a]', 'secrets: { a: { file: compose.yaml } }'), 'A secret must come from the cluster'],
+  [web('hostname: "${STORED}"'), 'comes from the secret shop_STORED'],
+  [web('configs: [a]', 'configs: { a: { content: "x ${STORED}" } }'), 'comes from the secret shop_STORED'],
+])('refuses %j', async (text, reason) => {
+  const { spec, refused } = await read({ 'compose.yaml': text }, { stored: ['STORED'] });
+  expect(refused).toContain(reason);
+  expect(refused).not.toContain('hunter2x');
+  expect(spec).toBeUndefined();
+});
+
+test('a password comes from the cluster, also if git has one, and other values come from git', async () => {
+  const env =
+    'environment: { DB_PASSWORD: "${DB_PASSWORD:?}", URL: "pg://a:${DB_PASSWORD}@db", TZ: "${TZ}", SORT_KEY: name }';
+  const files = {
+    'compose.yaml': web(env, 'x-skep: { plain: [SORT_KEY] }'),
+    '.env': 'DB_PASSWORD=dev\nTZ=UTC\n',
+  };
+  const { spec, refused } = await read(files, { stored: ['DB_PASSWORD', 'TZ'] });
+  expect(refused).toBe('');
+  expect(spec?.secrets).toEqual([
+    { kind: 'secret', name: 'shop_DB_PASSWORD' },
+    { kind: 'secret', name: 'shop_TZ', base64: btoa('UTC') },
+  ]);
+});
+
+test('finds the files of a directory, or takes those that are named, under the name of the application', async () => {
+  const files = {
+    'a/compose.yaml': `name: other\n${web('volumes: [../shared.conf:/a:ro]')}`,
+    'a/compose.override.yaml': 'services: { web: { image: "web:${TAG}" } }',
+    'a/.env': 'TAG=2',
+    'live.env': 'TAG=3',
+    'shared.conf': 'a',
+  };
+  const lrpOf = async (request: Partial<CheckoutRequest>) =>
+    (await read(files, request)).spec?.services[0]?.lrp;
+  expect(await lrpOf({ paths: ['a'] })).toMatchObject({ guid: 'shop_web', image: 'web:2' });
+  expect(await lrpOf({ paths: ['a'], envFiles: ['live.env'] })).toMatchObject({ image: 'web:3' });
+  expect(await lrpOf({ paths: ['a/compose.yaml'] })).toMatchObject({ image: 'web:1' });
+  expect((await read(files)).refused).toContain('has no compose.yaml');
+  expect((await read(files, { paths: ['gone'] })).refused).toContain('does not exist');
+});

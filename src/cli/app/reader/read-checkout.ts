@@ -1,0 +1,197 @@
+/** Reads the application of a checkout as `skep up` does. It builds nothing, runs nothing, and has no variables. */
+import { statSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { type CheckoutAnswer, type CheckoutJob, pathInCheckout } from '../../../api/follow/checkout.ts';
+import { messageOf } from '../../../base/core/errors.ts';
+import {
+  marksFor,
+  passwordFindings,
+  withoutMarks,
+  withVariableNames,
+} from '../../../compose/checkout/stored-values.ts';
+import { chooseFiles } from '../../../compose/read/choose-files.ts';
+import { type Finding, isRefused } from '../../../compose/read/finding.ts';
+import { joinPath } from '../../../compose/read/paths.ts';
+import { readProject } from '../../../compose/read/read-project.ts';
+import type { Reading } from '../../../compose/read/reading.ts';
+import { sortFiles } from '../../../compose/traefik/own-files.ts';
+import { routingOf } from '../../../compose/traefik/traefik.ts';
+import { type Disk, type DiskItem, pathsOf } from '../../../compose/translate/disk.ts';
+import { Spot } from '../../../compose/translate/spot.ts';
+import { type Translation, translate, withoutStored } from '../../../compose/translate/translate.ts';
+import { itemAt } from '../../applications/disk.ts';
+import { textAt } from '../../applications/project-files.ts';
+
+const outside = 'it leads out of the repository';
+
+/** The only way to the disk. */
+class Checkout {
+  readonly #root: string;
+  readonly #links: ReadonlyMap<string, string>;
+
+  constructor({ root, links }: CheckoutJob) {
+    this.#root = root;
+    this.#links = new Map(links);
+  }
+
+  read = (path: string): string | undefined => {
+    const inside = pathInCheckout(this.#links, path);
+    try {
+      if (inside === undefined) throw new Error(outside);
+      return textAt(join(this.#root, inside));
+    } catch (cause) {
+      throw new Error(`Skep cannot read ${path}: ${messageOf(cause)}`, { cause });
+    }
+  };
+
+  /** What leads outside counts as a file, so that reading it gives the reason. */
+  kindOf(path: string): 'file' | 'folder' | undefined {
+    const inside = pathInCheckout(this.#links, path);
+    if (inside === undefined) return 'file';
+    try {
+      return statSync(join(this.#root, inside)).isDirectory() ? 'folder' : 'file';
+    } catch {
+      return undefined;
+    }
+  }
+
+  async item(path: string): Promise<DiskItem> {
+    const inside = pathInCheckout(this.#links, path);
+    if (inside === undefined) return { kind: 'unreadable', why: outside };
+    const link = [...this.#links.keys()].find(
+      (one) =>
+        (inside === '.' || one.startsWith(`${inside}/`)) && pathInCheckout(this.#links, one) === undefined,
+    );
+    if (link !== undefined)
+      return { kind: 'unreadable', why: `its link ${link} leads out of the repository` };
+    return await itemAt(join(this.#root, inside), new AbortController().signal);
+  }
+}
+
+const refusal = (file: string, text: string): Finding => ({
+  severity: 'refused',
+  file,
+  line: 0,
+  key: '',
+  text,
+});
+
+function filesOf(checkout: Checkout, { paths, envFiles }: CheckoutJob) {
+  const [folder = '.'] = paths;
+  if (paths.length > 1 || checkout.kindOf(folder) !== 'folder') return { files: paths, refusals: [] };
+  // As if somebody typed `skep up` in that directory.
+  const { files, refusals } = chooseFiles({
+    read: (path) => (envFiles.length > 0 ? undefined : checkout.read(joinPath(folder, path))),
+    exists: (path) => checkout.kindOf(joinPath(folder, path)) === 'file',
+    directories: ['.'],
+    shell: {},
+  });
+  const none = refusal(folder, 'This directory has no compose.yaml or docker-compose.yml.');
+  return {
+    files: files.map((file) => joinPath(folder, file)),
+    refusals: files.length + refusals.length === 0 ? [none] : refusals,
+  };
+}
+
+function projectOf(checkout: Checkout, job: CheckoutJob, files: readonly string[]) {
+  const { name, envFiles, profiles, stored } = job;
+  const envTexts: string[] = [];
+  const read = (path: string): string | undefined => {
+    const text = checkout.read(path);
+    if (basename(path) === '.env' || envFiles.includes(path)) envTexts.push(text ?? '');
+    return text;
+  };
+  const readWith = (texts: readonly string[]) =>
+    readProject({
+      files,
+      read,
+      envFiles,
+      profiles,
+      name,
+      folderName: name,
+      shell: { ...marksFor(stored, texts), PWD: '/' },
+    });
+  // Only a reading finds the env files of what is included.
+  readWith([]);
+  return readWith([...envTexts]);
+}
+
+async function diskOf(checkout: Checkout, reading: Reading): Promise<Disk> {
+  const disk = new Map<string, DiskItem>();
+  for (const path of pathsOf(reading)) disk.set(path, await checkout.item(joinPath(reading.folder, path)));
+  return disk;
+}
+
+/** What only `skep up` does, on somebody's machine. */
+function clientFindings({ project, sources }: Reading, { builds, backups = [] }: Translation): Finding[] {
+  const findings: Finding[] = [];
+  const top = new Spot(sources, findings);
+  for (const { service } of builds)
+    top
+      .at('services', service, 'build')
+      .refuse(
+        'A server never builds. Let CI build the image and push it, to a registry or with `skep image push`. Then name its tag under image, and remove build.',
+      );
+  for (const { volume } of backups)
+    top
+      .at('volumes', volume)
+      .warn(
+        `A commit sets no backups. To set them: skep volume backup ${project.name}/${volume} --to TARGET`,
+      );
+  return findings;
+}
+
+/** Nobody watches this apply, so an empty password or tag must not pass as a warning. */
+const strictly = (name: string, finding: Finding): Finding =>
+  finding.isUnset === true
+    ? {
+        ...finding,
+        severity: 'refused',
+        text: finding.text.replace(
+          /^The variable (\w+) is not set.*/,
+          `The variable $1 is not set. Set it in an env file of the repository, or store it: skep secret set ${name}_$1`,
+        ),
+      }
+    : finding;
+
+export async function readCheckout(job: CheckoutJob): Promise<CheckoutAnswer> {
+  const checkout = new Checkout(job);
+  const { files, refusals } = filesOf(checkout, job);
+  if (refusals.length > 0) return { findings: [...refusals] };
+  const sorted = sortFiles(files, checkout.read);
+  if (isRefused(sorted.findings)) return { findings: [...sorted.findings] };
+  const { reading, findings: read } = projectOf(checkout, job, sorted.compose);
+  if (reading === undefined) return { findings: [...read] };
+  // A user for one application does not see the middlewares of others.
+  const routing = routingOf(reading, { files: sorted.settings, applications: new Map() });
+  const translation = translate(routing.reading, await diskOf(checkout, routing.reading), job.earlier);
+  const decode = (base64: string): string => Buffer.from(base64, 'base64').toString();
+  const { spec, misplaced = [] } = translation.spec ? withoutMarks(translation.spec, job.stored, decode) : {};
+  const findings = [
+    ...withoutStored(read, reading).map((one) => strictly(job.name, one)),
+    ...passwordFindings(routing.reading),
+    ...clientFindings(routing.reading, translation),
+    ...routing.findings,
+    ...translation.findings,
+    ...sorted.findings,
+    ...misplaced.map((name) =>
+      refusal(
+        files[0] ?? '',
+        `\${${name}} comes from the secret ${job.name}_${name}. Skep fills secrets only into environment variables, commands and checks. Set it in an env file of the repository.`,
+      ),
+    ),
+  ];
+  return { findings, ...(!isRefused(findings) && { spec }) };
+}
+
+/** Reads a job from standard input, and writes the answer to standard output. */
+export async function readerMain(): Promise<void> {
+  const job = (await json(process.stdin)) as CheckoutJob;
+  const { spec, findings } = await readCheckout(job);
+  const shown = findings.map((one) => ({
+    ...one,
+    text: withVariableNames(one.text).replaceAll(`${job.root}/`, ''),
+  }));
+  process.stdout.write(JSON.stringify({ spec, findings: shown }));
+}

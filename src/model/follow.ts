@@ -1,0 +1,117 @@
+/** An application that follows a branch of a git repository. Its key or token is sealed under another key. */
+import { z } from 'zod';
+import { applicationNameSchema } from './application.ts';
+
+export const followsMax = 200;
+
+export const commitSchema = z.string().regex(/^[\da-f]{40}$/, 'must be the 40 digits of a commit');
+export const shortCommit = (commit: string): string => commit.slice(0, 7);
+
+/** Git's own rules, without the signs that nobody needs. */
+const branchSchema = z
+  .string()
+  .max(200)
+  .regex(/^(?!.*(\.\.|\/[/.]|[/.]$|\.lock$))\w[\w.+@/-]*$/, 'must be the name of a branch, such as main');
+
+const pathSchema = z
+  .string()
+  .max(1_024)
+  .regex(
+    /^(?![/~]|(.*\/)?\.\.(\/|$))\P{Cc}+$/u,
+    'must be a path inside the repository, such as shop/compose.yaml',
+  );
+
+/** `TYPE BASE64`, as in known_hosts. */
+export const hostKeySchema = z
+  .string()
+  .max(4_096)
+  .regex(/^[a-z][\w@.-]+ [A-Za-z\d+/]+=*$/, 'must be the type and the text of a public key');
+
+export const followSettingsShape = {
+  url: z.string().max(2_048),
+  branch: branchSchema.default('main'),
+  /** One directory with a Compose file, or Compose files of which a later one overrides an earlier one. */
+  paths: z.array(pathSchema).min(1).max(16).default(['.']),
+  /** Files of the repository that count in place of `.env`. */
+  envFiles: z.array(pathSchema).max(16).default([]),
+  profiles: z
+    .array(z.string().regex(/^[\w.*-]{1,63}$/, 'must be the name of a profile'))
+    .max(64)
+    .default([]),
+  /** How often the leader asks the repository. */
+  everyMs: z.number().int().min(5_000).max(86_400_000).default(60_000),
+  /** `true`: a commit that starts or changes a service must pass a rehearsal first. */
+  rehearse: z.boolean().default(false),
+};
+
+const commitShape = { commit: commitSchema, subject: z.string() };
+
+/** The newest commit that the leader has seen, and what has become of it. */
+export const headSchema = z.object({
+  ...commitShape,
+  /** `waiting`: for a person. `refused`: nothing was changed. `failed`: its apply or its rehearsal has failed. */
+  state: z.enum(['waiting', 'rehearsing', 'applying', 'applied', 'refused', 'failed']),
+  /** Since when it has this state. */
+  since: z.number(),
+  /** Why it waits, or what has failed. It quotes no value of a file. */
+  text: z.string().optional(),
+  /** Refusals and warnings. They may quote the files, so viewers do not get them. */
+  details: z.array(z.string()).default([]),
+  /** Of the application that its files describe. A commit with the same digest is no news. */
+  digest: z.string().optional(),
+  /** The name of its rehearsal. */
+  rehearsal: z.string().optional(),
+  /** The revision that its apply makes. */
+  revision: z.number().int().optional(),
+});
+export type Head = Readonly<z.infer<typeof headSchema>>;
+
+/** What ran when Skep had finished with a commit. Whatever differs from it, somebody has changed since. */
+const baselineSchema = z.object({
+  revision: z.number().int(),
+  services: z.array(
+    z.object({
+      name: z.string(),
+      epoch: z.string(),
+      definition: z.number().int(),
+      /** As texts that can be compared. */
+      settings: z.record(z.string(), z.string()),
+    }),
+  ),
+  /** By route: when it was stored. */
+  routes: z.record(z.string(), z.number()),
+});
+export type Baseline = Readonly<z.infer<typeof baselineSchema>>;
+
+export const followSchema = z.object({
+  v: z.literal(1),
+  name: applicationNameSchema,
+  ...followSettingsShape,
+  login: z.enum(['key', 'token', 'none']),
+  /** Of the deploy key. */
+  publicKey: z.string().optional(),
+  hostKeys: z.array(hostKeySchema),
+  /** A private CA, as PEM. */
+  ca: z.string().optional(),
+  at: z.number(),
+  by: z.string(),
+  /** Drawn anew with each order of a person. The leader stores nothing that it has found out before that. */
+  turn: z.string(),
+  /** `true`: a person wants the newest commit compared with what runs, also if it is no news. */
+  isDue: z.boolean(),
+  /** The time of the last restore of the store that a person has seen. 0: none. */
+  restoredAt: z.number(),
+  paused: z
+    .object({ at: z.number(), by: z.string(), cause: z.enum(['asked', 'rollback', 'down', 'restore']) })
+    .optional(),
+  /** A person has agreed to this plan for these files. */
+  approval: z.object({ digest: z.string(), basis: z.string(), by: z.string() }).optional(),
+  /** Why the last look came to no result. Skep tries again by itself. */
+  failure: z.object({ since: z.number(), text: z.string() }).optional(),
+  head: headSchema.optional(),
+  /** The last commit that was in force, with the revision that ran then. */
+  current: z.object({ ...commitShape, revision: z.number().int() }).optional(),
+  baseline: baselineSchema.optional(),
+});
+export type Follow = Readonly<z.infer<typeof followSchema>>;
+export type PauseCause = NonNullable<Follow['paused']>['cause'];

@@ -1,0 +1,84 @@
+/** What becomes of a commit. */
+import type { ApplicationPlan } from '../../../api/applications/application-shapes.ts';
+import { someOf } from '../../../base/core/text.ts';
+import type { Application } from '../../../model/application-record.ts';
+import type { Follow, Head } from '../../../model/follow.ts';
+
+const volumeReasons: Partial<Record<ApplicationPlan['volumes'][number]['action'], string>> = {
+  adopt: 'adopts a Docker volume as the volume',
+  leave: 'no longer mounts the volume',
+  outdated: 'changes the directory that has filled the volume',
+  refill: 'replaces the data of the volume',
+  update: 'changes the standby copy of the volume',
+};
+
+/** Why a person must see the plan first. */
+function reasonsToWait({ services, volumes }: ApplicationPlan): string[] {
+  return [
+    ...services.flatMap(({ name, action, deletes, startsWithout }) => [
+      ...(action === 'remove' ? [`it removes the service ${name}`] : []),
+      ...(deletes.length > 0 ? [`it deletes data of ${name}`] : []),
+      ...(startsWithout === undefined ? [] : [`it starts ${name} without its data`]),
+    ]),
+    ...volumes.flatMap(({ name, action }) =>
+      volumeReasons[action] ? `it ${volumeReasons[action]} ${name}` : [],
+    ),
+  ];
+}
+
+export type Verdict =
+  | { readonly state: 'applied' | 'applying'; readonly text?: undefined }
+  | { readonly state: 'waiting' | 'refused'; readonly text: string };
+
+export function verdictOf(
+  { approval }: Pick<Follow, 'approval'>,
+  { digest, isRewritten }: { readonly digest: string; readonly isRewritten: boolean },
+  plan: ApplicationPlan,
+): Verdict {
+  if (!plan.hasChanges) return { state: 'applied' };
+  const unfilled = plan.volumes.find(({ action }) => action === 'fill');
+  if (unfilled !== undefined) {
+    const text = `the new volume ${unfilled.name} must be filled from a directory. Run \`skep up\` once in a checkout, or mount the directory with :ro`;
+    return { state: 'refused', text };
+  }
+  const reasons = [
+    ...(isRewritten ? ['it does not come after the commit in force, as after a forced push'] : []),
+    ...reasonsToWait(plan),
+  ];
+  const isApproved = approval?.digest === digest && approval.basis === plan.basis;
+  return reasons.length === 0 || isApproved
+    ? { state: 'applying' }
+    : { state: 'waiting', text: someOf(reasons, 5, ';') };
+}
+
+/** A removal or a route cannot be tried on a copy, and a rehearsal pauses the real services. */
+export const needsRehearsal = ({ rehearse }: Pick<Follow, 'rehearse'>, plan: ApplicationPlan): boolean =>
+  rehearse &&
+  (plan.secrets.length > 0 || plan.services.some(({ action }) => action !== 'keep' && action !== 'remove'));
+
+/**
+ * A commit that describes the same application as the one before shares its fate. So a commit for another application
+ * takes back no change by hand, and does not repeat a failure.
+ */
+export const isNoNews = ({ isDue, head }: Pick<Follow, 'isDue' | 'head'>, digest: string): boolean =>
+  !isDue && head?.digest === digest && ['applied', 'failed', 'waiting'].includes(head.state);
+
+/** What has become of the apply of a commit. `lost`: the leader died before it was stored. */
+export function outcomeOf(
+  { commit, revision }: Head,
+  application: Application | undefined,
+): { readonly state: 'applying' | 'applied' | 'failed' | 'lost'; readonly text?: string | undefined } {
+  const facts = application?.history.find((one) => one.number === revision && one.commit === commit);
+  if (facts === undefined) return { state: 'lost' };
+  if (facts.outcome === undefined) return { state: 'applying' };
+  if (facts.outcome === 'done') return { state: 'applied' };
+  return { state: 'failed', text: facts.text ?? 'another command has replaced its apply' };
+}
+
+const retryMaxMs = 15 * 60_000;
+
+/** A failure that lasts is asked about less often. The first minutes are quick, because somebody may be adding the key. */
+export function pauseMsOf({ everyMs, failure }: Pick<Follow, 'everyMs' | 'failure'>, now: number): number {
+  if (failure === undefined) return everyMs;
+  return Math.min(Math.max(Math.min(everyMs, 15_000), (now - failure.since) / 4), retryMaxMs);
+}

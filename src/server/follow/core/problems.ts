@@ -1,0 +1,51 @@
+/** The problems of followed repositories. */
+import { headNews, pauseText } from '../../../api/follow/follow-text.ts';
+import { type FoundProblem, problem } from '../../../api/status/problem.ts';
+import type { Follow } from '../../../model/follow.ts';
+import type { Millis } from '../../../model/ids.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+
+/** Git servers restart, and lines drop. */
+const failureShownAfterMs = 5 * 60_000;
+
+export const followProblems = ({ follows }: Pick<ClusterState, 'follows'>, now: Millis): FoundProblem[] =>
+  [...follows.values()].flatMap(({ value }) => problemsOf(value, now));
+
+function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
+  const { name, paused, failure, head } = follow;
+  const about = { subject: name, concerns: { application: name } };
+  if (paused !== undefined) {
+    if (paused.cause === 'asked' || paused.cause === 'down') return [];
+    const text = `${name} gets no commits, because ${pauseText(paused)}`;
+    const draft = {
+      since: paused.at,
+      short: `${name} gets no commits`,
+      text,
+      hint: `skep app resume ${name}`,
+    };
+    return [problem('follow.paused', { ...about, ...draft })];
+  }
+  const found: FoundProblem[] = [];
+  const hint = `skep app status ${name}`;
+  if (failure !== undefined && now - failure.since >= failureShownAfterMs) {
+    const short = `${name} gets no commits`;
+    found.push(
+      problem('follow.failing', {
+        ...about,
+        since: failure.since,
+        short,
+        text: `${short}: ${failure.text}`,
+        hint,
+      }),
+    );
+  }
+  const news = headNews(follow);
+  const draft = { ...about, since: head?.since, text: `${name}: ${news.text}` };
+  if (head?.state === 'waiting')
+    found.push(
+      problem('follow.waiting', { ...draft, short: `a commit of ${name} waits`, hint: news.hint ?? hint }),
+    );
+  if (head?.state === 'refused' || head?.state === 'failed')
+    found.push(problem('follow.failed', { ...draft, short: `a commit of ${name} failed`, hint }));
+  return found;
+}

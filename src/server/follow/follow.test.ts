@@ -1,0 +1,299 @@
+/** The real handlers, loop, applier and brain on a virtual clock. */
+import { expect, test } from 'vitest';
+import {
+  ApplicationWorld,
+  buildService,
+  buildShop,
+} from '../../../test/kit/applications/application-world.ts';
+import type { Caller } from '../../api/access.ts';
+import { commitCell } from '../../api/follow/follow-text.ts';
+import { untilAborted } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { encode } from '../../store/core/codec.ts';
+import { keyOf } from '../../store/core/keys.ts';
+import { rehearsalsOf } from '../rehearsals/records.ts';
+import { followProblems } from './core/problems.ts';
+
+const params = { name: 'shop' };
+const url = 'https://git.test/shop';
+const shop = (tag: number, ...more: string[]) =>
+  buildShop([buildService('web', { image: `web:${tag}` }), ...more.map((name) => buildService(name))]);
+
+async function begin(first = shop(1), rehearse = false) {
+  const world = await ApplicationWorld.begin();
+  await world.call('changeGrants', { params, body: { add: { images: ['*'] } } });
+  const record = () => world.state.follows.get('shop')?.value;
+  const scene = {
+    world,
+    view: async (caller?: Caller) =>
+      (await world.call('listFollows', {}, caller)).rows.find(({ name }) => name === 'shop'),
+    history: () => world.state.applications.get('shop')?.value.history ?? [],
+    problems: () => followProblems(world.state, world.server.clock.now()).map(({ code }) => code),
+    async settled() {
+      const newest = world.git.commits.at(-1)?.commit;
+      await world.until(
+        () =>
+          record()?.head?.commit === newest &&
+          !record()?.isDue &&
+          !/applying|rehearsing/.test(record()?.head?.state ?? ''),
+      );
+      return record()?.head;
+    },
+    push(...commit: Parameters<typeof world.git.push>) {
+      world.git.push(...commit);
+      return scene.settled();
+    },
+    async steer(order: 'sync' | 'resume') {
+      await world.call('steerFollow', { params, body: { order } });
+      return await scene.settled();
+    },
+    async approve() {
+      const { commit, plan } = await world.call('planFollow', { params });
+      await world.call('approveFollow', { params, body: { commit, basis: plan.basis } });
+    },
+  };
+  world.git.push(first, 'Open the shop');
+  await world.call('setFollow', {
+    params,
+    body: { url, everyMs: 5_000, rehearse, token: { user: 'git', value: 'hunter2' } },
+  });
+  expect(await scene.settled()).toMatchObject({ state: 'applied' });
+  return scene;
+}
+
+test('applies each commit, names it in the history, and writes nothing while nothing is pushed', async () => {
+  const { world, push, history, view } = await begin();
+  const head = await push(shop(2), 'Update the web');
+  expect(world.lrp('web')?.image).toBe('web:2');
+  expect(history()[0]).toMatchObject({
+    by: 'git',
+    commit: head?.commit,
+    message: `${head?.commit.slice(0, 7)} Update the web`,
+  });
+  expect(await view()).toMatchObject({ current: { commit: head?.commit, revision: 2 }, byHand: [] });
+  const [before, reads] = [world.state.follows.get('shop')?.revision, world.git.requests.length];
+  await world.pass(30_000);
+  expect([world.state.follows.get('shop')?.revision, world.git.requests.length]).toEqual([before, reads]);
+});
+
+test('a commit for something else leaves changes by hand alone, which are shown until a sync', async () => {
+  const { world, push, history, view, steer } = await begin();
+  await world.call('startUpdate', {
+    params: { guid: 'shop_web' },
+    body: { change: { image: 'web:3' }, instances: 2, steadyMs: 0, watchMs: 0 },
+  });
+  const head = await push(shop(1));
+  expect(history()).toHaveLength(1);
+  const shown = await view();
+  expect(shown?.byHand).toEqual(['web: image (ann)', 'web: instances']);
+  expect(shown && commitCell(shown)).toBe(`${head?.commit.slice(0, 7)} (edited)`);
+  expect((await world.plan(shop(2))).warnings.join()).toContain('takes back what is not in git');
+  await steer('sync');
+  expect(world.lrp('web')).toMatchObject({ image: 'web:1', instances: 1 });
+  expect((await view())?.byHand).toEqual([]);
+});
+
+test('a removal waits for a person, who approves only the plan that they saw', async () => {
+  const { world, push, problems, approve, settled, history } = await begin(shop(1, 'cron'));
+  const head = await push(shop(2));
+  expect(head).toMatchObject({ state: 'waiting', text: 'it removes the service cron' });
+  expect([world.lrp('web')?.image, problems()]).toEqual(['web:1', ['follow.waiting']]);
+  await world.call('approveFollow', {
+    params,
+    body: { commit: head?.commit ?? '', basis: 'of another plan' },
+  });
+  expect(await settled()).toMatchObject({ state: 'waiting' });
+  await approve();
+  expect(await settled()).toMatchObject({ state: 'applied' });
+  expect([world.lrp('cron'), problems()]).toEqual([undefined, []]);
+  expect(history()[0]?.message).toContain('(approved by ann)');
+});
+
+test('a commit waits if it leaves a volume, or comes from a forced push', async () => {
+  const mounts = [{ kind: 'volume' as const, volume: 'data', path: '/data' }];
+  const withData = (image: string) => buildShop([buildService('web', { image, mounts })]);
+  const { world, push } = await begin(withData('web:1'));
+  expect(await push(shop(1))).toMatchObject({
+    state: 'waiting',
+    text: 'it no longer mounts the volume data',
+  });
+  world.git.commits.length = 0;
+  expect(await push(withData('web:2'))).toMatchObject({
+    state: 'waiting',
+    text: expect.stringContaining('forced push'),
+  });
+  expect(await push(withData('web:1'))).toMatchObject({ state: 'applied' });
+});
+
+test('a commit that fails is tried once: not by the next leader, and not with the next commit of its files', async () => {
+  const { world, push, history, problems, settled, steer } = await begin();
+  world.badImages.add('web:2');
+  world.git.push(shop(2));
+  await world.until(() => history().length === 2);
+  await world.elect();
+  expect(await settled()).toMatchObject({ state: 'failed' });
+  await world.elect();
+  await push(shop(2));
+  await world.pass(20_000);
+  expect([history().length, problems()]).toEqual([2, ['follow.failed']]);
+  world.badImages.clear();
+  expect(await steer('sync')).toMatchObject({ state: 'applied' });
+});
+
+test('the next leader applies a commit whose leader died before the apply', async () => {
+  const { world, settled, history } = await begin();
+  const stop = world.server.replica.subscribe((_touched, state) => {
+    if (state.follows.get('shop')?.value.head?.state !== 'applying') return;
+    stop();
+    void world.elect();
+  });
+  const reads = world.git.requests.length;
+  world.git.push(shop(2));
+  expect(await settled()).toMatchObject({ state: 'applied' });
+  expect([history().length, world.git.requests.length - reads]).toEqual([2, 2]);
+});
+
+test.each(['application', 'service'])(
+  'a rollback of the %s pauses the following, and says so',
+  async (what) => {
+    const { world, push, problems, steer } = await begin();
+    await push(shop(2));
+    const said =
+      what === 'service'
+        ? (
+            await world.call('startUpdate', {
+              params: { guid: 'shop_web' },
+              body: { to: 1, steadyMs: 0, watchMs: 0 },
+            })
+          ).notes
+        : (await world.plan({ to: 1 })).warnings;
+    if (what === 'application') await world.up({ to: 1 });
+    expect(said?.join()).toContain('skep app resume shop');
+    world.git.push(shop(3));
+    await world.pass(30_000);
+    expect([world.lrp('web')?.image, problems()]).toEqual(['web:1', ['follow.paused']]);
+    await expect(steer('sync')).rejects.toThrow('is paused');
+    await steer('resume');
+    expect([world.lrp('web')?.image, problems()]).toEqual(['web:3', []]);
+  },
+);
+
+test('a pause stops a commit that is being fetched; down and a restore of the store pause too', async () => {
+  const { world, view, steer } = await begin();
+  world.git.delay = (signal) => world.server.clock.sleep(3_000, signal);
+  world.git.push(shop(2));
+  await world.until(() => world.git.requests.length === 2);
+  await world.call('steerFollow', { params, body: { order: 'pause' } });
+  await world.pass(20_000);
+  expect(world.lrp('web')?.image).toBe('web:1');
+  await steer('resume');
+  await world.call('removeApplication', { params, query: {} });
+  expect(await view()).toMatchObject({ paused: { cause: 'down' }, byHand: ['taken down (ann)'] });
+  await steer('resume');
+  const at = world.server.clock.now();
+  await world.server.put(
+    keyOf('restored', {}),
+    encode('restored', { v: 1, at, asOf: 0, revision: 1, keepUntil: at, from: 'backup' }),
+  );
+  await world.elect();
+  world.git.push(shop(3));
+  await world.pass(20_000);
+  expect([(await view())?.paused?.cause, world.lrp('web')?.image]).toEqual(['restore', 'web:2']);
+  expect(await steer('resume')).toMatchObject({ state: 'applied' });
+});
+
+test('a commit has the rights of a user for its application, and viewers get no text of its files', async () => {
+  const { world, push, view } = await begin();
+  const head = await push(
+    buildShop([buildService('web', { mounts: [{ kind: 'host', source: '/srv', path: '/a' }] })]),
+  );
+  expect(head).toMatchObject({ state: 'refused', details: [expect.stringContaining('/srv')] });
+  await push([{ severity: 'refused', file: 'compose.yaml', line: 3, key: '', text: 'a value' }]);
+  const viewer: Caller = { name: 'v', roles: ['viewer'], how: 'certificate', address: undefined, actor: 'v' };
+  expect((await view(viewer))?.head).toMatchObject({ text: 'Skep cannot use compose.yaml:3', details: [] });
+  expect((await view())?.head?.details).toEqual(['compose.yaml:3: refused: a value']);
+  const dumped = JSON.stringify(await world.call('debugState', { query: {} }, viewer));
+  expect([dumped.includes('Skep cannot use compose.yaml:3'), dumped.includes('a value')]).toEqual([
+    true,
+    false,
+  ]);
+  expect(JSON.stringify([await view(), world.server.bbs.store.list('/')])).not.toContain('hunter2');
+});
+
+test('a repository that is gone becomes a problem, a slow one holds up no other, and a huge one is fetched once', async () => {
+  const { world, push, problems } = await begin();
+  world.git.delay = () => Promise.reject(new SkepError('Unavailable', 'it is gone'));
+  await world.until(() => problems().includes('follow.failing'));
+  expect(world.lrp('web')?.image).toBe('web:1');
+  world.git.delay = async (signal, source) => (source.url === url ? undefined : await untilAborted(signal));
+  await world.call('setFollow', { params: { name: 'blog' }, body: { url: 'https://git.test/slow' } });
+  expect(await push(shop(2))).toMatchObject({ state: 'applied' });
+  expect(problems()).toEqual([]);
+  expect(await push(new SkepError('TooLarge', 'it is huge'))).toMatchObject({
+    state: 'refused',
+    text: 'it is huge',
+  });
+  const reads = world.git.requests.length;
+  await world.pass(20_000);
+  expect(world.git.requests).toHaveLength(reads);
+});
+
+test('a login stays for its server, goes to no other, and is deleted at the end', async () => {
+  const { world, settled } = await begin();
+  const tokenFor = async (next: string) => {
+    await world.call('setFollow', { params, body: { url: next } });
+    await settled();
+    return world.git.asked.at(-1)?.token?.value;
+  };
+  expect([await tokenFor(`${url}2`), await tokenFor('https://other.test/shop')]).toEqual([
+    'hunter2',
+    undefined,
+  ]);
+  await expect(tokenFor('--upload-pack=x')).rejects.toThrow('begins with a dash');
+  await expect(tokenFor('git@git.test:shop')).rejects.toThrow('keys of the git server are missing');
+  await world.call('removeFollow', { params });
+  expect(world.server.bbs.store.list('/').filter(({ key }) => /\/(git|follow)\//.test(key))).toEqual([]);
+  expect(world.lrp('web')).toBeDefined();
+});
+
+test('a commit that fails its rehearsal touches nothing, and is rehearsed again only on request', async () => {
+  const { world, push, problems, history, steer } = await begin(shop(1), true);
+  world.badImages.add('web:2');
+  const head = await push(shop(2));
+  expect(head).toMatchObject({ state: 'failed', text: expect.stringContaining(`show ${head?.rehearsal}`) });
+  await world.elect();
+  await push(shop(2));
+  await world.pass(20_000);
+  expect([history().length, rehearsalsOf(world.state).length, problems()]).toEqual([1, 2, ['follow.failed']]);
+  world.badImages.clear();
+  expect(await steer('sync')).toMatchObject({ state: 'applied' });
+  expect([world.lrp('web')?.image, rehearsalsOf(world.state).length]).toEqual(['web:2', 3]);
+});
+
+test('one rehearsal serves a commit through an approval, a sync and a new leader', async () => {
+  const { world, push, approve, steer, view } = await begin(shop(1, 'cron'), true);
+  await push(shop(2));
+  await approve();
+  await world.until(() => world.state.follows.get('shop')?.value.head?.state === 'rehearsing');
+  const reads = world.git.requests.length;
+  await world.pass(6_000);
+  await world.elect();
+  expect([world.lrp('web')?.image, (await view())?.head?.state]).toEqual(['web:1', 'rehearsing']);
+  expect(await steer('sync')).toMatchObject({ state: 'applied' });
+  expect([rehearsalsOf(world.state).length, world.git.requests.length - reads]).toEqual([2, 1]);
+  expect([world.lrp('web')?.image, world.lrp('cron')]).toEqual(['web:2', undefined]);
+});
+
+test('a rehearsal counts for no newer commit, and for none after a pause', async () => {
+  const { world, push, view } = await begin(shop(1), true);
+  const isRehearsing = () => world.state.follows.get('shop')?.value.head?.state === 'rehearsing';
+  world.badImages.add('web:3');
+  world.git.push(shop(2));
+  await world.until(isRehearsing);
+  expect(await push(shop(3))).toMatchObject({ state: 'failed' });
+  world.git.push(shop(4));
+  await world.until(isRehearsing);
+  await world.call('steerFollow', { params, body: { order: 'pause' } });
+  await world.pass(60_000);
+  expect([world.lrp('web')?.image, (await view())?.head]).toEqual(['web:1', undefined]);
+});

@@ -1,0 +1,41 @@
+/** What following needs of git. */
+import type { CheckoutAnswer, CheckoutRequest } from '../../api/follow/checkout.ts';
+
+export interface Login {
+  readonly key?: string | undefined;
+  readonly token?: { readonly user: string; readonly value: string } | undefined;
+}
+
+export interface Source extends Login {
+  readonly url: string;
+  readonly branch: string;
+  readonly hostKeys: readonly string[];
+  readonly ca?: string | undefined;
+}
+
+export interface ReadCommit extends CheckoutAnswer {
+  readonly commit: string;
+  readonly subject: string;
+  /** `true`: the commit `since` is not among those before it, as after a forced push. */
+  readonly isRewritten: boolean;
+}
+
+/** Each call has a deadline. It throws `Unavailable` with the reason when the repository does not answer. */
+export interface Git {
+  /** The newest commit of the branch. It fetches nothing. */
+  headOf(source: Source, signal: AbortSignal): Promise<string>;
+  /** Fetches the newest commit, and reads its application. Throws `TooLarge` when another try would not help. */
+  read(
+    source: Source,
+    request: CheckoutRequest,
+    since: string | undefined,
+    signal: AbortSignal,
+  ): Promise<ReadCommit>;
+  hostKeysOf(url: string, signal: AbortSignal): Promise<{ key: string; fingerprint: string }[]>;
+  /** Without a private key it makes one. Throws `InvalidRequest` for one that ssh cannot use. */
+  keyPair(
+    key: string | undefined,
+    comment: string,
+    signal: AbortSignal,
+  ): Promise<{ key: string; publicKey: string }>;
+}

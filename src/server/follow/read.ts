@@ -1,0 +1,88 @@
+/** Gets the application of the newest commit, and its plan. */
+import { createHash } from 'node:crypto';
+import { applicationRoutes } from '../../api/applications/application-routes.ts';
+import type { CheckoutAnswer, CheckoutRequest } from '../../api/follow/checkout.ts';
+import { cleanLine } from '../../base/core/clean-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { someLines } from '../../base/core/text.ts';
+import type { ApplicationSpec } from '../../model/application.ts';
+import type { Follow } from '../../model/follow.ts';
+import { planAnswer } from '../applications/plan.ts';
+import { specOf } from '../applications/prepare.ts';
+import { readRevision } from '../applications/records.ts';
+import { volumesIn } from '../applications/volumes.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { asUserOf } from '../limits/as-user.ts';
+import { ownSecrets } from '../limits/core/owners.ts';
+import { prepareFor } from '../limits/prepare-for.ts';
+import { openSealed } from '../routes/https/sealed.ts';
+import type { Git, Login, Source } from './git.ts';
+import { loginKey } from './records.ts';
+
+export function gitOf({ git, server }: ApiContext): Git {
+  if (git === undefined) throw new SkepError('Unavailable', `server ${server} cannot run git`);
+  return git;
+}
+
+/** It is sealed with its URL, so that it never goes to the server of an older or newer record. */
+export type SealedLogin = Login & { readonly url: string };
+
+export async function loginOf(context: ApiContext, { name, url }: Follow, signal: AbortSignal) {
+  const text = await openSealed(context, loginKey(name), signal);
+  const login = text === undefined ? undefined : (JSON.parse(text) as SealedLogin);
+  return login?.url === url ? login : undefined;
+}
+
+export async function sourceOf(context: ApiContext, follow: Follow, signal: AbortSignal): Promise<Source> {
+  const { url, branch, hostKeys, ca } = follow;
+  const login = follow.login === 'none' ? {} : await loginOf(context, follow, signal);
+  if (login !== undefined) return { ...login, url, branch, hostKeys, ca };
+  throw new SkepError('Unavailable', `the ${follow.login} cannot be decrypted. Repeat \`skep app follow\``);
+}
+
+export async function requestOf(
+  context: ApiContext,
+  follow: Follow,
+  signal: AbortSignal,
+): Promise<CheckoutRequest> {
+  const { state } = context.replica;
+  const { name, paths, envFiles, profiles } = follow;
+  const application = state.applications.get(name)?.value;
+  const revision =
+    application && (await readRevision(context, application, application.history[0].number, signal));
+  const isOwn = ownSecrets(state, name);
+  const stored = [...state.secrets.values()]
+    .filter(({ value }) => value.kind === 'secret' && value.name.startsWith(`${name}_`) && isOwn(value))
+    .map(({ value }) => value.name.slice(name.length + 1))
+    .filter((variable) => /^(?!COMPOSE_)[A-Za-z_]\w*$/.test(variable));
+  const earlier = {
+    volumes: volumesIn(state, name).map((one) => one.name),
+    spec: revision && specOf(revision),
+  };
+  return { name, paths, envFiles, profiles, stored, earlier };
+}
+
+export const digestOf = (spec: ApplicationSpec): string =>
+  createHash('sha256').update(JSON.stringify(spec)).digest('hex');
+
+export const wishOf = (spec: ApplicationSpec) => applicationRoutes.planApplication.body.parse({ spec });
+
+/** Whoever asks, a commit has only the rights of a user for its application. */
+export async function planOf(context: ApiContext, name: string, spec: ApplicationSpec, call: Call) {
+  const limited = asUserOf(name, call);
+  return await planAnswer(context, await prepareFor(context, name, wishOf(spec), limited), limited);
+}
+
+/** The record must stay small. */
+export const detailsOf = (lines: readonly string[]): string[] =>
+  someLines(lines, 12).map((line) => cleanLine(line, 600));
+
+/** Refusals come first. */
+export const findingLines = ({ findings }: CheckoutAnswer): string[] =>
+  (['refused', 'warning'] as const).flatMap((wanted) =>
+    findings
+      .filter(({ severity }) => severity === wanted)
+      .map(({ file, line, key, text }) =>
+        [line === 0 ? file : `${file}:${line}`, wanted, key, text].filter(Boolean).join(': '),
+      ),
+  );

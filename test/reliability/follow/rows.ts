@@ -1,0 +1,236 @@
+/** Row 107: three servers of the built program follow a repository behind sshd on loopback. It needs no rig. */
+import { execFileSync } from 'node:child_process';
+import type { FollowView } from '../../../src/api/follow/follow-shapes.ts';
+import { messageOf } from '../../../src/base/core/errors.ts';
+import type { LocalAgent } from '../../../src/cli/run/local-cluster.ts';
+import { type Files, GitServer } from '../../kit/applications/git-server.ts';
+import { type E2eCluster, e2eCluster, eventually, run, testImage } from '../../kit/e2e-cluster.ts';
+import { buildProgram } from '../../kit/program.ts';
+import { Notes } from '../notes.ts';
+import type { Played } from '../session.ts';
+
+export const followRow = { id: 107, fault: 'a push over SSH changes one of two applications' };
+
+const patienceMs = 300_000;
+
+/** It ends at once when its volume has the line that `$REFUSE` names. */
+const composeFile = (version: string, { more = '', refuse = 'nothing' } = {}): string => `
+services:
+  web:
+    image: ${testImage}
+    init: true
+    restart: always
+    network_mode: none
+    mem_limit: 32m
+    command: [sh, -c, '! grep -s $$REFUSE /data/rows && exec sleep 100000']
+    environment: { VERSION: '${version}', REFUSE: ${refuse}, DB_PASSWORD: '\${DB_PASSWORD:?}' }
+    volumes: ['./site.conf:/site.conf:ro', 'data:/data']
+    deploy: { update_config: { delay: 1s, monitor: 1s } }
+${more}
+volumes: { data: {} }
+`;
+
+const cron = `  cron: { image: '${testImage}', init: true, restart: always, mem_limit: 32m, command: [sleep, '100000'] }`;
+
+class Scene {
+  readonly notes: Notes;
+  readonly cluster: E2eCluster;
+  readonly git: GitServer;
+  readonly url: string;
+  /** The server that gets the commands. */
+  agent: LocalAgent;
+
+  constructor(notes: Notes, cluster: E2eCluster, git: GitServer, url: string) {
+    [this.notes, this.cluster, this.git, this.url] = [notes, cluster, git, url];
+    this.agent = cluster.agents[0] as LocalAgent;
+  }
+
+  /** Shows the command with what it prints, and throws for another status. */
+  async type(line: string | readonly string[], status = 0, input = ''): Promise<string> {
+    const words = typeof line === 'string' ? line.split(' ') : line;
+    const { code, stdout, stderr } = await run(process.execPath, [this.git.at('dist/skep.mjs'), ...words], {
+      env: { ...process.env, SKEP_SERVER: this.agent.api, NO_COLOR: '1' },
+      input,
+      deadlineMs: patienceMs,
+    });
+    const said = stderr + stdout;
+    this.notes.say([`# skep ${words.join(' ')}`, ...said.trimEnd().split('\n')].join(`\n${' '.repeat(16)}`));
+    if (code !== status) throw new Error(`skep ${words.join(' ')} exits with ${code}`);
+    return said;
+  }
+
+  get #limits() {
+    return { signal: new AbortController().signal, deadlineMs: 30_000 };
+  }
+
+  status = () => this.cluster.client(this.agent).call('status', {}, this.#limits);
+
+  until(name: string, commit: string, state: string): Promise<FollowView> {
+    return eventually(`the commit of ${name} is ${state}`, patienceMs, async () => {
+      const { rows } = await this.cluster.client(this.agent).call('listFollows', {}, this.#limits);
+      const view = rows.find((one) => one.name === name);
+      if (view?.head?.commit === commit && view.head.state === state) return view;
+      throw new Error(JSON.stringify(view?.failure ?? view?.head));
+    });
+  }
+
+  async push(files: Files, subject: string, state: string): Promise<string> {
+    const commit = this.git.push(files, subject);
+    await this.until('shop', commit, state);
+    return commit;
+  }
+
+  inside = async (name: string, script = 'echo $VERSION $DB_PASSWORD $(cat /site.conf)') =>
+    (await this.type(['exec', `${name}_web`, '--', 'sh', '-c', script])).trim();
+
+  /** The ids of its containers, with the times at which they started. */
+  containersOf = async (name: string): Promise<string> =>
+    (await this.cluster.containers())
+      .flatMap(({ instance, id, startedAt }) => (instance.startsWith(`${name}_`) ? `${id} ${startedAt}` : []))
+      .sort()
+      .join();
+}
+
+export async function playFollow(): Promise<Played> {
+  process.stderr.write(`\nrow ${followRow.id}: ${followRow.fault}\n`);
+  const [notes, git] = [new Notes(), new GitServer()];
+  let failure: string | undefined;
+  let cluster: E2eCluster | undefined;
+  try {
+    await buildProgram(git.at('dist'));
+    cluster = await e2eCluster({
+      cells: 3,
+      servers: 3,
+      program: [process.execPath, git.at('dist/skep.mjs')],
+    });
+    await play(new Scene(notes, cluster, git, await git.overSsh()));
+  } catch (error) {
+    failure = messageOf(error);
+    notes.say(`BROKE OFF ${failure}`);
+  } finally {
+    await cluster?.stop();
+    git.stop();
+  }
+  const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
+  return { ...followRow, seconds, figures: notes.figures, verdict: undefined, failure };
+}
+
+async function followBoth(scene: Scene): Promise<void> {
+  const { notes, git, url } = scene;
+  const files = (name: string, more: string) => ({
+    [`${name}/compose.yaml`]: composeFile('1', { more }),
+    [`${name}/site.conf`]: 'conf',
+  });
+  const first = git.push({ ...files('shop', cron), ...files('blog', '') }, 'Add both');
+  const [, fingerprint] = execFileSync('ssh-keygen', ['-lf', git.at('host')], { encoding: 'utf8' }).split(
+    ' ',
+  );
+  const keys: string[] = [];
+  for (const name of ['shop', 'blog']) {
+    await scene.type(`secret set ${name}_DB_PASSWORD`, 0, `of-${name}`);
+    await scene.type(`user grant ${name} --image ${testImage}`);
+    const said = await scene.type(`app follow ${name} ${url} ${name} --every 5s --host-key ${fingerprint}`);
+    keys.push(/^ssh-ed25519 .*/m.exec(said)?.[0] ?? '');
+  }
+  notes.holds(
+    'a key that is not added yet is named',
+    /deploy key/.test(await scene.type('app sync shop', 1)),
+  );
+  git.allow(keys.join('\n'));
+  await scene.type('app sync shop');
+  await scene.until('blog', first, 'applied');
+  notes.holds(
+    'a container gets the password of the cluster, and the file of the repository',
+    (await scene.inside('blog')) === '1 of-blog conf',
+  );
+}
+
+async function byHand(scene: Scene): Promise<void> {
+  const { notes } = scene;
+  await scene.push({ 'shop/compose.yaml': composeFile('2') }, 'Remove cron', 'waiting');
+  const problems = JSON.stringify(await scene.status());
+  notes.holds('a removal waits, and is a problem', problems.includes('it removes the service cron'));
+  await scene.type('app approve shop --yes');
+  notes.holds(
+    'a rollback says that it pauses',
+    /pauses the following/.test(await scene.type('rollback shop 1 --yes')),
+  );
+  await scene.type('apps');
+  notes.holds(
+    'the history shows what was done by hand',
+    /by hand since: revision 4/.test(await scene.type('history shop')),
+  );
+  await scene.type('app resume shop', 11);
+  await scene.type('app approve shop --yes');
+}
+
+async function refused(scene: Scene): Promise<void> {
+  const link = {
+    'shop/a.env': { link: scene.agent.configPath },
+    'shop/compose.yaml': composeFile('3', { more: '    env_file: a.env' }),
+  };
+  await scene.push(link, 'Read a file of the server', 'refused');
+  scene.notes.holds(
+    'a link that leads outside is refused',
+    /leads out of the repository/.test(await scene.type('app status shop')),
+  );
+  await scene.push(
+    { 'shop/a.env': null, 'shop/compose.yaml': composeFile('2') },
+    'Take that back',
+    'applied',
+  );
+}
+
+async function rehearsed(scene: Scene): Promise<void> {
+  const { notes, url } = scene;
+  await scene.type(`app follow shop ${url} shop --every 5s --rehearse`);
+  await scene.inside('shop', 'echo real-row >/data/rows');
+  const before = await scene.containersOf('shop');
+  await scene.push({ 'shop/compose.yaml': composeFile('3', { refuse: 'real-row' }) }, 'Break it', 'failed');
+  notes.holds(
+    'a commit that fails only on the real data fails its rehearsal, and the real container stays',
+    /not passed its rehearsal/.test(await scene.type('app status shop')) &&
+      (await scene.containersOf('shop')) === before,
+  );
+}
+
+/** Returns the commit. */
+async function withoutLeader(scene: Scene): Promise<string> {
+  const { notes, cluster } = scene;
+  const commit = await scene.push({ 'shop/compose.yaml': composeFile('4') }, 'Mend it', 'rehearsing');
+  const leader = cluster.agentNamed((await scene.status()).leader?.server ?? '');
+  scene.agent = cluster.agents.find((one) => one !== leader) as LocalAgent;
+  await cluster.kill(leader, 'SIGKILL');
+  await eventually('another server leads', patienceMs, async () => {
+    if (((await scene.status()).leader?.server ?? leader.name) === leader.name) throw new Error('not yet');
+  });
+  cluster.start(leader);
+  await scene.until('shop', commit, 'applied');
+  notes.holds(
+    'the leader dies during a rehearsal, and the next one applies the commit',
+    (await scene.inside('shop', 'echo $VERSION $(cat /data/rows)')) === '4 real-row',
+  );
+  const left = (await cluster.containers({ all: true })).filter(({ instance }) =>
+    /-rehearsal-/.test(instance),
+  );
+  notes.count('containers of copies that are left', left.length, 0);
+  return commit;
+}
+
+async function play(scene: Scene): Promise<void> {
+  const { notes } = scene;
+  await followBoth(scene);
+  const [blog, began] = [await scene.containersOf('blog'), Date.now()];
+  await scene.push({ 'shop/compose.yaml': composeFile('2', { more: cron }) }, 'Update the shop', 'applied');
+  notes.time('from the push until the update has ended', Date.now() - began, 60_000);
+  notes.holds('shop runs the commit', (await scene.inside('shop')) === '2 of-shop conf');
+  await byHand(scene);
+  await refused(scene);
+  await rehearsed(scene);
+  const { current } = await scene.until('blog', await withoutLeader(scene), 'applied');
+  notes.holds(
+    'blog has seen the last commit, and keeps its container and its one revision',
+    blog !== '' && (await scene.containersOf('blog')) === blog && current?.revision === 1,
+  );
+  for (const line of ['app status', 'app pause blog', 'app unfollow shop --yes']) await scene.type(line);
+}
