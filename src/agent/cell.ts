@@ -340,6 +340,7 @@ class RunningCell implements Cell {
       this.#tasks.observe(of('task'), marks.task);
       this.#cell.network.look();
       this.#cell.logs?.observe(all);
+      this.#cell.volumes.pauses.keepOnly(all);
       this.#volumes.lookAtContainers();
       void this.#cell.steps.removeLeftStandIns();
       await this.#endLeftConsoles(all);

@@ -135,16 +135,20 @@ interface EngineVolumes {
   fill(image: string, mount: ContainerMount, options: { readonly signal: AbortSignal }): Promise<void>;
 }
 
+export interface ListOptions {
+  readonly clusterId: string;
+  readonly cellId: string;
+  readonly signal: AbortSignal;
+  /** The engine is not asked about the others. It answers nothing about a container whose start hangs. */
+  readonly only?: (identity: ContainerIdentity) => boolean;
+}
+
 export interface Runtime {
   info(options: { readonly signal: AbortSignal }): Promise<RuntimeInfo>;
   /** The ports that Docker Swarm publishes on this host now. */
   swarmPorts?(options: { readonly signal: AbortSignal }): Promise<SwarmPort[]>;
   /** All containers of this cell, running or not. */
-  list(owner: {
-    readonly clusterId: string;
-    readonly cellId: string;
-    readonly signal: AbortSignal;
-  }): Promise<readonly Container[]>;
+  list(owner: ListOptions): Promise<readonly Container[]>;
   /** Undefined when there is no such container. */
   inspect(id: string, options: { readonly signal: AbortSignal }): Promise<Container | undefined>;
   /**

@@ -157,6 +157,8 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       await expect(runtime.create(wanted, { signal })).rejects.toMatchObject({ code: 'ResourceExists' });
       await runtime.create(spec(fixture.programs.obedient), { signal });
       expect(await runtime.list(owner())).toHaveLength(2);
+      const only = ({ instanceGuid }: typeof who) => instanceGuid === who.instanceGuid;
+      expect(await runtime.list({ ...owner(), only })).toMatchObject([{ identity: who }]);
     });
 
     test("another cell's and another cluster's containers are not listed", async () => {

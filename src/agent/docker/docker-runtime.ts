@@ -8,7 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { copyName } from '../images/core/copy-name.ts';
-import type { Container, ContainerSpec, Runtime } from '../runtime.ts';
+import type { Container, ContainerSpec, ListOptions, Runtime } from '../runtime.ts';
 import { attachTo } from './attach.ts';
 import { readContainerFile } from './container-file.ts';
 import { readLogs } from './container-logs.ts';
@@ -288,13 +288,16 @@ async function inspectContainer(
 async function listContainers(
   engine: Engine,
   known: KnownContainers,
-  owner: { readonly clusterId: string; readonly cellId: string; readonly signal: AbortSignal },
+  owner: ListOptions,
 ): Promise<readonly Container[]> {
-  const { signal } = owner;
+  const { signal, only } = owner;
   const found = await engine.call({ what: 'list containers', signal }, (docker, abortSignal) =>
     docker.listContainers({ all: true, filters: { label: ownerFilter(owner) }, abortSignal }),
   );
-  const waiting = [...found];
+  const waiting = found.filter(({ Labels }) => {
+    const identity = only && identityOf(Labels);
+    return identity === undefined || only?.(identity);
+  });
   const containers: Container[] = [];
   known.keepOnly(found);
   async function worker(): Promise<void> {

@@ -317,8 +317,9 @@ export class CellMounts {
     const after = await swapped();
     if (after === undefined) return;
     const { signal } = cell;
-    for (const { id, identity } of await cell.runtime.list({ ...cell.owner(), signal }))
-      if (identity.instanceGuid === instanceGuid) await cell.runtime.kill(id, 'SIGKILL', { signal });
+    const only = (identity: { readonly instanceGuid: string }) => identity.instanceGuid === instanceGuid;
+    for (const { id } of await cell.runtime.list({ ...cell.owner(), signal, only }))
+      await cell.runtime.kill(id, 'SIGKILL', { signal });
     throw new SkepError('InvalidRequest', after);
   }
 }

@@ -40,12 +40,10 @@ export class CellVolumes {
   /** The containers that run and mount the volume, as the engine says now. */
   async mounting(volumeId: string, signal: AbortSignal): Promise<Container[]> {
     const { clusterId, cellId } = this.#options.owner();
-    const all = await this.#options.runtime.list({ clusterId, cellId, signal });
-    this.pauses.keepOnly(all);
-    return all.filter(
-      ({ state, identity }) =>
-        state === 'running' && identity.volumes?.some((one) => one.volumeId === volumeId),
-    );
+    const only = ({ volumes = [] }: Container['identity']) =>
+      volumes.some((one) => one.volumeId === volumeId);
+    const all = await this.#options.runtime.list({ clusterId, cellId, signal, only });
+    return all.filter(({ state }) => state === 'running');
   }
 
   /**

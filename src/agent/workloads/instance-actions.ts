@@ -308,9 +308,10 @@ export class InstanceActions {
   async #discover(instance: Instance, sidecar: string | undefined): Promise<void> {
     const { runtime, signal } = this.#cell;
     const { clusterId, cellId } = this.#cell.owner();
-    const all = await runtime.list({ clusterId, cellId, signal });
     const key = containerKey({ instanceGuid: instance.key, sidecar });
-    const found = all.find(({ identity }) => identity.kind === 'lrp' && containerKey(identity) === key);
+    const only = (identity: Container['identity']) =>
+      identity.kind === 'lrp' && containerKey(identity) === key;
+    const [found] = await runtime.list({ clusterId, cellId, signal, only });
     sawContainer(partOf(instance, sidecar), found);
   }
 

@@ -7,6 +7,7 @@
 import { containerKey } from '../../../src/agent/core/container.ts';
 import type {
   ContainerSpec,
+  ListOptions,
   LogLine,
   LogOptions,
   ProcessStream,
@@ -81,10 +82,12 @@ class MemoryRuntime implements FakeRuntime {
     };
   }
 
-  async list(owner: { readonly clusterId: string; readonly cellId: string; readonly signal: AbortSignal }) {
+  async list(owner: ListOptions) {
     await this.#reach('list', owner.signal);
     const mine = ({ spec: { identity } }: FakeContainer): boolean =>
-      identity.clusterId === owner.clusterId && identity.cellId === owner.cellId;
+      identity.clusterId === owner.clusterId &&
+      identity.cellId === owner.cellId &&
+      (owner.only?.(identity) ?? true);
     return [...this.containers.values()].filter(mine).map(viewOf);
   }
 
