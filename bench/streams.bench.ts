@@ -49,7 +49,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   const bundle = await buildBundle();
   // As in the unit of the agent.
   Object.assign(process.env, { MALLOC_ARENA_MAX: '2', NODE_OPTIONS: '--max-semi-space-size=4' });
-  const cluster = await tlsCluster();
+  const cluster = await tlsCluster('127.0.0.1', bundle.program);
   let sshd: ChildProcess | undefined;
   try {
     const { skep, address } = await startSkep(

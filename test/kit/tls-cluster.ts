@@ -41,7 +41,10 @@ export class TlsCluster {
   readonly ports: { readonly api: number; readonly etcdClient: number; readonly etcdPeer: number };
   readonly agents: TlsAgent[] = [];
 
-  constructor(folder: string, ports: TlsCluster['ports']) {
+  readonly #program: readonly string[];
+
+  constructor(folder: string, ports: TlsCluster['ports'], program: readonly string[] = skepProgram) {
+    this.#program = program;
     this.folder = folder;
     this.ports = ports;
   }
@@ -67,7 +70,7 @@ export class TlsCluster {
     };
     writeFileSync(config, JSON.stringify({ ...settings, cell }));
     const log = openSync(join(agent.folder, 'agent.log'), 'a', 0o600);
-    const [command, ...args] = skepProgram;
+    const [command = '', ...args] = this.#program;
     agent.process = spawn(command, [...args, 'agent', '--config', config, ...more], {
       stdio: ['ignore', log, log],
       detached: true,
@@ -178,11 +181,11 @@ export class TlsCluster {
  * Waits until the founder, `a`, leads.
  * @param address of the founder
  */
-export async function tlsCluster(address = '127.0.0.1'): Promise<TlsCluster> {
+export async function tlsCluster(address = '127.0.0.1', program?: readonly string[]): Promise<TlsCluster> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-tls-e2e-'));
   const all = address.includes(':') ? [address] : addresses;
   const [api, etcdClient, etcdPeer] = (await freePorts(3, all)) as [number, number, number];
-  const cluster = new TlsCluster(folder, { api, etcdClient, etcdPeer });
+  const cluster = new TlsCluster(folder, { api, etcdClient, etcdPeer }, program);
   cluster.start('a', address);
   try {
     await eventually('the founder leads', 60_000, async () => {
