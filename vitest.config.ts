@@ -96,8 +96,11 @@ class LongestFirst extends BaseSequencer {
 /** What computes: no more at once than there are CPUs. */
 const computing = { groupOrder: 0, maxWorkers: 2 };
 
-/** What mostly waits, for etcd, Docker and timers: not beside what computes, which would make it late. */
-const waiting = { groupOrder: 1, maxWorkers: 5 };
+/**
+ * What mostly waits, for etcd, Docker and timers: not beside what computes, which would make it late. Three clusters
+ * already fill two slow CPUs. With more, the deadlines of the product pass.
+ */
+const waiting = { groupOrder: 1, maxWorkers: 3 };
 
 const ownedRun = 'test/kit/owned-run.ts';
 
