@@ -37,6 +37,11 @@ What this host does (the next run remembers it):
   --token-file FILE     read the token from this file
   --token -             read the token from standard input
   --advertise-addr IP   the address at which other hosts reach this one
+  --mesh                encrypt all traffic between hosts with WireGuard. Give it to
+                        every host, from the first one on
+  --endpoint IP[:PORT]  with --mesh: where other hosts reach this one (UDP 7403). The
+                        first host needs it. Default, or "none": it is behind NAT
+  --mesh-range RANGE    on the first host: the addresses of the mesh (198.18.0.0/16)
   --name NAME           this host's name in the cluster (default: its host name)
   --zone ZONE           the group of hosts that can fail together, for example a rack
   --labels K=V,...      labels of the cell
@@ -92,6 +97,9 @@ from_environment() {
   JOIN=${SKEP_INSTALL_JOIN:-}
   TOKEN_FILE=${SKEP_INSTALL_TOKEN_FILE:-}
   ADDRESS=${SKEP_INSTALL_ADVERTISE_ADDR:-}
+  MESH=${SKEP_INSTALL_MESH:+1}
+  ENDPOINT=${SKEP_INSTALL_ENDPOINT:-}
+  MESH_RANGE=${SKEP_INSTALL_MESH_RANGE:-}
   NAME=${SKEP_INSTALL_NAME:-}
   ZONE=${SKEP_INSTALL_ZONE:-}
   LABELS=${SKEP_INSTALL_LABELS:-}
@@ -120,13 +128,13 @@ parse_flags() {
     case $1 in
       both | server | cell | cli) value_flag --role "$1" ;;
       --role | --join | --token-file | --token | --advertise-addr | --name | --zone | --labels | --init | --from-file | \
-        --offline | --release-key | --log)
+        --endpoint | --mesh-range | --offline | --release-key | --log)
         if [ $# -lt 2 ]; then misuse "$1 needs a value"; fi
         value_flag "$1" "$2"
         shift
         ;;
       --role=* | --join=* | --token-file=* | --token=* | --advertise-addr=* | --name=* | --zone=* | --labels=* | --init=* | \
-        --from-file=* | --offline=* | --release-key=* | --log=*)
+        --endpoint=* | --mesh-range=* | --from-file=* | --offline=* | --release-key=* | --log=*)
         value_flag "${1%%=*}" "${1#*=}"
         ;;
       *) plain_flag "$1" ;;
@@ -147,6 +155,8 @@ value_flag() {
       TOKEN_FILE=-
       ;;
     --advertise-addr) ADDRESS=$2 ;;
+    --endpoint) ENDPOINT=$2 ;;
+    --mesh-range) MESH_RANGE=$2 ;;
     --name) NAME=$2 ;;
     --zone) ZONE=$2 ;;
     --labels) LABELS=$2 ;;
@@ -163,6 +173,7 @@ plain_flag() {
     --allow-unsigned) ALLOW_UNSIGNED=1 ;;
     --allow-reboot) ALLOW_REBOOT=1 ;;
     --install-docker) INSTALL_DOCKER=1 ;;
+    --mesh) MESH=1 ;;
     --demo) DEMO=1 ;;
     --check) MODE=check ;;
     --rollback) MODE=rollback ;;
@@ -192,13 +203,14 @@ check_usage() {
   if [ -n "$QUIET" ] && [ -n "$VERBOSE" ]; then misuse "use either --quiet or --verbose, not both"; fi
   if [ "$ROLE" = cli ] && [ -n "$DEMO$JOIN" ]; then misuse "the role cli has no agent, so --demo and --join do not work with it"; fi
   if [ "$ROLE" = server ] && [ -n "$DEMO" ]; then misuse "--demo needs a cell, but the role server has none"; fi
-  if [ -n "$JOIN" ] && ! printf '%s' "$JOIN" | grep -qE '^[A-Za-z0-9][A-Za-z0-9.-]*:[0-9]{1,5}$'; then
+  if [ -n "$JOIN" ] && ! printf '%s' "$JOIN" | grep -qE '^([A-Za-z0-9][A-Za-z0-9.-]*|\[[0-9a-fA-F:]+\]):[0-9]{1,5}$'; then
     misuse "--join needs HOST:PORT, such as 10.0.0.11:7400"
   fi
   if [ -n "$TOKEN_FILE" ] && [ -z "$JOIN" ]; then misuse "a token works only with --join HOST:PORT"; fi
   if [ -n "$ADDRESS" ] && ! is_ipv4 "$ADDRESS"; then
     misuse "--advertise-addr needs an IPv4 address, such as 10.0.0.11"
   fi
+  check_mesh_usage
   if [ -n "$NAME" ] && ! printf '%s' "$NAME" | grep -qE '^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$'; then
     misuse "--name must start with a letter or digit and have only letters, digits, dots, dashes and underscores"
   fi
@@ -208,6 +220,23 @@ check_usage() {
   if [ -n "$LABELS" ] && ! printf '%s' "$LABELS" | grep -qE '^[A-Za-z0-9._/-]+=[A-Za-z0-9._-]*(,[A-Za-z0-9._/-]+=[A-Za-z0-9._-]*)*$'; then
     misuse "--labels needs NAME=VALUE,NAME=VALUE"
   fi
+}
+
+# The agent checks the values again, and more exactly.
+check_mesh_usage() {
+  if [ "$ROLE" = cli ] && [ -n "$MESH" ]; then misuse "the role cli has no agent, so --mesh does not work with it"; fi
+  if [ -n "$MESH" ] && [ -n "$ADDRESS" ]; then misuse "with --mesh the cluster gives the address: use --endpoint, not --advertise-addr"; fi
+  case $ENDPOINT in
+    '' | none) ;;
+    *[!]0-9a-fA-F.:[]*) misuse "--endpoint needs an IP address, such as 203.0.113.5, and not a name" ;;
+    *:*:*) ;;
+    *) is_ipv4 "${ENDPOINT%:*}" || misuse "--endpoint needs an IP address, such as 203.0.113.5 or 203.0.113.5:7403" ;;
+  esac
+  case $MESH_RANGE in
+    '') ;;
+    */[89] | */1[0-9] | */2[0-4]) is_ipv4 "${MESH_RANGE%/*}" || misuse "--mesh-range needs a range such as 10.213.0.0/16" ;;
+    *) misuse "--mesh-range needs a range from /8 to /24, such as 10.213.0.0/16" ;;
+  esac
 }
 
 is_ipv4() {
@@ -254,7 +283,7 @@ places() {
 
 load() {
   # parts: begin (a built install.sh has them here)
-  for part in say disk journal check release packages engine choices join program agent service services demo rollback volumes uninstall; do
+  for part in say disk journal check release packages engine choices join program agent service services mesh demo rollback volumes uninstall; do
     if [ ! -r "$HERE/packaging/install/$part.sh" ]; then
       echo "install.sh: $HERE/packaging/install/$part.sh is missing: run install.sh from a whole checkout" >&2
       exit 1

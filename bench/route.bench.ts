@@ -3,8 +3,9 @@
  * own address and to the address of its service, in turns: how much passes, and how long a new connection takes. Then an
  * instance starts while clients on all hosts try: from ready until the first request from another host is answered. At
  * last one of 5,000 services with 3 instances changes, time and again: processor time of the router and of nft.
- * route-http.ts measures requests through HAProxy.
+ * route-http.ts measures requests through HAProxy, and route-mesh.ts a stream over the mesh.
  */
+import { compareTunnels } from './route-mesh.ts';
 import type { DesiredLrpInput } from '../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../src/model/ids.ts';
 import { eventually } from '../test/kit/e2e-cluster.ts';
@@ -20,6 +21,7 @@ import { changeCpuMs } from './rule-changes.ts';
 export const ratioOf = { figure: 'gbit_per_s', better: 'more' } as const;
 
 const hosts = ['h1', 'h2', 'h3'] as const;
+const meshHosts = ['h4', 'h5'] as const;
 const port = 7000;
 const limits = () => ({ signal: AbortSignal.timeout(20_000), deadlineMs: 10_000 });
 
@@ -30,8 +32,10 @@ interface Bench {
 }
 
 export async function measure(options: BenchOptions): Promise<Measured> {
-  if (!isOnHosts()) return measureOnHosts('route', hosts.length, options);
+  if (!isOnHosts()) return measureOnHosts('route', hosts.length + meshHosts.length, options);
   const rig = rigHere();
+  const tunnels = await compareTunnels(meshHosts, options);
+  for (const host of meshHosts) await rig.run(['kill', host]);
   const cluster = await foundCluster({ rig, hosts, servers: 1, program: programOnHosts() });
   const bench = { cluster, spots: spotsOf(rig), options };
   await desire(bench, { guid: 'visitor', everyCell: true, ...idler }, hosts.length);
@@ -54,8 +58,9 @@ export async function measure(options: BenchOptions): Promise<Measured> {
       change_cpu_ms: changeMs,
       ...service,
       ...http.ours,
+      ...tunnels.ours,
     },
-    peers: { container, haproxy: http.haproxy },
+    peers: { container, haproxy: http.haproxy, wireguard: tunnels.wireguard },
     samples,
   };
 }

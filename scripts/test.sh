@@ -92,6 +92,8 @@ system_packages() {
     missing etcd etcd-server
     missing dockerd docker.io
     missing iptables iptables
+    missing wg wireguard-tools
+    missing wireguard-go wireguard-go
     missing shellcheck shellcheck
     missing docker-registry docker-registry
     missing pebble pebble

@@ -175,7 +175,9 @@ step_answer() {
   fi
   restarts_before=$(restarts)
   ended=
-  if ! within 90 answered_or_ended || [ -n "$ended" ]; then
+  cut_off=
+  if ! within 90 answered_or_ended || [ -n "$ended$cut_off" ]; then
+    if [ -n "$cut_off" ]; then fail "$cut_off" "$(mesh_cut_off hint). Then run this again"; fi
     agent_log_tail
     if [ -z "$ended" ] && [ -n "$(etcd_down hint)" ]; then
       fail "etcd does not run after 90 s: $(etcd_down reason)" "$(etcd_down hint)"
@@ -198,6 +200,7 @@ etcd_down() {
 
 answered_or_ended() {
   if cluster_answers; then return 0; fi
+  if has_mesh && cut_off=$(mesh_cut_off reason) && [ -n "$cut_off" ]; then return 0; fi
   # systemd starts the agent again after two seconds, except when its settings are wrong. The installer does not wait
   # for ever.
   if [ "$INIT" = systemd ]; then

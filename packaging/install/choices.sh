@@ -7,6 +7,7 @@ settle_choices() {
   ROLE=${ROLE:-$(chosen role)}
   JOIN=${JOIN:-$(chosen join)}
   ADDRESS=${ADDRESS:-$(chosen address)}
+  settle_mesh
   ZONE=${ZONE:-$(chosen zone)}
   LABELS=${LABELS:-$(chosen labels)}
   ALLOW_REBOOT=${ALLOW_REBOOT:-$(chosen allow-reboot)}
@@ -21,6 +22,7 @@ chosen() { if [ -f "$CHOICES" ]; then sed -n "s/^$1$TAB//p" "$CHOICES"; fi; }
 choices_text() {
   printf '%s\t%s\n' role "$ROLE" join "$JOIN" address "$ADDRESS" zone "$ZONE" labels "$LABELS" init "$INIT"
   if [ -n "$ALLOW_REBOOT" ]; then printf 'allow-reboot\t1\n'; fi
+  if [ -n "$MESH" ]; then printf '%s\t%s\n' mesh 1 endpoint "$ENDPOINT" mesh-range "$MESH_RANGE"; fi
 }
 
 # Before the agent starts: a run without options after a power cut must not turn a host that has joined into a founder.
@@ -62,6 +64,7 @@ check_choices() {
   # A check leaves standard input alone.
   if [ -n "$TOKEN_FILE" ] && [ "$MODE$TOKEN_FILE" != check- ]; then read_token; fi
   check_address
+  check_mesh
   check_join
   case $INIT in
     systemd) [ -d /run/systemd/system ] || problem 'systemd does not run here' 'leave out --init, or: --init none' ;;
@@ -117,6 +120,10 @@ read_token() {
 
 # firewall_note: if a firewall is active, says what to open for other hosts.
 firewall_note() {
+  if has_mesh; then
+    mesh_firewall_note
+    return 0
+  fi
   case ${ADDRESS:-127.0.0.1} in 127.* | ::1) return 0 ;; esac
   first=$(port_setting api 0)
   last=$(port_setting etcdPeer 2)

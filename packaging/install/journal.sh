@@ -303,6 +303,7 @@ undo_one() {
 undo_first_agent() {
   stop_left_etcd
   remove_services
+  remove_mesh
 }
 
 # Removes the journal and the folders that were made for it, the innermost first.

@@ -17,6 +17,7 @@ rollback_skep() {
   fi
   RELEASE_PATH=$RELEASES/$RELEASE
   release_works "$RELEASE_PATH" || fail "$RELEASE does not run" "install another one: ${SUDO}$AGAIN --from-file FILE" "$WORK/step.log"
+  refuse_release_without_mesh
   refuse_newer_records
   # Settings and unit are not touched: what the agent runs with is what it ran with.
   CONFIG_SUM=$(cut -d ' ' -f 2 "$STATE/started" 2>/dev/null) || CONFIG_SUM=

@@ -3,6 +3,7 @@
 
 step_settings() {
   step 'Group and settings' 8
+  mesh_packages
   make_group
   remember_choices
   write_settings
@@ -76,6 +77,7 @@ role_settings() {
     *) printf 'join: [%s]\n' "$JOIN" ;;
   esac
   if [ -n "$ADDRESS" ]; then printf 'address: %s\n' "$ADDRESS"; fi
+  mesh_settings
   if ! is_server; then echo 'server: auto'; fi
   if [ -n "$ZONE$LABELS$ALLOW_REBOOT" ] || ! runs_containers; then
     echo 'cell:'
@@ -110,6 +112,7 @@ step_service() {
   if [ "$INIT" = systemd ]; then
     install_unit "$KIT/packaging/skep.service" "$UNIT" 644
     service_units
+    mesh_units
   elif [ "$INIT" = openrc ]; then
     install_unit "$KIT/packaging/skep.openrc" "$OPENRC_SCRIPT" 755
   elif [ -z "$DRY_RUN" ]; then

@@ -17,7 +17,7 @@ network_folder() { printf '%s/network' "$(data_folder)"; }
 # wants_services: this host will have them. On a loopback address no other host could reach it.
 wants_services() {
   if ! runs_containers || [ "${ENGINE:-docker}" != docker ]; then return 1; fi
-  case ${ADDRESS:-$(setting address 127.0.0.1)} in 127.* | *:*) return 1 ;; esac
+  case ${ADDRESS:-$(setting address 127.0.0.1)} in 127.* | *:*) has_mesh || return 1 ;; esac
   ! sed 's/#.*//' "$CONFIG" 2>/dev/null | grep -qE '(^|[^A-Za-z])services:[[:space:]]*false'
 }
 
@@ -133,7 +133,7 @@ service_units() {
 }
 
 service_unit() {
-  sed "s|@CURRENT@|$CURRENT|g; s|@PROXY@|$(data_folder)/proxy|g; s|@NETWORK@|$(network_folder)|g" "$KIT/packaging/${1##*/}" >"$WORK/service-unit"
+  sed "s|@CURRENT@|$CURRENT|g; s|@PROXY@|$(data_folder)/proxy|g; s|@NETWORK@|$(network_folder)|g; s|@MESH@|$(data_folder)/mesh|g" "$KIT/packaging/${1##*/}" >"$WORK/service-unit"
   if ! same_file "$WORK/service-unit" "$1" && change "write $1"; then
     undo_by unit
     put_file "$WORK/service-unit" "$1" 644

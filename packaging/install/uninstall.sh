@@ -66,6 +66,7 @@ announce_removal() {
     echo '  but no containers, because neither Docker nor Podman answers; to remove them too, start it first'
   fi
   if [ -d "$(network_folder)" ]; then echo '  the names, addresses and networks of services'; fi
+  if [ -s "$(mesh_folder)/interface" ]; then echo '  the interface of the mesh'; fi
   if [ -n "$PURGE" ]; then
     echo "  also all data: $(data_folder), $(dirname "$CONFIG"), $(dirname "$LOG")"
   fi
@@ -127,6 +128,7 @@ remove_containers() {
 remove_service() {
   step 'Removing the command, the service and the group' 12
   remove_services
+  remove_mesh
   remove_busybox
   if [ -e "$OPENRC_SCRIPT" ] && [ "$INIT" = openrc ] && change "disable and remove $OPENRC_SCRIPT"; then
     disable_service

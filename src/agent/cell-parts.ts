@@ -55,6 +55,8 @@ export interface CellConfig extends Allowed {
   readonly optionalTags?: readonly string[] | undefined;
   /** The address of host ports. */
   readonly address: string;
+  /** Only in a mesh: where people outside it reach host ports. */
+  readonly outerAddress?: string | undefined;
   /** API addresses of the first servers, `host:port`. The cell learns the others from them. */
   readonly servers: readonly string[];
   readonly version: string;

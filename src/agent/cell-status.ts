@@ -21,6 +21,7 @@ export interface Cell {
   status(): CellStatus;
   /** What it offers, and what the servers have given it. */
   work(): { readonly presence: CellPresence | undefined; readonly assigned: Assigned };
+  readonly meet: Links['meet'];
   readonly request: Links['request'];
   /** Call this when what its settings allow has changed. It then tells the servers. */
   settingsChanged(): void;

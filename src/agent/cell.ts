@@ -73,6 +73,7 @@ class RunningCell implements Cell {
   /** The engine has changed, so its containers may be on another disk now. */
   #areFactsOld = false;
   #hasSwept = false;
+  readonly meet: Links['meet'] = (servers) => this.#links.meet(servers);
   readonly request: Links['request'] = (...all) => this.#links.request(...all);
   readonly work: Cell['work'] = () => ({ presence: this.#currentPresence(), assigned: this.#assigned });
   readonly done: Promise<void>;
@@ -218,9 +219,9 @@ class RunningCell implements Cell {
   }
 
   #owner(): SpecOwner {
-    const { cellId, address } = this.#options.config;
+    const { cellId, address, outerAddress } = this.#options.config;
     const { clusterId } = this.#links;
-    if (clusterId !== undefined) return { clusterId, cellId, address, arch: process.arch };
+    if (clusterId !== undefined) return { clusterId, cellId, address, outerAddress, arch: process.arch };
     throw new SkepError('Unavailable', 'no server has welcomed this cell yet, so its cluster is unknown');
   }
 

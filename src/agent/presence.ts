@@ -54,6 +54,7 @@ export function presenceBySettings(config: CellConfig) {
     cellId,
     zone,
     address,
+    ...(config.outerAddress && { outerAddress: config.outerAddress }),
     version,
     labels,
     requiredTags: [...(config.requiredTags ?? [])],

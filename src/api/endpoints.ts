@@ -31,6 +31,8 @@ import { imageListRoutes } from './images/image-list-routes.ts';
 import { registryRoutes } from './images/registry-routes.ts';
 import { cellViewSchema, instanceViewSchema, lrpViewSchema, taskViewSchema } from './lrps/row-shapes.ts';
 import { taskRoutes } from './lrps/task-routes.ts';
+import { meshRoutes } from './mesh/mesh-routes.ts';
+import { pathRoutes } from './mesh/path-routes.ts';
 import { historyQuerySchema, historySchema } from './metrics/history-shapes.ts';
 import { paths } from './paths.ts';
 import { rehearsalRoutes } from './rehearsals/rehearsal-routes.ts';
@@ -303,8 +305,10 @@ export const routes = {
   ...imageListRoutes,
   ...httpsRoutes,
   ...alertRoutes,
+  ...pathRoutes,
   ...sinkRoutes,
   ...followRoutes,
+  ...meshRoutes,
   ...upkeepRoutes,
   ...registryRoutes,
   ...addressRoutes,

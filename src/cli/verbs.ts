@@ -291,6 +291,14 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./cells/cell.ts')).cellCommand,
   },
   {
+    name: 'mesh',
+    summary: 'look at the encrypted network between hosts',
+    group: cluster,
+    commands: ['paths', 'rekey'],
+    reads: ['paths'],
+    load: async () => (await import('./mesh/command.ts')).meshCommand,
+  },
+  {
     name: 'settings',
     summary: 'show or change the settings of the cluster',
     group: cluster,

@@ -7,6 +7,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { readText } from '../base/read-text.ts';
 import { pastedIn, reasonOf } from '../compose/read/yaml-words.ts';
 import { type AgentConfig, type ConfigProblem, checkAgentConfig } from './core/agent-config.ts';
+import { inMesh } from './mesh/enter.ts';
 import { userPlaces } from './ordinary-user.ts';
 import { asTold } from './serving-file.ts';
 
@@ -60,7 +61,7 @@ export function readAgentConfig(path: string | undefined, flags: ConfigOverrides
 
 /** The settings, with what the cluster has told this host since. */
 export const loadAgentConfig = (path: string | undefined, flags: ConfigOverrides): AgentConfig =>
-  asTold(readAgentConfig(path, flags));
+  inMesh(asTold(readAgentConfig(path, flags)));
 
 function defaultName(): string {
   return hostname().replace(/[^a-zA-Z0-9._-]/g, '-') || 'host';

@@ -22,10 +22,12 @@ import type { ExplainSink } from '../scheduler/decision-trace.ts';
 import { type ConfigOverrides, readAgentConfig } from './agent-config-file.ts';
 import { runCell } from './cell.ts';
 import { preparePki } from './certificates.ts';
-import type { AgentContext, BaseContext } from './context.ts';
+import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { lockDataFolder, openDataFolder } from './data-folder.ts';
 import { explainSwitch } from './explain.ts';
+import { inMesh, prepareMesh } from './mesh/enter.ts';
+import { startMesh } from './mesh/start.ts';
 import { untilOwnAddress } from './own-address.ts';
 import { outliveSystemErrors, raisePriority, watchStalls } from './process.ts';
 import { askToReload, type LiveSettings, reloadOnSignal } from './reload.ts';
@@ -133,13 +135,15 @@ async function run(
   mkdirSync(join(config.dataDir, 'etcd'), { recursive: true, mode: 0o700 });
   log.info('agent.starting', { version: base.version, server: config.server, address: config.address });
   repairServing(config, log, base.clock.now());
+  await prepareMesh(config);
   await untilOwnAddress(base, signal);
-  const certificates = await preparePki(base, signal);
-  const context: AgentContext = { ...base, certificates };
-  const listener = await openMetrics(context);
+  const { address } = inMesh(config);
+  const certificates = await preparePki({ ...base, config: { ...config, address } }, signal);
   // If the server or the cell fails, the other one ends too: no agent may run with only a part.
   const ending = new AbortController();
   const until = AbortSignal.any([signal, ending.signal]);
+  const { context, done: meshing } = await startMesh({ ...base, certificates }, until);
+  const listener = await openMetrics(context);
   const startServer: StartServer = async (started, ending) =>
     (await import('./server.ts')).startServer({ ...started, explain: base.explain }, ending);
   const server = hostRole(context, startServer, until);
@@ -151,7 +155,7 @@ async function run(
     await Promise.race([cell, server.failed, remounted.then(() => restart.announce())]);
   } finally {
     ending.abort(new SkepError('Cancelled', 'the agent is ending'));
-    await Promise.allSettled([cell, stalls, watching, server.stop()]);
+    await Promise.allSettled([cell, stalls, watching, meshing, server.stop()]);
     await listener?.close();
     lock.close();
   }

@@ -38,6 +38,7 @@ import { startPlaces } from '../router/places.ts';
 import type { AgentContext } from './context.ts';
 import type { Reloadable } from './core/reload.ts';
 import type { HostCertificates } from './host-certificates.ts';
+import { outerAddressOf } from './mesh/outer-address.ts';
 import { isOrdinaryUser } from './ordinary-user.ts';
 import type { LiveSettings } from './reload.ts';
 import { renewCell } from './renewal.ts';
@@ -117,6 +118,7 @@ export async function runCell(
     signal,
   });
   restart.concerns(cell);
+  context.mesh?.onServers(cell.meet);
   settings.onChange(() => {
     Object.assign(live, settings.now());
     cell.settingsChanged();
@@ -137,6 +139,7 @@ function cellConfig({ config, version }: AgentContext): Omit<CellConfig, keyof R
     requiredTags: config.cell.requiredTags,
     optionalTags: config.cell.optionalTags,
     address: config.address,
+    outerAddress: outerAddressOf(config),
     servers: [...new Set([...own, ...config.join, ...readServers(config.dataDir)])],
     version,
     capacity: {

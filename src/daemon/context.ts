@@ -22,4 +22,10 @@ export interface BaseContext {
 export interface AgentContext extends BaseContext {
   /** Undefined without TLS. */
   readonly certificates: HostCertificates | undefined;
+  /** Absent: the cluster has no mesh. */
+  readonly mesh?: {
+    readonly range: string;
+    /** Calls the listener with the addresses of the other servers, each time that one of them names them. */
+    onServers(listener: (servers: readonly string[]) => void): void;
+  };
 }

@@ -2,6 +2,7 @@
  * The new host's side of joining: asks the servers for certificates, with a join token, and later renews them.
  * api/auth/joining.ts tells the protocol, and decides what is sent and what is kept.
  */
+
 import { readFileSync } from 'node:fs';
 import {
   type JoiningKeys,
@@ -20,7 +21,8 @@ import { decodeText } from '../base/read-text.ts';
 import { createClient } from '../client/client.ts';
 import type { BaseContext } from './context.ts';
 import { type HostCertificates, hostAddresses } from './host-certificates.ts';
-import type { HostPki, PkiFolder } from './pki-files.ts';
+import { joinedMesh, meshWish } from './mesh/enter.ts';
+import { type HostPki, PkiFolder } from './pki-files.ts';
 
 /** Asks the servers in turn until one answers. Throws only errors that a new try cannot cure. */
 export async function joinCluster(
@@ -98,7 +100,12 @@ async function askToJoin(
   const storeRequest = server ? await x509Maker.requestFor(name, keys.storeKey) : undefined;
   const role = server ? 'server' : 'cell';
   const body = joinRequest(token, { role, name, addresses: hostAddresses(config), request }, storeRequest);
-  return joinedHost(await client.call('join', { body }, { signal }), keys);
+  const mesh = await meshWish(config);
+  const answer = await client.call('join', { body: { ...body, ...(mesh && { mesh }) } }, { signal });
+  // Before the certificates: a host that has them never asks again. A cell that becomes a server has its place.
+  if (mesh !== undefined && new PkiFolder(config.dataDir).readHost() === undefined)
+    joinedMesh(config, answer.mesh);
+  return joinedHost(answer, keys);
 }
 
 const tokenFileMaxChars = 4_096;

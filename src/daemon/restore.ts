@@ -10,18 +10,21 @@ import { randomName } from '../base/core/rng.ts';
 import { renameDurably } from '../base/durable.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
+import { type MeshHost, meshHostSchema } from '../model/mesh.ts';
 import type { Restored } from '../model/restored.ts';
-import { type VerifiedBackup, verifyBackup } from '../store/backup-file.ts';
+import { readBackup, type VerifiedBackup, verifyBackup } from '../store/backup-file.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
-import { eventKey } from '../store/core/keys.ts';
+import { eventKey, parseKey } from '../store/core/keys.ts';
 import { type RestoredRecords, restoreRecords } from '../store/restore-records.ts';
 import { keysFor, type SecretWishes, secretsIn } from './backup-secrets.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import type { TrustNote } from './core/restored-trust.ts';
 import { checkBackup, type RestoreWishes, restoredRecord, stampOf } from './core/restoring.ts';
 import { readClusterId, writeClusterId } from './data-folder.ts';
+import { checkRestoredMesh, restoreMesh } from './mesh/enter.ts';
 import { adoptAuthorities, endLeftEtcd, etcdFolderOf, holdServer, withEtcd } from './new-store.ts';
+import { PkiFolder } from './pki-files.ts';
 
 export interface RestoreRequest extends RestoreWishes, SecretWishes {
   readonly config: AgentConfig;
@@ -48,6 +51,8 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
   const { config, signal, say } = request;
   const backup = await verifyBackup(request.file, signal);
   checkBackup(backup, readClusterId(config.dataDir), request);
+  const meshHosts = await meshHostsIn(backup);
+  checkRestoredMesh(config, meshHosts);
   const lock = await holdServer(config, 'restore');
   try {
     const folder = etcdFolderOf(config);
@@ -61,13 +66,26 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
     const staging = `${folder}.restoring`;
     await endLeftEtcd(config, staging);
     await rm(staging, { recursive: true, force: true });
-    const built = await build({ request, backup, staging, restored });
+    const isMember = new PkiFolder(config.dataDir).readHost()?.clusterId === backup.header.clusterId;
+    const placed = { ...request, config: await restoreMesh(config, meshHosts, isMember) };
+    const built = await build({ request: placed, backup, staging, restored });
     const movedTo = await exchange(folder, staging, restored.at);
     writeClusterId(config.dataDir, backup.header.clusterId);
     return { ...built, backup, skipped: backup.corrupt, unreadable: keys?.closed ?? [], movedTo, restored };
   } finally {
     lock.close();
   }
+}
+
+async function meshHostsIn(backup: VerifiedBackup): Promise<MeshHost[]> {
+  const hosts: MeshHost[] = [];
+  for await (const portion of readBackup(backup)) {
+    for (const { key, value } of portion) {
+      if (parseKey(key)?.kind !== 'meshHost' || backup.corrupt.some((one) => one.key === key)) continue;
+      hosts.push(meshHostSchema.parse(JSON.parse(value)));
+    }
+  }
+  return hosts;
 }
 
 interface Building {

@@ -1,7 +1,7 @@
 /** Builds the router of a cell on nft, dnsmasq and the container engine. */
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { troubleChecks } from '../agent/core/host-doctor.ts';
 import { findEngine } from '../agent/docker/engine.ts';
 import { type Check, check } from '../api/status/doctor-shapes.ts';
@@ -34,6 +34,7 @@ import { askHost, watchNeighbours } from '../router/watch.ts';
 import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { isOrdinaryUser } from './ordinary-user.ts';
+import { scriptPath } from './script-path.ts';
 
 const unit = '/etc/systemd/system/skep-rules.service';
 
@@ -127,11 +128,4 @@ export async function networkDoctor(
     ...bindingChecks(router?.unbound),
     ...(isEdge ? [proxyCheck(await probeProxy({ clock: systemClock, signal }))] : []),
   ];
-}
-
-/** Beside the installed program, or in the checkout. */
-function scriptPath(name: string): string {
-  const folder = dirname(process.argv[1] ?? '/');
-  const installed = join(folder, 'packaging', name);
-  return existsSync(installed) ? installed : join(folder, '../../packaging', name);
 }

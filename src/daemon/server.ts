@@ -36,6 +36,8 @@ import { localTickets } from '../server/http/local-tickets.ts';
 import { meteredAccept, serveMetrics } from '../server/http/metrics.ts';
 import { groupIdOf, socketGroup } from '../server/http/unix-socket.ts';
 import { leaderLoops } from '../server/leader-loops.ts';
+import { MeshDesk } from '../server/mesh/desk.ts';
+import { meshLinks } from '../server/mesh/path-handlers.ts';
 import { readLrps } from '../server/metrics/lrp-metrics.ts';
 import { readServer } from '../server/quorum/server-metrics.ts';
 import { serverOrders } from '../server/quorum/server-orders.ts';
@@ -55,6 +57,7 @@ import { readClusterId, writeClusterId } from './data-folder.ts';
 import type { StoreAccess } from './etcd-member.ts';
 import { type OwnMember, startMember } from './etcd-member.ts';
 import type { HostCertificates } from './host-certificates.ts';
+import { apiHostOf } from './mesh/enter.ts';
 import { removalBehind } from './removal.ts';
 import { keepRenewed } from './renewal.ts';
 import type { RunningServer } from './role.ts';
@@ -75,6 +78,7 @@ interface Candidacy {
   readonly orders: ServerOrders;
   readonly leaving: ServerCertificates | undefined;
   readonly ear: CellEar & RouteWatch;
+  readonly context: ApiContext;
 }
 
 /** Starts in the background. The signal ends what the server waits for; `stop` does the rest. */
@@ -269,6 +273,7 @@ class Server implements RunningServer {
       certificates: isOpen ? undefined : x509Maker,
       identify: identifier({ ...common, isOpen, tickets, socketRoles: config.socketRoles }),
       dispatcher,
+      mesh: this.#context.mesh && new MeshDesk(this.#context.mesh.range, basics),
       troubledHosts: () => hosts.list(),
       monitor: this.#monitor({ ...common, dispatcher }),
       version,
@@ -288,7 +293,7 @@ class Server implements RunningServer {
     const listening = await listenApi(api, {
       socketPath: config.socket,
       socketGroup,
-      host: config.address,
+      host: apiHostOf(config),
       port: config.ports.api,
       log,
       tls: certificates && { source: certificates, replica, clock },
@@ -297,7 +302,14 @@ class Server implements RunningServer {
     const leaving: ServerCertificates | undefined = isOpen
       ? undefined
       : { leaving: (name, how) => leavingOf(common, name, how) };
-    this.#stand({ store, replica, orders: serverOrders(options), leaving, ear: dispatcher });
+    this.#stand({
+      store,
+      replica,
+      orders: serverOrders(options),
+      leaving,
+      ear: dispatcher,
+      context: options,
+    });
   }
 
   #monitor(options: Omit<MonitorOptions, 'authorityEndsAt'>): Monitor {
@@ -326,7 +338,7 @@ class Server implements RunningServer {
   }
 
   /** Makes this server a candidate for leader. */
-  #stand({ store, replica, orders, leaving, ear }: Candidacy): void {
+  #stand({ store, replica, orders, leaving, ear, context }: Candidacy): void {
     const { config, clock, rng, log, metrics, explain } = this.#context;
     const brain = createBrain({
       bbs: store.bbs,
@@ -343,7 +355,8 @@ class Server implements RunningServer {
     readBrain(metrics, brain, replica);
     const { bbs, members, memberStatuses: statuses } = store;
     const ours = members === undefined || statuses === undefined ? undefined : { members, statuses };
-    const keeping = ours && { ...ours, bbs, replica, orders, certificates: leaving, clock, rng, log };
+    const links: QuorumKeeperOptions['links'] = (state) => meshLinks(state, context.mesh);
+    const keeping = ours && { ...ours, bbs, replica, orders, links, certificates: leaving, clock, rng, log };
     const lead = (term: LeaderTerm): Promise<void> => {
       metrics.count('skep_brain_leaderships_total', {});
       return withKeeper(brain, keeping, term);

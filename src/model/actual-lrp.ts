@@ -38,6 +38,8 @@ export type Presence = (typeof presences)[number];
 export const netInfoSchema = z.object({
   /** Where others reach the host ports. */
   address: z.string(),
+  /** Only in a mesh: where people outside it reach the host ports. */
+  outerAddress: z.string().max(64).optional(),
   /** The container's own address. */
   instanceAddress: z.string(),
   ports: z.array(z.object({ containerPort: z.number().int(), hostPort: z.number().int() })),

@@ -209,6 +209,12 @@ export const capabilities = {
       event: ['type=task.callback'],
     },
   },
+  // Only hosts of a mesh report them, and no older release joins one.
+  outerAddresses: {
+    what: 'the outer addresses of hosts',
+    format: 1,
+    fields: { presence: ['outerAddress'], actual: ['netInfo.outerAddress'] },
+  },
   requestIds: { what: 'the ids of requests', format: 1, fields: { event: ['requestId'] } },
   provedCopies: { cells: 'proved-copies', what: 'copies that are compared by content', format: 1 },
   wholePresence: {

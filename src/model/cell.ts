@@ -82,6 +82,8 @@ export const cellPresenceSchema = z.object({
   arch: z.string(),
   /** Address of the host ports. */
   address: z.string(),
+  /** Only in a mesh: where people outside it reach the ports of this host. */
+  outerAddress: z.string().max(64).optional(),
   version: z.string(),
   /** `ok: false`: the container engine does not answer, so nothing new is placed here. */
   engine: z.object({ ok: z.boolean(), name: z.string(), reason: z.string().optional() }),
@@ -118,6 +120,10 @@ export const cellPresenceSchema = z.object({
   leaseId: z.string().optional(),
 });
 export type CellPresence = Readonly<z.infer<typeof cellPresenceSchema>>;
+
+/** The address that commands print for the ports of a cell or an instance. */
+export const outerOf = (of: Pick<CellPresence, 'address' | 'outerAddress'>): string =>
+  of.outerAddress ?? of.address;
 
 /** How far a cell is with an image. Undefined: it does not pull it. */
 export function pullOn(

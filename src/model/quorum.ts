@@ -73,3 +73,10 @@ export function withoutVoter(voters: readonly Voter[], server: string): RemovalC
   const needed = majorityOf(rest.length);
   return { left: rest.length, reachable, needed, isSafe: rest.length > 0 && reachable >= needed };
 }
+
+/** What the choice of servers must know about a mesh. */
+export interface MeshLinks {
+  hasEndpoint(host: string): boolean;
+  /** The round trip. Undefined: the path is relayed, broken, too narrow or not known. */
+  directMs(a: string, b: string): number | undefined;
+}

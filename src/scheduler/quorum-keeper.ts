@@ -11,7 +11,14 @@ import { defaultBrainSettings } from '../model/cell-spec.ts';
 import { defaults } from '../model/defaults.ts';
 import type { EventType } from '../model/event.ts';
 import type { CellId, Millis } from '../model/ids.ts';
-import { automatic, emptyQuorum, type Quorum, type QuorumChange, quorumSchema } from '../model/quorum.ts';
+import {
+  automatic,
+  emptyQuorum,
+  type MeshLinks,
+  type Quorum,
+  type QuorumChange,
+  quorumSchema,
+} from '../model/quorum.ts';
 import type { Bbs, Comparison, Mutation, Put } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import { eventKey, quorumKey, serverKey } from '../store/core/keys.ts';
@@ -51,6 +58,7 @@ export interface QuorumKeeperOptions {
   readonly orders: ServerOrders;
   /** Absent without TLS. */
   readonly certificates?: ServerCertificates | undefined;
+  readonly links?: ((state: ClusterState) => MeshLinks | undefined) | undefined;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly log: Log;
@@ -104,7 +112,7 @@ class Keeper {
     const members = await this.#members(record.change !== undefined);
     const hosts = this.#hosts(state, now);
     const settings = state.settings?.value ?? defaultBrainSettings;
-    const planned = planQuorum({ members, hosts, record, settings, now });
+    const planned = planQuorum({ members, hosts, record, settings, mesh: this.#options.links?.(state), now });
     if (!(await this.#keep(state, planned, now)) || planned.change === undefined) return;
     const { change } = planned;
     const move = nextMove({ change, members, hosts, now });

@@ -31,6 +31,7 @@ import type { AlertSender } from './alerts/channels/sender.ts';
 import type { Figures } from './figures.ts';
 import type { Git } from './follow/git.ts';
 import type { ImageDesk } from './images/desk.ts';
+import type { MeshDesk } from './mesh/desk.ts';
 import type { EdgeReports } from './routes/feed.ts';
 import type { BackupLock, Vault } from './vault.ts';
 import type { ViewHub } from './views/hub.ts';
@@ -186,6 +187,8 @@ export interface ApiContext {
   readonly etcdFigures?: ((call: { readonly signal: AbortSignal }) => Promise<EtcdFigures>) | undefined;
   /** What hosts lack now, beginning with this server. */
   readonly troubledHosts?: (() => readonly TroubledHost[]) | undefined;
+  /** What the hosts of the mesh have last told this server, by name. Absent: the cluster has no mesh. */
+  readonly mesh?: MeshDesk | undefined;
   readonly dispatcher: Dispatcher;
   /** What containers and hosts use now. Absent: no cell is asked for it. */
   readonly figures?: Figures | undefined;

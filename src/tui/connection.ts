@@ -3,6 +3,7 @@
  * the other servers of the cluster, for ever. It notices this by asking for the status regularly.
  */
 
+import { addressFrom } from '../api/mesh/server-addresses.ts';
 import type { Status } from '../api/status/status-shapes.ts';
 import { type Clock, pause } from '../base/clock.ts';
 import { backoffMs } from '../base/core/backoff.ts';
@@ -135,7 +136,7 @@ class Servers {
     const [was, lost] = [this.#name, this.#told.reason];
     const isMove = isBack && this.#everHeard && was !== status.server;
     this.#name = status.server;
-    this.#ring = ringOf(status);
+    this.#ring = ringOf(status, this.#options.first.address.startsWith('/'));
     this.#next = 0;
     this.#everHeard = true;
     this.#failures = 0;
@@ -176,11 +177,10 @@ class Servers {
 }
 
 /** The others first: the one that does not answer is the last to be asked again, but it is. */
-function ringOf({ server: own, servers }: Status): readonly string[] {
+function ringOf({ server: own, servers }: Status, isOnHost: boolean): readonly string[] {
   const ordered = [
     ...servers.filter(({ server }) => server !== own),
     ...servers.filter(({ server }) => server === own),
   ];
-  // A host that has not finished its join has no address.
-  return ordered.flatMap(({ apiAddress }) => (apiAddress === '' ? [] : apiAddress));
+  return ordered.flatMap((one) => addressFrom(one, servers, isOnHost) ?? []);
 }

@@ -63,6 +63,7 @@ test.each([
   'cells',
   'volumes',
   'apps',
+  'paths',
   'secrets',
   'alerts',
   'images',

@@ -20,6 +20,8 @@ export interface HostClusterOptions {
   /** Node and the bundle, as the hosts see them. */
   readonly program: readonly string[];
   readonly memoryMb?: number;
+  /** The cluster has a mesh. These hosts get an endpoint. */
+  readonly meshEndpoints?: readonly string[] | undefined;
 }
 
 export interface HostCluster {
@@ -127,11 +129,12 @@ interface Joining {
 }
 
 /** Writes the settings of an agent, and what starts it. */
-async function startHost(options: HostClusterOptions, host: string, joining?: Joining): Promise<void> {
-  const { rig, hosts, servers, program, memoryMb = 2_048 } = options;
+export async function startHost(options: HostClusterOptions, host: string, joining?: Joining): Promise<void> {
+  const { rig, hosts, servers, program, memoryMb = 2_048, meshEndpoints } = options;
+  const address = rig.addressOf(host);
   const settings = {
     name: host,
-    address: rig.addressOf(host),
+    ...(meshEndpoints ? { mesh: meshEndpoints.includes(host) ? { endpoint: address } : {} } : { address }),
     server: hosts.indexOf(host) < servers,
     cell: { memoryMb },
     ...(joining && { join: [`${joining.join}:7400`], tokenFile: '/etc/skep/join-token' }),

@@ -5,6 +5,7 @@
  * The rows of vm/ follow, on one host with a kernel of its own, and then those of engines/.
  */
 
+import { meshRow, playMesh } from './mesh/rows.ts';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -42,6 +43,7 @@ import { type Played, play } from './session.ts';
 import { playSinks, sinksRow } from './sinks/rows.ts';
 import { isGood, markdown } from './table.ts';
 import { playUpkeep, upkeepRows } from './upkeep/rows.ts';
+import { meshVmRow, playMeshOnVm } from './vm/mesh.ts';
 import { vmRows } from './vm/rows.ts';
 import { playOnVm } from './vm/session.ts';
 import { playWatchedImages, watchedImagesRow } from './watched-images.ts';
@@ -186,7 +188,8 @@ async function onVm(): Promise<number> {
   try {
     makeReleases(folder);
     const files = { folder, releases: releasesIn(folder) };
-    const played = await playOnVm(vmRows.filter(isWanted), files, flags.keep);
+    const played = vmRows.some(isWanted) ? await playOnVm(vmRows.filter(isWanted), files, flags.keep) : [];
+    if (isWanted(meshVmRow) && !isInterrupted) played.push(await playMeshOnVm(files, flags.keep));
     return reportMore(played, 'one host in QEMU');
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -213,13 +216,23 @@ async function onSystemdHosts(): Promise<number> {
 
 const onTwoHosts = 'two hosts in namespaces of this machine';
 
+async function onMesh(): Promise<number> {
+  const factory = releaseFactory();
+  try {
+    const played = await playMesh(factory.whole(manifest.version));
+    return reportMore([played], 'four hosts in namespaces of this machine, with wireguard-go');
+  } finally {
+    factory.remove();
+  }
+}
+
 /** Each kind of row gets its hosts in turn. Row 0 is the installation of the five. */
 async function everything(): Promise<number> {
   if (flags.out !== undefined) writeFileSync(flags.out, '');
   const others = [
     ...(isWanted(resticRow) ? [async () => reportMore([playRestic()], 'this machine')] : []),
     ...(isWanted(sinksRow) ? [async () => reportMore([await playSinks()], 'this machine')] : []),
-    ...(vmRows.some(isWanted) ? [onVm] : []),
+    ...([...vmRows, meshVmRow].some(isWanted) ? [onVm] : []),
     ...(engineRows.some(isWanted) ? [onEngines] : []),
     ...(isWanted(isolationRow)
       ? [async () => reportMore([await playIsolation()], 'three hosts in namespaces of this machine')]
@@ -227,6 +240,7 @@ async function everything(): Promise<number> {
     ...(isWanted(rehearsalRow) ? [async () => reportMore([await playRehearsal()], onTwoHosts)] : []),
     ...(isWanted(drillRow) ? [async () => reportMore([await playDrill()], onTwoHosts)] : []),
     ...(isWanted(longRunRow) ? [async () => reportMore([playLongRun()], 'this machine')] : []),
+    ...(isWanted(meshRow) ? [onMesh] : []),
     ...(isWanted(gettingStartedRow)
       ? [async () => reportMore([await playGettingStarted()], withSystemd)]
       : []),
@@ -248,11 +262,13 @@ if (flags.list) {
     resticRow,
     sinksRow,
     ...vmRows,
+    meshVmRow,
     ...engineRows,
     isolationRow,
     rehearsalRow,
     drillRow,
     longRunRow,
+    meshRow,
     gettingStartedRow,
     hostAddRow,
     watchedImagesRow,

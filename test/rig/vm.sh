@@ -27,7 +27,8 @@ PATH=$PATH:/usr/sbin:/sbin
 system_packages='systemd-sysv udev dbus kmod linux-image-amd64 initramfs-tools zstd apparmor openssh-server
   e2fsprogs xfsprogs procps iproute2 netbase ca-certificates openssl curl'
 # What install.sh would fetch. dpkg is far too slow in an emulator.
-skep_packages='docker.io iptables nftables dnsmasq-base conntrack haproxy keepalived rsync restic busybox-static'
+skep_packages='docker.io iptables nftables dnsmasq-base conntrack haproxy keepalived rsync restic busybox-static
+  wireguard-tools'
 
 note() { echo "vm: $*" >&2; }
 die() {

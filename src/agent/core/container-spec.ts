@@ -60,6 +60,8 @@ function lastWins(env: readonly EnvVar[]): EnvVar[] {
 }
 
 export interface SpecOwner {
+  /** Only in a mesh. */
+  readonly outerAddress?: string | undefined;
   readonly clusterId: string;
   readonly cellId: CellId;
   /** Its CPU, such as `x64`. */
@@ -86,8 +88,9 @@ export function lrpSpec(
   const own = { definition: definitionOf(lrp), stopGraceMs, ...(lrp.rehearsal && { isCopy: true }) };
   const identity = { kind: 'lrp', guid, ...names, ...own } as const;
   // The address of the host may be that of a VPN. On loopback, several cells share one machine.
-  const isOpen = lrp.fixedPorts.length > 0 && isIpv4(owner.address) && !isLoopback(owner.address);
-  const open = isOpen && { openPorts: lrp.fixedPorts };
+  const openPorts = owner.outerAddress === undefined ? lrp.fixedPorts : ports;
+  const isOpen = openPorts.length > 0 && isIpv4(owner.address) && !isLoopback(owner.address);
+  const open = isOpen && { openPorts };
   return withTemplates({ ...common(owner, lrp, identity), env, ports, ...open }, owner, lrp);
 }
 

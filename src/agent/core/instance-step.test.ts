@@ -163,5 +163,5 @@ test.each<[string, Partial<InstanceView>, string | undefined]>([
   ['a refused one', { assigned: claimed, ...running, refused: 'no' }, undefined],
   ['an unclaimed one', { ...running }, undefined],
 ])('what is reported of %s', (_, change, method) => {
-  expect(dueInstanceReport(instanceView(change), 'h')?.method).toBe(method);
+  expect(dueInstanceReport(instanceView(change), { address: 'h' })?.method).toBe(method);
 });

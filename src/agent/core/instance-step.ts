@@ -180,7 +180,7 @@ export type InstanceReport =
  */
 export function dueInstanceReport(
   seen: InstanceView,
-  address: string,
+  host: HostAddresses,
   exposed: Exposed = [],
   imageFolders?: ImageFolders,
   endedSidecars: string[] = [],
@@ -205,7 +205,7 @@ export function dueInstanceReport(
   if (container?.state !== 'running' || health?.phase !== 'healthy') return undefined;
   const params: CellRequestParams<'started'> = {
     ...ref,
-    netInfo: netInfoOf(container, address, exposed),
+    netInfo: netInfoOf(container, host, exposed),
     containerId: container.id,
     routable: health.routable && container.isPaused !== true,
     checkOutput: container.isPaused === true ? pausedText : health.routable ? undefined : lastOutput(health),
@@ -223,15 +223,26 @@ export function dueInstanceReport(
 const pausedText =
   'its container is paused. To continue it, use the command unpause of the container engine on its host';
 
+export type HostAddresses = Pick<NetInfo, 'address' | 'outerAddress'>;
 type Exposed = Readonly<NonNullable<NetInfo['exposed']>>;
 
-function netInfoOf(container: Container, address: string, exposed: Exposed): NetInfo {
+function netInfoOf(
+  container: Container,
+  { address, outerAddress }: HostAddresses,
+  exposed: Exposed,
+): NetInfo {
   // These are all TCP. A fixed UDP port is among the exposed ones.
   const ports = container.ports.flatMap(({ containerPort, hostPort, protocol }) =>
     protocol === 'udp' ? [] : [{ containerPort, hostPort }],
   );
   const closed = exposed.length === 0 ? {} : { exposed: [...exposed] };
-  return { address, instanceAddress: container.ipAddress, ports, ...closed };
+  return {
+    address,
+    ...(outerAddress && { outerAddress }),
+    instanceAddress: container.ipAddress,
+    ports,
+    ...closed,
+  };
 }
 
 /** Whether the record already says what the report would say. */
@@ -250,6 +261,7 @@ function saysSo(actual: ActualLrp, params: CellRequestParams<'started'>): boolea
 
 function sameNetInfo(a: NetInfo | undefined, b: NetInfo): boolean {
   if (a?.address !== b.address || a.instanceAddress !== b.instanceAddress) return false;
+  if (a.outerAddress !== b.outerAddress) return false;
   // A server of an older release does not keep the exposed ports. Then they are reported again.
   const listed = ({ ports, exposed = [] }: NetInfo): string =>
     [

@@ -9,6 +9,7 @@ import type { Container } from './container.ts';
 import type { Health } from './health.ts';
 import {
   dueInstanceReport,
+  type HostAddresses,
   type InstanceReport,
   type InstanceStep,
   type InstanceView,
@@ -117,11 +118,11 @@ export function awaitedSidecar(seen: InstanceView): string | undefined {
 /** An instance is healthy and ready when all its containers are. It has ended when none of them runs. */
 export function duePartsReport(
   seen: InstanceView,
-  address: string,
+  host: HostAddresses,
   exposed: Parameters<typeof dueInstanceReport>[2],
   imageFolders: ImageFolders | undefined,
 ): InstanceReport | undefined {
-  if (!hasSidecars(seen)) return dueInstanceReport(seen, address, exposed, imageFolders);
+  if (!hasSidecars(seen)) return dueInstanceReport(seen, host, exposed, imageFolders);
   const last = lastContainer(seen);
   const whole = isEnding(seen)
     ? { ...seen, container: last }
@@ -133,7 +134,7 @@ export function duePartsReport(
   const ended = membersOf(seen).flatMap(({ sidecar, isDone }) =>
     isDone && sidecar?.completes === 'may' ? sidecar.name : [],
   );
-  const due = dueInstanceReport(whole, address, exposed, imageFolders, ended);
+  const due = dueInstanceReport(whole, host, exposed, imageFolders, ended);
   if (due?.method !== 'crashed' || last?.state !== 'running') return due;
   // Its replacement must not start while it has its ports and volumes. Until then, clients turn away from it.
   const { state, routable, netInfo, containerId } = seen.assigned?.actual ?? {};

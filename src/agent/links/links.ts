@@ -159,6 +159,13 @@ export class Links {
     return inTurn([first, ...others], (error) => signal.aborted || isDefinite(error));
   }
 
+  /** For servers that this host has learnt of in another way, when all that the cell knows may be gone. */
+  meet(servers: readonly string[]): void {
+    if ([...this.#links.values()].some(({ live }) => live)) return;
+    this.#listed = new Set([...this.#listed, ...servers]);
+    for (const address of servers) this.#add(address);
+  }
+
   /** Older servers do not get it, because they would disconnect. A server that is too slow misses some. */
   tellFigures(message: NamedFigures): void {
     const { of, ...figures } = message;

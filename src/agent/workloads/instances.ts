@@ -68,7 +68,7 @@ export class Instances {
       dueReport: (instance) =>
         duePartsReport(
           withoutOwnPause(cell, instance),
-          cell.config.address,
+          cell.config,
           exposedBy(cell, instance),
           cell.imageVolumes.foldersOf(instance),
         ),

@@ -1,9 +1,12 @@
 /** Input and output of the routes about access. */
+
 import { z } from 'zod';
 import { applicationNameSchema } from '../../model/application.ts';
 import { certificateSchema, tokenRoles, tokenSchema, trustPhases, userSchema } from '../../model/auth.ts';
 import { roleSchema, userRoles } from '../../model/identity.ts';
 import { cellIdSchema } from '../../model/ids.ts';
+import { meshWishSchema } from '../mesh/mesh-joining.ts';
+import { meshListSchema } from '../mesh/mesh-list.ts';
 
 const dayMs = 24 * 60 * 60 * 1_000;
 const pem = z.string().max(16_384).startsWith('-----BEGIN ', 'must be PEM');
@@ -23,6 +26,8 @@ export const joinRequestSchema = z.strictObject({
   request: pem,
   /** The request for etcd. Only servers send it. */
   storeRequest: pem.optional(),
+  /** Only a host that is set up for a mesh sends it. */
+  mesh: meshWishSchema.optional(),
 });
 export type JoinRequest = z.infer<typeof joinRequestSchema>;
 
@@ -36,6 +41,8 @@ export const hostCertificatesSchema = z.object({
   store: z.object({ ca: z.string(), certificate: z.string() }).optional(),
   /** The trust epoch of these certificates. Absent: 0. */
   trust: z.number().int().optional(),
+  /** For a host that joins a mesh: all its hosts, with the new one. */
+  mesh: meshListSchema.optional(),
 });
 export type IssuedHost = z.infer<typeof hostCertificatesSchema>;
 

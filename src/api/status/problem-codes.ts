@@ -24,6 +24,7 @@ export interface ProblemKind extends Partial<Readonly<Record<Severity, string>>>
 const disk = { subject: 'host:directory', list: 'cells', error: 'disks full' } as const;
 const host = { subject: 'host', list: 'cells', warning: 'hosts need a look' } as const;
 const network = { subject: 'host', list: 'cells', warning: 'hosts have network problems' } as const;
+const path = { subject: 'host:host', list: 'cells' } as const;
 const volume = { subject: 'volume', list: 'volumes', coveredBy: ['volume.takeover'] } as const;
 const volumeError = { ...volume, error: 'volumes have problems' } as const;
 const volumeWarning = { ...volume, warning: 'volumes need a look' } as const;
@@ -76,7 +77,29 @@ const kinds = {
     error: 'cells lost',
     means: 'the cell is away, and nobody has drained it',
   },
+  'mesh.host': {
+    ...host,
+    error: 'hosts have no mesh',
+    means: 'its WireGuard interface is down (error), or it cannot register its key or its endpoint',
+  },
+  'mesh.port': {
+    ...network,
+    error: 'hosts have UDP blocked',
+    means: 'UDP does not pass between it and other hosts of the mesh. As a warning, relays carry its traffic',
+  },
+  'mesh.path': { ...path, error: 'paths broken', means: 'two running hosts get no answer from each other' },
+  'mesh.mtu': {
+    ...path,
+    error: 'paths drop large packets',
+    means: 'small packets pass between the two hosts, and those of 1280 bytes do not',
+  },
+  'mesh.servers': {
+    ...path,
+    warning: 'paths of servers need a relay',
+    means: 'two servers reach each other only through a third host',
+  },
   'host.unreachable': {
+    coveredBy: ['mesh.host', 'mesh.port'],
     subject: 'host',
     list: 'cells',
     error: 'hosts cannot be reached',

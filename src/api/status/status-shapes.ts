@@ -79,6 +79,8 @@ export const statusSchema = z.object({
   leader: z.object({ server: z.string(), since: z.number(), raftTerm: z.number() }).optional(),
   servers: z.array(
     serverSchema.extend({
+      /** Only in a mesh: where its API answers from outside. Absent there: it is behind NAT. */
+      outerAddress: z.string().optional(),
       health: z.enum(['leader', 'follower', 'learner', 'unknown']),
       /**
        * `true`: its etcd answers, but is cut off from the others, so its vote does not count. `health` is then

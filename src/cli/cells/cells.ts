@@ -1,4 +1,5 @@
 /** `skep cells`: lists the hosts that run containers. */
+
 import { Command } from 'commander';
 import type { AwayCell } from '../../api/cells/cell-shapes.ts';
 import type { CellView } from '../../api/endpoints.ts';
@@ -8,6 +9,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { liveTable } from '../live-table.ts';
 import { allPages } from '../lookup.ts';
+import { isMesh, printPaths } from '../mesh/paths.ts';
 
 const manual = `
 CPU%, MEM% and DISK% show what the whole host uses now.
@@ -16,6 +18,7 @@ can give. Skep leaves a part of each host to the host itself. A cell that the se
 longer hear from is lost: Skep replaces its instances on other cells. It stays in the list
 until it is back, until 'skep cell forget', or for a week. A drained cell that is switched
 off also stays in the list. With -w, -o json and the like, cells that are away are missing.
+In a mesh, a second table shows the paths between the hosts. --no-headers leaves it out.
 
 Examples:
   $ skep cells
@@ -60,4 +63,5 @@ async function list(cli: Cli, nameOf: (view: CellView) => string): Promise<void>
   const nameOfRow = (row: CellView | AwayCell): string => ('presence' in row ? nameOf(row) : row.cellId);
   const rows = [...present, ...away].sort((a, b) => (nameOfRow(a) < nameOfRow(b) ? -1 : 1));
   await printListing(cli, { columns: cellRowColumns(now), rows, nameOf: nameOfRow, none });
+  if (isMesh(present)) await printPaths(cli);
 }

@@ -1,4 +1,5 @@
 /** `skep cell show`: shows one cell, its cordon or drain, and what runs on it. */
+
 import { Command } from 'commander';
 import type { DrainView } from '../../api/cells/cell-shapes.ts';
 import type { CellView } from '../../api/endpoints.ts';
@@ -12,6 +13,7 @@ import { formatAge, formatDuration } from '../core/format.ts';
 import { cellColumns } from '../core/rows.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { isMesh, printPaths } from '../mesh/paths.ts';
 import { rowLine } from './drain-progress.ts';
 
 const manual = `
@@ -37,6 +39,7 @@ async function show(cli: Cli, id: CellId): Promise<undefined> {
   if (isData(cli)) await printData(cli, { cell, drain });
   else if (cli.format === 'name') cli.print(id);
   else for (const line of cellLines(cell, drain, io.clock.now())) cli.print(line);
+  if (cell === undefined || isMesh([cell])) await printPaths(cli, [id]);
 }
 
 /** Undefined when the cell disappeared between the two requests. */
@@ -66,6 +69,7 @@ function cellLines(cell: CellView | undefined, drain: DrainView, now: number): s
       : columns.map((column) => [column.title, column.cell(cell)] as const);
   const { left, rows, spec, remainingMs } = drain;
   const overheadMb = cell?.presence.overheadMemoryMb ?? 0;
+  if (cell !== undefined && isMesh([cell])) facts.push(['IN THE MESH', cell.presence.address]);
   if (overheadMb > 0) facts.push(['OVERHEAD', `${formatMb(overheadMb)} for each container`]);
   if (cell !== undefined)
     facts.push(...offerFacts(cell).map(({ key, text }) => [key.toUpperCase(), text] as const));

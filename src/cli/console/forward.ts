@@ -1,5 +1,7 @@
 /** `skep forward`: makes ports of a service or an instance ports of this machine. */
+
 import { Command } from 'commander';
+import { addressFrom } from '../../api/mesh/server-addresses.ts';
 import { untilAborted } from '../../base/clock.ts';
 import { createClient } from '../../client/client.ts';
 import { type PortPair, parsePortPair, portPairForms } from '../../client/core/port-pair.ts';
@@ -87,8 +89,8 @@ async function allServers(cli: Cli): Promise<ForwardOptions['clients']> {
   const { client, io, signal } = cli;
   const servers = (await client.call('status', {}, { signal }).catch(() => undefined))?.servers ?? [];
   const addresses = servers
-    .map(({ apiAddress }) => apiAddress)
-    .filter((one) => one !== '' && one !== client.address);
+    .flatMap((one) => addressFrom(one, servers, 'socketPath' in cli.address) ?? [])
+    .filter((one) => one !== client.address);
   if (servers.length < 2) return () => [client];
   const pass = serverPass(cli, client);
   const { dial, clock, prove } = io;

@@ -169,7 +169,7 @@ const serverColumns = (now: number): Column<Server>[] => [
     cell: ({ health, isBehind, agentProblem }) =>
       `${isBehind === true ? 'cut off' : health}${agentProblem === undefined ? '' : ', agent away'}`,
   },
-  { title: 'ADDRESS', cell: ({ apiAddress }) => apiAddress },
+  { title: 'ADDRESS', cell: ({ apiAddress, outerAddress }) => outerAddress ?? apiAddress },
   { title: 'VERSION', cell: ({ version }) => version },
   {
     title: 'UP',

@@ -12,6 +12,7 @@ import { formatMb } from '../../base/core/text.ts';
 import { pullingWords } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { withPort } from '../../model/address.ts';
+import { outerOf } from '../../model/cell.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
 import { reservedDiskMb, reservedMb } from '../../model/resources.ts';
@@ -139,7 +140,7 @@ function instanceAddress(lrp: ActualLrp): string {
   const { netInfo } = lrp;
   return netInfo === undefined
     ? ''
-    : netInfo.ports.map((port) => withPort(netInfo.address, port.hostPort)).join(',');
+    : netInfo.ports.map((port) => withPort(outerOf(netInfo), port.hostPort)).join(',');
 }
 
 /** Why it is not as desired, or what happened last. */
@@ -196,7 +197,7 @@ export function cellColumns(now: number): Column<CellView>[] {
     used('CPU%', (usage) => usage.cpuPercent),
     used('MEM%', (usage) => usage.memoryPercent),
     used('DISK%', (usage) => usage.diskPercent),
-    { title: 'ADDRESS', cell: (v) => v.presence.address },
+    { title: 'ADDRESS', cell: (v) => outerOf(v.presence) },
     { title: 'OS/ARCH', wideOnly: true, cell: (v) => `${v.presence.os}/${v.presence.arch}` },
     { title: 'VERSION', wideOnly: true, cell: (v) => v.presence.version },
     { title: 'ENGINE', wideOnly: true, cell: (v) => v.presence.engine.name },

@@ -6,6 +6,7 @@ import { plural } from '../../base/core/text.ts';
 import { pullingWords } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { withPort } from '../../model/address.ts';
+import { outerOf } from '../../model/cell.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { escapeText } from '../core/escape.ts';
 
@@ -120,7 +121,9 @@ function afterCrash(lrp: ActualLrp): string {
 
 function address(lrp: ActualLrp): string {
   const port = lrp.netInfo?.ports[0];
-  return port === undefined ? '' : ` at ${withPort(escapeText(lrp.netInfo?.address ?? ''), port.hostPort)}`;
+  return port === undefined
+    ? ''
+    : ` at ${withPort(escapeText(lrp.netInfo ? outerOf(lrp.netInfo) : ''), port.hostPort)}`;
 }
 
 function failing(lrp: ActualLrp): string {

@@ -14,6 +14,7 @@ import { parseTarget, type Target } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findContainer, findTask } from '../lookup.ts';
+import { printPaths } from '../mesh/paths.ts';
 import { askStory, printStory } from './story.ts';
 
 interface Flags {
@@ -37,7 +38,8 @@ default is now.
 
 With NAME:PORT it follows a connection to a service: from the name to the instances that
 may answer, and says where it ends. With a route or a URL it follows a client: from the
-DNS over the edge hosts and the certificate to the instances.
+DNS over the edge hosts and the certificate to the instances. In a mesh, each answer
+about the present also shows the paths to the hosts.
 
 Examples:
   $ skep why hello
@@ -72,13 +74,21 @@ export function whyCommand(host: Host): Command {
         const guid = await findSubject(cli, target.name).catch((error: unknown) =>
           storyOfNow(cli, target, error),
         );
-        if (typeof guid !== 'string') return await printStory(cli, guid);
+        if (typeof guid !== 'string') {
+          await printStory(cli, guid);
+          if (guid.kind === 'cell') await printPaths(cli, [target.name]);
+          return undefined;
+        }
         const why = await cli.client.call('why', { params: { guid }, query }, { signal: cli.signal });
         if (isData(cli)) await printData(cli, why);
         else {
           const { clock, offsetMinutes } = cli.io;
           const now = clock.now();
           for (const line of whyLines(why, now, cli.paint, offsetMinutes(now))) cli.print(line);
+          const hosts = why.instances.flatMap(
+            ({ actual }) => (actual.netInfo?.outerAddress && actual.cellId) || [],
+          );
+          if (hosts.length > 0) await printPaths(cli, hosts);
         }
         return undefined;
       }),

@@ -2,10 +2,12 @@
  * Finds what `skep doctor` reports: about this host (even if its agent is down), about each server as it answers
  * itself, and about the cluster as one server sees it. If something does not answer, that is a finding, not an error.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostChecks } from '../../agent/core/host-doctor.ts';
 import type { CellView } from '../../api/endpoints.ts';
+import { addressFrom } from '../../api/mesh/server-addresses.ts';
 import { type Check, check } from '../../api/status/doctor-shapes.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -24,6 +26,7 @@ import { networkDoctor } from '../../daemon/router.ts';
 import { memberChecks, probeThisHost } from '../../daemon/server-doctor.ts';
 import { alertChecks } from '../alerts/doctor.ts';
 import { type Address, anotherServer, type Cli } from '../cli.ts';
+import { isMesh, pathChecks } from '../mesh/paths.ts';
 
 export interface CheckGroup {
   /** `this host`, `server host-b`, `cell host-c`, `cluster`. */
@@ -54,7 +57,7 @@ export async function examine(cli: Cli, configPath: string | undefined): Promise
   if (status !== undefined) offsets.push({ server: status.server, offsetMs, errorMs });
   for (const group of await Promise.all(
     (status?.servers ?? []).map((server) =>
-      serverGroup(cli, config, server, server.server === status?.server),
+      serverGroup(cli, config, server, status?.servers ?? [], server.server === status?.server),
     ),
   )) {
     groups.push({ name: group.name, checks: group.checks });
@@ -80,6 +83,8 @@ export async function examine(cli: Cli, configPath: string | undefined): Promise
   if (status !== undefined) {
     const checks = [...clusterChecks(factsOf(status, cells, offsets)), ...(await alertChecks(cli))];
     groups.push({ name: 'cluster', checks });
+    const paths = isMesh(cells) ? await pathChecks(cli) : [];
+    if (paths.length > 0) groups.push({ name: 'mesh', checks: paths });
   }
   const own = ownContext(cli);
   if (own.length > 0) groups.push({ name: 'your context', checks: own });
@@ -149,12 +154,23 @@ interface ServerGroup extends CheckGroup {
 async function serverGroup(
   cli: Cli,
   config: AgentConfig | undefined,
-  { server, apiAddress }: Status['servers'][number],
+  record: Status['servers'][number],
+  all: Status['servers'],
   isAsked: boolean,
 ): Promise<ServerGroup> {
   const { io, signal } = cli;
+  const { server } = record;
   const name = `server ${server}`;
-  if (apiAddress === '') return { name, checks: [unjoinedCheck(server)], offset: undefined };
+  if (record.apiAddress === '') return { name, checks: [unjoinedCheck(server)], offset: undefined };
+  const apiAddress = addressFrom(record, all, 'socketPath' in cli.address);
+  if (apiAddress === undefined) {
+    const value = 'it is behind NAT, so only a host of the cluster can ask about its etcd';
+    return {
+      name,
+      checks: [check('agent', 'unknown', value, 'run on a server: skep doctor')],
+      offset: undefined,
+    };
+  }
   try {
     const { dial, clock, prove } = io;
     const client: Client = createClient({ ...wayTo(cli, config, apiAddress, isAsked), dial, clock, prove });

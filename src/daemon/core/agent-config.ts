@@ -12,6 +12,7 @@ import { defaultPorts } from '../../model/defaults.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { ipAddress, ipAddressSchema, isLinkLocal } from '../../model/ip.ts';
 import { labelNameSchema } from '../../model/placement.ts';
+import { meshProblems, meshSettingsSchema } from '../mesh/core/settings.ts';
 
 const port = z
   .number()
@@ -250,6 +251,7 @@ export const agentConfigSchema = z.strictObject({
     .string()
     .regex(/^(unix:\/\/\/|tcp:\/\/)/, 'must begin with unix:/// or tcp://')
     .optional(),
+  mesh: meshSettingsSchema.optional(),
   cell: cellSchema.prefault({}),
   backups: backupsSchema.prefault({}),
   acme: acmeSchema.prefault({}),
@@ -341,7 +343,7 @@ function contradictions(config: AgentConfig): ConfigProblem[] {
   if (!config.server && config.etcdEndpoints.length > 0) {
     problems.push({ path: ['etcdEndpoints'], reason: 'is only for servers, and "server" is false' });
   }
-  return [...problems, ...outsideEtcdProblems(config)];
+  return [...problems, ...outsideEtcdProblems(config), ...meshProblems(config)];
 }
 
 /** Whoever reads or writes the store can do anything on every host: it is spoken to over TLS, or not over a network. */

@@ -2,7 +2,9 @@
  * The rules of the kernel as text for nft. One table has everything: `network.sh` adds the routes and addresses beside
  * it. docs/architecture.md says what they are for.
  */
+
 import { ipv4Halves, ipv4Range, ipv4RangeText } from '../../model/ipv4-range.ts';
+import { meshInterface } from '../../model/mesh.ts';
 import { isOfBinding } from './binding.ts';
 import type { Difference } from './elements.ts';
 import { namePort, nameServers } from './names.ts';
@@ -60,6 +62,8 @@ ${sets}
     ct direction reply accept
     iifname "skep-*" goto from-container
     ip saddr ${range} drop # a server would take it for a container
+    iifname "${meshInterface}" ip daddr != ${range} fib daddr type != local accept # a relay must not answer for a dead host
+    iifname != "${meshInterface}" ip saddr @cells fib saddr oifname "${meshInterface}" drop # forged: it has not come through the tunnel
     ip saddr @cells tcp dport ${alivePort} reject with tcp reset
     ip daddr ${range} goto refuse
     jump host-ports

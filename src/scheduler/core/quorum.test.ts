@@ -211,3 +211,33 @@ describe('replacement', () => {
     );
   });
 });
+
+describe('in a mesh', () => {
+  /** @param trips the direct paths, such as `{ 'h1 h2': 5 }` */
+  const meshOf = (endpoints: string, trips: Record<string, number>): QuorumInput['mesh'] => ({
+    hasEndpoint: (host) => endpoints.includes(host),
+    directMs: (a, b) => trips[[a, b].sort().join(' ')],
+  });
+  const hosts = [buildHost('h1', { serves: true }), ...['h2', 'h3', 'h4'].map((name) => buildHost(name))];
+  const all = { 'h1 h2': 5, 'h1 h3': 5, 'h1 h4': 5, 'h2 h3': 5, 'h2 h4': 5, 'h3 h4': 5 };
+
+  it.each([
+    ['one with an endpoint, even if it is farther', meshOf('h1 h4', { ...all, 'h1 h4': 90 }), 'h4'],
+    ['the nearest', meshOf('h1 h2 h3 h4', { ...all, 'h1 h2': 80, 'h1 h3': 45 }), 'h4'],
+    ['not one that is a little nearer', meshOf('h1', { ...all, 'h1 h3': 1 }), 'h2'],
+    ['one that has a partner', meshOf('h1', { 'h1 h2': 5, 'h1 h3': 5, 'h1 h4': 5, 'h3 h4': 5 }), 'h3'],
+    ['none when each two need a relay', meshOf('h1', { 'h1 h2': 5, 'h1 h3': 5, 'h1 h4': 5 }), undefined],
+    ['none that reaches the server through a relay', meshOf('h1', { 'h1 h2': 5, 'h2 h3': 5 }), undefined],
+  ])('takes %s', (_what, mesh, server) => {
+    expect(plan({ hosts, mesh }).change?.server).toBe(server);
+  });
+
+  it('replaces a lost server only by a host with a direct path to those that are left', () => {
+    const members = [buildMember('h1'), silent('h2'), buildMember('h3')];
+    const record = { ...emptyQuorum, silentSince: { h2: now - 11 * minute } };
+    const next = (trips: Record<string, number>) =>
+      plan({ hosts, members, record, mesh: meshOf('h1', trips) });
+    expect(next({ 'h1 h4': 5 }).change).toBeUndefined();
+    expect(next({ 'h1 h4': 5, 'h3 h4': 5 }).change).toMatchObject({ kind: 'remove', server: 'h2' });
+  });
+});

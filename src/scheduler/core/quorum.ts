@@ -8,7 +8,14 @@
 import type { BrainSettings } from '../../model/cell-spec.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Millis } from '../../model/ids.ts';
-import { automatic, majorityOf, type Quorum, type QuorumChange, withoutVoter } from '../../model/quorum.ts';
+import {
+  automatic,
+  type MeshLinks,
+  majorityOf,
+  type Quorum,
+  type QuorumChange,
+  withoutVoter,
+} from '../../model/quorum.ts';
 
 export interface MemberView {
   /** Its name. A learner that never started has only its peer URL. */
@@ -44,6 +51,8 @@ export interface QuorumInput {
   readonly hosts: readonly HostView[];
   readonly record: Quorum;
   readonly settings: QuorumSettings;
+  /** Absent: the cluster has no mesh. */
+  readonly mesh?: MeshLinks | undefined;
   readonly now: Millis;
 }
 
@@ -171,7 +180,7 @@ function aboutGrowth(voters: readonly MemberView[], input: QuorumInput): Step | 
     };
   }
   if (first === undefined || found.length < missing) {
-    const more = `${missing} more ${missing === 1 ? 'host' : 'hosts'} that can be a server`;
+    const more = `${missing} more ${missing === 1 ? 'host' : 'hosts'} that can be a server${input.mesh ? ' without a relay' : ''}`;
     return { text: `${voters.length} of ${wantedServers} servers: waiting for ${more}` };
   }
   const last = missing === 1 ? first : (second ?? first);
@@ -199,28 +208,56 @@ function heirs(
 ): { readonly found: readonly HostView[]; readonly awaited: Quorum['awaited'] } {
   const { awaited } = input.record;
   const all = candidates(input);
-  const former = all.filter(({ name }) => awaited?.servers.includes(name));
-  return former.length < missing ? { found: all, awaited } : { found: former, awaited: undefined };
+  const best = (some: readonly HostView[]) => (missing === 1 ? some : bestPair(some, input.mesh));
+  const former = best(all.filter(({ name }) => awaited?.servers.includes(name)));
+  return former.length < missing ? { found: best(all), awaited } : { found: former, awaited: undefined };
 }
 
-/** The best host first: from the zone with the fewest servers, then the one whose agent has run the longest. */
-function candidates({ hosts, members, record }: QuorumInput): HostView[] {
+/** Round trips that differ by less count as the same, so that jitter does not change the choice. */
+const nearMs = 20;
+
+/**
+ * The best host first: one with an endpoint, from the zone with the fewest servers, near the servers, and then the one
+ * whose agent has run the longest. In a mesh it needs a direct path to each server that answers.
+ */
+function candidates({ hosts, members, record, mesh }: QuorumInput): HostView[] {
   const servers = new Set(members.map(({ server }) => server));
   const perZone = new Map<string, number>();
   for (const { name, zone } of hosts) {
     if (servers.has(name)) perZone.set(zone, (perZone.get(zone) ?? 0) + 1);
   }
+  const living = members.filter(({ isReachable }) => isReachable);
+  const distance = ({ name }: HostView): number => {
+    const trips = living.map(({ server }) => (mesh ? (mesh.directMs(name, server) ?? Infinity) : 0));
+    return Math.floor(Math.max(0, ...trips) / nearMs);
+  };
+  const isHidden = ({ name }: HostView): number => Number(mesh?.hasEndpoint(name) === false);
   return hosts
-    .filter(({ name, canServe, serves, isCordoned }) => {
+    .filter((host) => {
+      const { name, canServe, serves, isCordoned } = host;
       const isFree = !servers.has(name) && !serves && record.passedOver[name] === undefined;
-      return canServe && !isCordoned && isFree;
+      return canServe && !isCordoned && isFree && distance(host) < Infinity;
     })
     .sort(
       (a, b) =>
+        isHidden(a) - isHidden(b) ||
         (perZone.get(a.zone) ?? 0) - (perZone.get(b.zone) ?? 0) ||
+        distance(a) - distance(b) ||
         a.registeredAt - b.registeredAt ||
         (a.name < b.name ? -1 : 1),
     );
+}
+
+/** The best two that also have a direct path to each other. Without such a pair, the best one alone. */
+function bestPair(all: readonly HostView[], mesh: MeshLinks | undefined): readonly HostView[] {
+  if (mesh === undefined) return all;
+  for (const first of all) {
+    const second = all.find(
+      ({ name }) => name !== first.name && mesh.directMs(first.name, name) !== undefined,
+    );
+    if (second !== undefined) return [first, second];
+  }
+  return all.slice(0, 1);
 }
 
 function formatMinutes(ms: number): string {

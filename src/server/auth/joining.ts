@@ -8,9 +8,11 @@ import { admit, checkRenewal, FailedJoins, renewalOf, rolesFor } from '../../api
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
-import { authoritiesKey, revokedKey } from '../../store/core/keys.ts';
+import { authoritiesKey, keyOf, revokedKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call, Handler, HandlerInput } from '../context.ts';
-import { journal, nounOf, write } from '../write.ts';
+import { meshTurn, placeInMesh } from '../mesh/admit.ts';
+import { meshListOf } from '../mesh/desk.ts';
+import { journal, nounOf, put, write } from '../write.ts';
 import { byOf, issueHost, makerOf } from './issue.ts';
 import { replacedPuts } from './leave.ts';
 import {
@@ -64,22 +66,39 @@ async function letIn(context: ApiContext, body: JoinBody, call: Call): Promise<I
   };
   // Before it signs anything. The write below decides again, because the records may have changed meanwhile.
   decide(records);
+  const place = placeInMesh(context, body);
+  const addresses = place ? [...new Set([place.address, ...body.addresses])] : body.addresses;
   const authorities = await readAuthorities(context, call.signal);
   const old = await allCertificates(context, call.signal);
-  const wanted = { ...body, roles: rolesFor[role], storeRequest: body.storeRequest, by: `token ${tokenId}` };
+  const wanted = {
+    ...body,
+    addresses,
+    roles: rolesFor[role],
+    storeRequest: body.storeRequest,
+    by: `token ${tokenId}`,
+  };
   const { answer, record } = await issueHost(context, maker, authorities, wanted);
   const message = `${name} joined as a ${role} with token ${tokenId}, certificate ${record.serial}`;
-  await write(context, call, keys, (found) => {
+  await write(context, call, place ? [...keys, meshTurn] : keys, (found) => {
     assertUnchanged(found[2], authorities);
     const used = decide(found);
+    // The certificates name the address.
+    if (placeInMesh(context, body)?.address !== place?.address)
+      throw new SkepError('Busy', 'another host joined at the same moment, and got this address');
+    const inMesh = place ? [put(keyOf('meshHost', { name }), place)] : [];
     const line = journal(context, call, { type: 'auth.join', subject: name, message });
     return {
-      puts: [...(used === undefined ? [] : [putJson(tokenKey(used.id), used)]), ...recordPuts(record), line],
+      puts: [
+        ...(used === undefined ? [] : [putJson(tokenKey(used.id), used)]),
+        ...recordPuts(record),
+        ...inMesh,
+        line,
+      ],
       deletes: expiredKeys(old, clock.now()),
       result: undefined,
     };
   });
-  return answer;
+  return place ? { ...answer, mesh: meshListOf(context.replica.state) } : answer;
 }
 
 /** Also writes the refusal to the journal. If that fails, the refusal still counts. */

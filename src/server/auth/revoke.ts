@@ -5,7 +5,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { type Authorities, type CertificateRecord, standingOf, userSchema } from '../../model/auth.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Put } from '../../store/bbs.ts';
-import { revokedKey, userPrefix } from '../../store/core/keys.ts';
+import { keyOf, revokedKey, userPrefix } from '../../store/core/keys.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { removeServer } from '../quorum/servers.ts';
 import { journal, put, write } from '../write.ts';
@@ -121,7 +121,7 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
     const endsHost = newest !== undefined && serials.includes(newest);
     return {
       puts: [...revocationPuts(context, call, found), line],
-      deletes: endsHost ? [key] : [],
+      deletes: endsHost ? [key, keyOf('meshHost', { name: first.name as CellId })] : [],
       result: undefined,
     };
   });

@@ -1,10 +1,12 @@
 /** Makes, lists and revokes join tokens. Only the first answer contains the secret. The store keeps its hash. */
+
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { formatToken, newTokenId, newTokenSecret } from '../../api/auth/joining.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type JoinToken, tokenSchema } from '../../model/auth.ts';
 import { tokenPrefix } from '../../store/core/keys.ts';
 import type { ApiContext, Handler } from '../context.ts';
+import { outerServers } from '../mesh/outer-addresses.ts';
 import { journal, write } from '../write.ts';
 import { byOf, makerOf } from './issue.ts';
 import { listRecords, putJson, readAuthorities, tokenKey } from './records.ts';
@@ -47,7 +49,11 @@ export const createToken: Handler<'createToken'> = async (context, { body }, cal
     result: undefined,
   }));
   const { secretHash: _hash, ...record } = token;
-  return { token: formatToken({ pin, id: token.id, secret }), record, servers: serversOf(context) };
+  return {
+    token: formatToken({ pin, id: token.id, secret }),
+    record,
+    servers: outerServers(context.replica.state),
+  };
 };
 
 const listTokens: Handler<'listTokens'> = async (context, _input, call) => {
@@ -68,7 +74,7 @@ const revokeToken: Handler<'revokeToken'> = async (context, { params: { id } }, 
   return { revision };
 };
 
-/** The API addresses of all servers. */
+/** The API addresses of all servers, for hosts of the cluster. */
 export function serversOf({ replica }: ApiContext): string[] {
   return [...replica.state.servers.values()].map(({ value }) => value.apiAddress).sort();
 }

@@ -2,6 +2,7 @@
  * Adds, lists and revokes users, and renews their certificates. The key of a user is made on the user's machine and
  * never leaves it.
  */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { type User, userSchema } from '../../model/auth.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -11,6 +12,7 @@ import type { StoredRecord } from '../../store/bbs.ts';
 import { authoritiesKey, revokedKey, userPrefix } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { currentState, type Handler, type HandlerInput } from '../context.ts';
+import { outerServers } from '../mesh/outer-addresses.ts';
 import { journal, write } from '../write.ts';
 import { byOf, issueCertificate, makerOf, personal } from './issue.ts';
 import {
@@ -25,7 +27,6 @@ import {
   userKey,
 } from './records.ts';
 import { isOfUser, revocationPuts } from './revoke.ts';
-import { serversOf } from './tokens.ts';
 
 function rolesOf({ role, console, application }: HandlerInput<'addUser'>['body']): Role[] {
   if (application === undefined) return console ? [role, 'console'] : [role];
@@ -85,7 +86,11 @@ const addUser: Handler<'addUser'> = async (context, { body }, call) => {
       result: undefined,
     };
   });
-  return personal(authorities, { certificate, record }, { servers: serversOf(context), renews: body.renews });
+  return personal(
+    authorities,
+    { certificate, record },
+    { servers: outerServers(context.replica.state), renews: body.renews },
+  );
 };
 
 const listUsers: Handler<'listUsers'> = async (context, _input, call) => {
@@ -167,7 +172,11 @@ const renewUser: Handler<'renewUser'> = async (context, { body }, call) => {
     };
   });
   const renews = user.renews === true;
-  return personal(authorities, { certificate, record }, { servers: serversOf(context), renews });
+  return personal(
+    authorities,
+    { certificate, record },
+    { servers: outerServers(context.replica.state), renews },
+  );
 };
 
 /** The record of the user. Hosts have none, and neither do passes (enter.ts). */

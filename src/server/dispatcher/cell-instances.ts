@@ -168,8 +168,8 @@ const changesReadiness = (before: ActualLrp, next: ActualLrp): boolean =>
   before.routable !== next.routable && next.retire === undefined && next.turnedAwayAt === undefined;
 
 function runsWhere(lrp: ActualLrp): string {
-  const { address = '', ports: [port] = [] } = lrp.netInfo ?? {};
-  const where = port === undefined ? '' : ` at ${withPort(address, port.hostPort)}`;
+  const { address = '', outerAddress = address, ports: [port] = [] } = lrp.netInfo ?? {};
+  const where = port === undefined ? '' : ` at ${withPort(outerAddress, port.hostPort)}`;
   return `running on ${lrp.cellId}${where}`;
 }
 

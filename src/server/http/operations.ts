@@ -25,6 +25,8 @@ import { domainHandlers } from '../lrps/domains.ts';
 import { instanceHandlers } from '../lrps/instances.ts';
 import { lrpHandlers } from '../lrps/lrps.ts';
 import { taskHandlers } from '../lrps/tasks.ts';
+import { meshHandlers } from '../mesh/handlers.ts';
+import { pathHandlers } from '../mesh/path-handlers.ts';
 import { metricHandlers } from '../metrics/history.ts';
 import { newerRecordHandlers } from '../quorum/newer-records.ts';
 import { serverHandlers } from '../quorum/servers.ts';
@@ -60,6 +62,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...alertHandlers,
   ...sinkHandlers,
   ...followHandlers,
+  ...meshHandlers,
   ...foreignHandlers,
   ...applicationHandlers,
   ...rehearsalHandlers,
@@ -72,6 +75,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...grantHandlers,
   ...brainHandlers,
   ...cellHandlers,
+  ...pathHandlers,
   ...drainHandlers,
   ...rebootHandlers,
   ...removalHandlers,

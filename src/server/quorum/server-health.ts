@@ -8,6 +8,7 @@ import { majorityOf } from '../../model/quorum.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Member, MemberStatus } from '../../store/members.ts';
 import type { ApiContext } from '../context.ts';
+import { outerApiOf } from '../mesh/outer-addresses.ts';
 
 /** A member that is cut off from the others needs a second to notice it. */
 const memberDeadlineMs = 2_000;
@@ -105,6 +106,10 @@ function serversOf(
 ): Status['servers'] {
   return [...[...state.servers.values()].map(({ value }) => value), ...unlisted]
     .map((value) => ({ ...value, ...healthOf(state, value, statuses), ...agents.get(value.server) }))
+    .map((one) => {
+      const outerAddress = outerApiOf(state, one);
+      return outerAddress === undefined ? one : { ...one, outerAddress };
+    })
     .sort((a, b) => (a.server < b.server ? -1 : 1));
 }
 

@@ -12,6 +12,7 @@ import { quorumKey, settingsKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Member, MemberStatus, Members } from '../../store/members.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { meshLinks } from '../mesh/path-handlers.ts';
 import { refuseLastHolder } from '../secrets/keyring.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 import { lossesNow, refuseAdding, refuseRemoving, refuseWhileChanging } from './core/quorum-refusals.ts';
@@ -41,7 +42,7 @@ const listServers: Handler<'listServers'> = async (context, _input, call) => {
     survives: lossesNow(seen.voters),
     auto: { isOn: autoServers, wanted: wantedServers, replaceAfterMs: serverReplaceAfterMs },
     quorum: quorumView(state.quorum?.value),
-    standby: standbyOf(state, seen.rows),
+    standby: standbyOf(context, state, seen.rows),
   };
 };
 
@@ -75,7 +76,7 @@ export async function removableServer(
   const row = rowNamed(server, rows);
   const settings = state.settings?.value ?? defaultBrainSettings;
   const isSurplus = voters.length > settings.wantedServers;
-  const isCovered = settings.autoServers && (isSurplus || heirOf(state, rows));
+  const isCovered = settings.autoServers && (isSurplus || heirOf(context, state, rows));
   refuseRemoving({ server, voters, isLearner: row.role === 'learner', force, isCovered });
   if (!force) await refuseLastHolder(context, server, call);
   return row;
@@ -192,12 +193,22 @@ function rowOf(
 }
 
 /** Hosts that are not servers, and whether they could be. */
-function standbyOf(state: ClusterState, rows: readonly ServerRow[]): Servers['standby'] {
+function standbyOf(
+  { mesh }: ApiContext,
+  state: ClusterState,
+  rows: readonly ServerRow[],
+): Servers['standby'] {
+  const links = meshLinks(state, mesh);
+  const whyFar = (host: string): string | undefined => {
+    const far =
+      links && rows.find((row) => row.isReachable && links.directMs(host, row.server) === undefined);
+    return far && `it has no good direct path to ${far.server}: skep mesh paths ${host}`;
+  };
   const servers = new Set(rows.map(({ server }) => server));
   const hosts = [...state.cells.values()].filter(({ value }) => !servers.has(value.cellId));
   return hosts
     .map(({ value: { cellId, serving } }) => {
-      const reason = whyNot(state, cellId, serving);
+      const reason = whyNot(state, cellId, serving) ?? whyFar(cellId);
       return { host: cellId, canServe: serving?.can === true, ...(reason === undefined ? {} : { reason }) };
     })
     .sort((a, b) => (a.host < b.host ? -1 : 1))
@@ -218,8 +229,8 @@ function whyNot(
   return state.quorum?.value.passedOver[host]?.why;
 }
 
-const heirOf = (state: ClusterState, rows: readonly ServerRow[]): boolean =>
-  standbyOf(state, rows).some(({ canServe, reason }) => canServe && reason === undefined);
+const heirOf = (context: ApiContext, state: ClusterState, rows: readonly ServerRow[]): boolean =>
+  standbyOf(context, state, rows).some(({ canServe, reason }) => canServe && reason === undefined);
 
 /** Stores the request. The leader carries it out and notes the result in `last`. */
 async function ask(

@@ -1,6 +1,8 @@
 /** Adds, lists and removes public addresses. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
+import { outerOf } from '../../model/cell.ts';
 import { publicAddressesMax, type WantedAddress } from '../../model/public-address.ts';
 import { defaultServiceRange } from '../../model/service.ts';
 import { edgeHosts } from '../../store/core/edge-hosts.ts';
@@ -76,7 +78,7 @@ const removeAddress: Handler<'removeAddress'> = async (context, { params: { addr
 function refuseTaken({ cells, servers, settings }: ClusterState, address: string): void {
   const owners = new Map<string, string>();
   for (const [name, { value }] of servers) owners.set(value.apiAddress.replace(/:\d+$/, ''), name);
-  for (const [name, { value }] of cells) owners.set(value.address, name);
+  for (const [name, { value }] of cells) owners.set(value.address, name).set(outerOf(value), name);
   const refusal = addressRefusal(address, settings?.value.serviceRange ?? defaultServiceRange, owners);
   const hint = 'choose a free address in the network of the edge hosts';
   if (refusal !== undefined) throw new SkepError('InvalidRequest', refusal, { hint });

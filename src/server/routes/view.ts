@@ -4,6 +4,7 @@ import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import type { EdgeView, RouteView, Traffic } from '../../api/routes/edge-routes.ts';
 import type { EdgeGap } from '../../api/routes/edge-shapes.ts';
 import { closes } from '../../api/status/in-force.ts';
+import { outerOf } from '../../model/cell.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -25,14 +26,19 @@ export const edgeNeeds =
 
 export function edgeView(state: ClusterState, reports: Reports = new Map()): EdgeView {
   const { hosts: named, proxyFrom = [], front } = state.edge.settings?.value ?? {};
-  const hosts = (named ?? edgeHosts(state)).map((cellId) => ({
+  const edges = (named ?? edgeHosts(state)).map((cellId) => ({
     cellId,
-    address: state.cells.get(cellId)?.value.address,
+    cell: state.cells.get(cellId)?.value,
+  }));
+  const hosts = edges.map(({ cellId, cell }) => ({
+    cellId,
+    address: cell && outerOf(cell),
     ...hostState(state, cellId, reports.get(cellId)),
   }));
   const { serviceRange } = state.settings?.value ?? defaultBrainSettings;
+  const sources = edges.flatMap(({ cell }) => (cell ? [cell.address, outerOf(cell)] : []));
   // On its own host, a request may come from the gateway of the container's network.
-  const trust = [...hosts.flatMap(({ address }) => address ?? []), `${addressAt(serviceRange, 32_768)}/17`];
+  const trust = [...new Set(sources), `${addressAt(serviceRange, 32_768)}/17`];
   const inFront = front && { front: { ...front, source: addressAt(serviceRange, 1) } };
   return { hosts, areServers: named === undefined, proxyFrom, ...inFront, trust, problem: whyNoEdge(state) };
 }

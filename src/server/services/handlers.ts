@@ -5,8 +5,10 @@ import { SkepError } from '../../base/core/errors.ts';
 import { serviceAddresses } from '../../model/cell.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
+import { edgeHosts } from '../../store/core/edge-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
+import { meshSteps } from '../mesh/path-handlers.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { recordsOf } from '../rows.ts';
 import { listeningOf, withConnections } from './connections.ts';
@@ -60,7 +62,7 @@ const traceConnection: Handler<'traceConnection'> = async (context, { query }, c
     else services.push(view);
   }
   const found = findService(dialled.name, { services, from: query.from });
-  return traceService(dialled, {
+  const traced = traceService(dialled, {
     listening:
       found && dialled.protocol === 'tcp'
         ? await listeningOf(context, found.service, call.signal)
@@ -74,6 +76,7 @@ const traceConnection: Handler<'traceConnection'> = async (context, { query }, c
     unreached: context.dispatcher.unreached?.(),
     troubles: new Map([...state.cells].map(([cell, { value }]) => [cell, value.troubles ?? []])),
   });
+  return { ...traced, steps: [...traced.steps, ...meshSteps(context, found?.service.instances ?? [])] };
 };
 
 const withoutAddresses = (state: ClusterState) =>
@@ -105,7 +108,10 @@ export async function traceInstances(
     withoutAddresses: withoutAddresses(state),
     unreached: context.dispatcher.unreached?.(),
   };
-  return instanceSteps(service, undefined, { port, protocol: 'tcp' }, facts);
+  return [
+    ...instanceSteps(service, undefined, { port, protocol: 'tcp' }, facts),
+    ...meshSteps(context, service.instances, edgeHosts(state)),
+  ];
 }
 
 export const serviceHandlers = { listServices, traceConnection };

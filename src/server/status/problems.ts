@@ -19,6 +19,7 @@ import {
   placementProblems,
   taskProblems,
 } from '../lrps/problems.ts';
+import { meshProblems } from '../mesh/path-handlers.ts';
 import { storeBackupProblems, storeFullProblems } from '../quorum/problems.ts';
 import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/server-health.ts';
 import { withoutCopies } from '../rehearsals/problems.ts';
@@ -35,7 +36,7 @@ export const findProblems = (context: ApiContext, state: ClusterState, health: S
   withoutCopies(state, (real) => allProblems(context, real, health, now));
 
 function allProblems(
-  { server, replica, figures, dispatcher, troubledHosts, monitor }: ApiContext,
+  { server, replica, figures, dispatcher, troubledHosts, monitor, mesh }: ApiContext,
   state: ClusterState,
   { servers, statuses, reason }: ServerHealth,
   now: Millis,
@@ -53,6 +54,7 @@ function allProblems(
       followed: followedLeader(statuses, servers),
       silentSince: state.quorum?.value.silentSince,
     }),
+    ...meshProblems(state, mesh),
     ...zoneProblems(state, now),
     ...loopbackProblems(state),
     ...addressProblems(state),

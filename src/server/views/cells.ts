@@ -5,7 +5,7 @@
 
 import type { HostFigures } from '../../api/cells/usage-shapes.ts';
 import type { RowHealth } from '../../api/lrps/row-health.ts';
-import type { CellPresence } from '../../model/cell.ts';
+import { type CellPresence, outerOf } from '../../model/cell.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
@@ -98,7 +98,7 @@ function usage(state: ClusterState, cellId: CellId): Values {
     memoryMb: presence.capacity.memoryMb,
     diskPercent: percent(used.diskMb, presence.capacity.diskMb),
     containersPercent: percent(used.containers, presence.capacity.containers),
-    address: clipText(presence.address),
+    address: clipText(outerOf(presence)),
     engine: clipText(presence.engine.name),
     version: clipText(presence.version),
     platform: clipText(`${presence.os}/${presence.arch}`),

@@ -7,6 +7,7 @@ import { instanceHealth, type RowHealth } from '../../api/lrps/row-health.ts';
 import { explainRefusal } from '../../api/status/why-instance.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { withPort } from '../../model/address.ts';
+import { outerOf } from '../../model/cell.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { RosterMember } from '../../model/roster.ts';
 import { isBound } from '../../model/trouble.ts';
@@ -62,7 +63,7 @@ function reasonOf(actual: ActualLrp): string {
 function portsOf({ netInfo }: ActualLrp): string {
   if (netInfo === undefined || netInfo.ports.length === 0) return '';
   const ports = netInfo.ports.map(({ containerPort, hostPort }) => `${hostPort}→${containerPort}`);
-  return clipText(withPort(netInfo.address, ports.join(',')));
+  return clipText(withPort(outerOf(netInfo), ports.join(',')));
 }
 
 /** What the brain remembers about a cell. A cell may have the name of something that every object has. */

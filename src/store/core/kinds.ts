@@ -14,6 +14,7 @@ import { followSchema } from '../../model/follow.ts';
 import { grantsSchema } from '../../model/grants.ts';
 import { imageWatchSchema } from '../../model/image-watch.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
+import { meshHostSchema } from '../../model/mesh.ts';
 import { publicAddressesSchema } from '../../model/public-address.ts';
 import { quorumSchema } from '../../model/quorum.ts';
 import { rebalanceSchema } from '../../model/rebalance.ts';
@@ -142,6 +143,7 @@ export const recordKinds = {
   alertState: { path: 'alert/state', schema: alertStateSchema, state: 'alertState' },
   follow: { path: 'follow/:name', schema: followSchema, state: 'follows', touches: 'follows' },
   sink: { path: 'sink/:name', schema: sinkSchema, state: 'sinks', touches: 'sinks' },
+  meshHost: { path: 'mesh/:name', schema: meshHostSchema, state: 'meshHosts', touches: 'mesh' },
   leader: { path: 'brain/leader', schema: leaderSchema, state: 'leader', touches: 'leader' },
   server: { path: 'server/:server', schema: serverSchema, state: 'servers', touches: 'servers' },
   /** A certificate that was revoked. */

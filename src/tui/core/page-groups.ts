@@ -17,6 +17,7 @@ export const lists: Group = [
   'drain',
   'update',
   'history',
+  'paths',
   'secrets',
   'alerts',
   'schedules',

@@ -33,6 +33,7 @@ export const pageKinds = [
   'drain',
   'update',
   'history',
+  'paths',
   'secrets',
   'alerts',
   'schedules',

@@ -63,6 +63,7 @@ function run(what: string, settings: Readonly<Record<string, string>> = {}): str
     systemctl() { echo "systemctl $*" >>"$WORK/systemctl"; [ "$1" != is-enabled ]; }
     end_process() { kill "$1"; }
     cluster_id() { :; }
+    has_mesh() { false; }
     . '${packaging}/install/services.sh'
     ${what}`;
   const env = { PATH: process.env['PATH'], ...variables };

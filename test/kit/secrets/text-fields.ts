@@ -47,6 +47,8 @@ export const shownFields = words({
     annotation service.name service.aliases service.publish.allowFrom service.egress.destinations routes.*
     sidecars.name sidecars.waitsFor sidecars.imageDigest resultFile watchImage.autoUpdate watchImage.timeZone`,
   update: 'zone message',
+  setMeshHost: 'publicKey address endpoint',
+  syncMesh: 'known report.trouble report.local report.peers.endpoint',
   cordonCell: 'reason',
   labelCell: 'set.* remove',
   drainCell: 'reason',
@@ -80,7 +82,7 @@ export const shownFields = words({
   importSecret: 'container secret',
   takeOverVolume: 'copies',
   joinServer: 'server peerUrl',
-  join: 'tokenId addresses request storeRequest',
+  join: 'tokenId addresses request storeRequest mesh.publicKey mesh.endpoint mesh.routes',
   renewCertificate: 'addresses request storeRequest',
   enter: 'request',
   addUser: 'request',

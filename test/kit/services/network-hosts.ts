@@ -16,7 +16,7 @@ const checkout = fileURLToPath(new URL('../../../', import.meta.url)).replace(/\
 /** Where the hosts have the program. */
 const installed = '/opt/skep';
 /** Other tests keep the same disk busy. If etcd waits for it for two seconds, the server refuses a change. */
-const hastyEtcd = '#!/bin/sh\nPATH=${PATH#/usr/local/sbin:} exec etcd "$@" --unsafe-no-fsync\n';
+export const hastyEtcd = '#!/bin/sh\nPATH=${PATH#/usr/local/sbin:} exec etcd "$@" --unsafe-no-fsync\n';
 
 export interface NetworkHosts extends HostCluster, Spots {
   readonly rig: Rig;

@@ -32,7 +32,7 @@ export interface Cluster {
 }
 
 /** What a service manager does at boot. */
-const bootHook = `#!/bin/sh
+export const bootHook = `#!/bin/sh
 mkdir -p /run/skep
 cd /
 echo $$ >/run/skep/agent.pid

@@ -33,6 +33,7 @@ const onSameHost: Readonly<Partial<Record<ProblemCode, readonly ProblemCode[]>>>
   'certificate.host': ['cell.lost'],
   'cell.draining': ['cell.lost', 'engine.down'],
   'engine.down': diskBroken,
+  'host.unreachable': ['mesh.port', 'mesh.path'],
   'disk.usage': ['disk.full', 'disk.filling'],
   'disk.filling': ['disk.full'],
   'disk.slow': diskBroken,

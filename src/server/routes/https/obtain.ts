@@ -5,6 +5,7 @@ import { nameProblem } from '../../../api/routes/acme-text.ts';
 import { dnsProviderSchema } from '../../../api/routes/dns-provider.ts';
 import { type CertificateMaker, type KeyPair, validityFrom } from '../../../base/certificates.ts';
 import { messageOf } from '../../../base/core/errors.ts';
+import { outerOf } from '../../../model/cell.ts';
 import { ipAddress } from '../../../model/ip.ts';
 import {
   dayMs,
@@ -155,7 +156,8 @@ async function checkName(
   { natAddresses, thumbprint = '' }: HttpsSettings,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const edges = edgeHosts(state).flatMap((cellId) => state.cells.get(cellId)?.value.address ?? []);
+  const cells = edgeHosts(state).flatMap((cellId) => state.cells.get(cellId)?.value ?? []);
+  const edges = cells.map(({ address }) => address);
   if (edges.length === 0) return 'no edge host is present to prove the name: skep routes';
   const addresses = (await acme.addresses(host)).flatMap((address) =>
     natAddresses.includes(address) ? edges : address,
@@ -163,5 +165,5 @@ async function checkName(
   const knocks = addresses
     .slice(0, knocksMax)
     .map((address) => acme.knock(address, host, thumbprint, signal));
-  return nameProblem(host, await Promise.all(knocks), edges);
+  return nameProblem(host, await Promise.all(knocks), [...edges, ...cells.map(outerOf)]);
 }

@@ -2,6 +2,7 @@
  * The commands that may be typed after `:`. The documentation of the commands comes from this table and from
  * actions.ts.
  */
+
 import type { ViewKind } from '../../../api/views/view-shapes.ts';
 import { type ActionId, actionIds, actions } from '../actions.ts';
 import { alertsCommand } from '../alerts/alerts-page.ts';
@@ -9,6 +10,7 @@ import { applicationsCommand } from '../applications/application-pages.ts';
 import { focusedPane } from '../consoles/workspace-model.ts';
 import { forwardCommands } from '../forwards/forward-pages.ts';
 import type { LogRequest } from '../log-request.ts';
+import { pathsCommand } from '../mesh/paths-page.ts';
 import type { Effect, Page } from '../page.ts';
 import type { ListRequest, PageFactories } from '../pages.ts';
 import { schedulesCommand } from '../schedules/schedule-pages.ts';
@@ -380,6 +382,7 @@ export const commands: readonly Command[] = [
   changeCommand('edit', ['edit'], 'lrp', (targets, pages) => pages.editDialog(only(targets))),
   ...updateCommands,
   ...forwardCommands,
+  pathsCommand,
   secretsCommand,
   alertsCommand,
   schedulesCommand,

@@ -3,6 +3,7 @@
 import { stateSeverity, type ViewColumn } from '../../../api/views/view-columns.ts';
 import { formatMb } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
+import { outerOf } from '../../../model/cell.ts';
 import { grouped } from '../columns-format.ts';
 import type { DrawContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
@@ -98,7 +99,7 @@ function factsOf({ cell, stats }: CellState): readonly string[] {
     `${grouped(cell.tasks)} ${cell.tasks === 1 ? 'task' : 'tasks'}`,
     `zone ${presence.zone}`,
     ...(load === undefined ? [] : [`load ${load.toFixed(1)}`]),
-    presence.address,
+    outerOf(presence),
     presence.engine.name,
     `agent ${presence.version}`,
   ];

@@ -5,6 +5,7 @@ import { offerFacts } from '../../../api/lrps/option-facts.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { formatMb } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
+import { outerOf } from '../../../model/cell.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
 import { requiredTagsOf, rootlessText } from '../../../model/rootless.ts';
 import { grouped } from '../columns-format.ts';
@@ -36,7 +37,11 @@ export function cellLines(cell: CellView, context: PageContext): readonly TextLi
     ...optional('volume drivers', presence.volumeDrivers.join(' ')),
     { key: 'platform', text: `${presence.os}/${presence.arch}, ${presence.engine.name}` },
     ...optional('runtimes', presence.runtimes.join(' ')),
-    { key: 'address', text: presence.address },
+    { key: 'address', text: outerOf(presence) },
+    ...optional(
+      'mesh',
+      presence.outerAddress ? `${presence.address}; its paths: ":paths ${presence.cellId}"` : '',
+    ),
     {
       key: 'agent',
       text: `version ${presence.version}, here since ${timeText(presence.registeredAt, context)}`,

@@ -6,6 +6,7 @@ import { endedSidecarsText } from '../../../api/lrps/sidecar-text.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { withPort } from '../../../model/address.ts';
+import { outerOf } from '../../../model/cell.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
 import type { PageContext } from '../page.ts';
 import { stateName } from '../subject.ts';
@@ -18,7 +19,7 @@ export function factLines(record: InstanceView, context: PageContext): readonly 
   const bad = state === 'CRASHED' || presence === 'SUSPECT';
   const word = presence === 'ORDINARY' ? stateName(state) : `${stateName(state)}, ${presence}`;
   const ports = netInfo?.ports.map(
-    ({ containerPort, hostPort }) => `${withPort(netInfo.address, hostPort)} to ${containerPort}`,
+    ({ containerPort, hostPort }) => `${withPort(outerOf(netInfo), hostPort)} to ${containerPort}`,
   );
   const lines: (TextLine | undefined)[] = [
     { key: 'state', text: `${word} since ${timeText(record.since, context)}`, role: bad ? 'bad' : 'strong' },

@@ -1,0 +1,137 @@
+# shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
+# What the mesh needs: WireGuard, and with systemd the units that raise its interface while no agent runs. Nothing here
+# touches an interface that is up, so an upgrade ends no session.
+
+MESH_UNIT=$(dirname "$UNIT")/skep-mesh.service
+WIREGUARD_UNIT=$(dirname "$UNIT")/skep-wireguard.service
+
+mesh_folder() { printf '%s/mesh' "$(data_folder)"; }
+
+# has_mesh: by the options, or by settings that somebody has written.
+has_mesh() { [ "$ROLE" != cli ] && { [ -n "$MESH" ] || grep -qs '^mesh:' "$CONFIG"; }; }
+
+is_member() { [ -f "$(data_folder)/pki/host.json" ]; }
+
+settle_mesh() {
+  MESH=${MESH:-$(chosen mesh)}
+  ENDPOINT=${ENDPOINT:-$(chosen endpoint)}
+  if [ "$ENDPOINT" = none ]; then ENDPOINT=; fi
+  MESH_RANGE=${MESH_RANGE:-$(chosen mesh-range)}
+}
+
+check_mesh() {
+  if [ -z "$MESH" ]; then
+    if [ -n "$ENDPOINT$MESH_RANGE" ]; then problem '--endpoint and --mesh-range are for a mesh' 'add --mesh'; fi
+  elif is_member && [ ! -f "$(data_folder)/pki/mesh.json" ]; then
+    problem 'this host is in a cluster without a mesh, which cannot get one later' \
+      'leave out --mesh, or found a new cluster with it, and move the applications there: docs/mesh.md'
+  elif is_member; then
+    check_mesh_range_stays
+  elif [ -n "$ADDRESS" ]; then
+    problem 'a host of a mesh gets its address from the cluster' 'leave out --advertise-addr, or write --endpoint in its place'
+  elif [ -n "$JOIN" ]; then
+    if [ -n "$MESH_RANGE" ]; then problem 'the host that founds the cluster chooses the range of the mesh' 'leave out --mesh-range'; fi
+  elif [ -z "$ENDPOINT" ]; then
+    problem 'the host that founds a mesh needs an endpoint' 'name the address at which the other hosts reach it: --endpoint ADDRESS'
+  else
+    check_mesh_range_is_free
+  fi
+}
+
+check_mesh_range_stays() {
+  if [ -n "$MESH_RANGE" ] && ! grep -qF "\"$MESH_RANGE\"" "$(data_folder)/pki/mesh.json"; then
+    problem 'the range of a mesh cannot change' 'leave out --mesh-range'
+  fi
+}
+
+# The agent asks the same, and a server does for a host that joins. A route shorter than /8 is the default route of a VPN.
+check_mesh_range_is_free() {
+  range=${MESH_RANGE:-198.18.0.0/16}
+  taken=$({ ip -4 route show table all root "$range" && ip -4 route show table all match "$range"; } 2>/dev/null |
+    grep -vE '^([a-z]+ )?(default|[0-9.]+/[0-7]) | dev skepwg | metric 7403' | head -n 1 | sed 's/ *$//') || taken=
+  if [ -n "$taken" ]; then
+    problem "the mesh needs $range, and this host already has the route $taken" 'choose another range, such as --mesh-range 10.213.0.0/16'
+  fi
+}
+
+mesh_settings() {
+  if [ -z "$MESH" ]; then return 0; fi
+  if [ -z "$ENDPOINT$MESH_RANGE" ]; then echo 'mesh: {}'; else echo 'mesh:'; fi
+  if [ -n "$ENDPOINT" ]; then printf '  endpoint: "%s"\n' "$ENDPOINT"; fi
+  if [ -n "$MESH_RANGE" ]; then printf '  range: %s\n' "$MESH_RANGE"; fi
+}
+
+# Only a try shows it: a container lists the modules of its host, and may load none.
+kernel_has_wireguard() {
+  if ip -d link show dev skepwg >"$WORK/link" 2>/dev/null; then
+    grep -q '^ *wireguard' "$WORK/link"
+  else
+    unshare --net ip link add skepwg type wireguard 2>/dev/null
+  fi
+}
+
+mesh_packages() {
+  if ! has_mesh; then return 0; fi
+  mesh_needs wg:wireguard-tools nft:nftables ip:iproute2
+  if kernel_has_wireguard; then return 0; fi
+  mesh_needs wireguard-go:wireguard-go
+  if [ ! -c /dev/net/tun ]; then
+    fail 'this kernel has no WireGuard, and wireguard-go needs /dev/net/tun, which is missing' \
+      'load the module (modprobe wireguard, or modprobe tun). In a container, ask its provider for the device'
+  fi
+}
+
+mesh_needs() {
+  try_packages 'the mesh does not work' "$@"
+  for pair in "$@"; do
+    if [ -z "$DRY_RUN" ] && ! have "${pair%:*}"; then fail "the mesh needs the command ${pair%:*}" "install it: apt-get install ${pair#*:}"; fi
+  done
+}
+
+mesh_units() {
+  if ! has_mesh; then return 0; fi
+  service_unit "$MESH_UNIT"
+  service_unit "$WIREGUARD_UNIT"
+  if ! systemctl is-enabled --quiet skep-mesh.service 2>/dev/null && change 'enable skep-mesh.service'; then
+    undo_by disable skep-mesh.service
+    quietly systemctl enable skep-mesh.service ||
+      fail 'skep-mesh.service could not be enabled' 'see why: systemctl enable skep-mesh' "$WORK/step.log"
+  fi
+}
+
+# mesh_cut_off FIELD: from the line with which the agent says that its tunnel reaches no server.
+mesh_cut_off() {
+  agent_log_since_start | grep -F '"msg":"mesh.cut_off"' | tail -n 1 | sed -nE 's/.*"'"$1"'":"([^"]*)".*/\1/p'
+}
+
+refuse_release_without_mesh() {
+  if has_mesh && [ ! -e "$RELEASE_PATH/packaging/mesh.sh" ]; then
+    fail "$RELEASE knows no mesh, and this host has no other way to its cluster" 'stay with this release, or install a newer one'
+  fi
+}
+
+remove_mesh() {
+  if [ "$INIT" = systemd ] && [ -e "$MESH_UNIT" ] && change "disable and remove $MESH_UNIT and $WIREGUARD_UNIT"; then
+    systemctl disable --now skep-mesh.service >/dev/null 2>&1 || true
+    systemctl stop skep-wireguard.service >/dev/null 2>&1 || true
+    for file in "$MESH_UNIT" "$WIREGUARD_UNIT"; do rm -f "$file" "$file.skep-before" "$file.skep-new"; done
+    systemctl daemon-reload
+  fi
+  if [ ! -s "$(mesh_folder)/interface" ] || ! change 'remove the interface and the rules of the mesh'; then return 0; fi
+  script=$HERE/packaging/mesh.sh
+  if [ ! -e "$script" ]; then script=$CURRENT/packaging/mesh.sh; fi
+  quietly sh "$script" "$(mesh_folder)" remove || note "a part of the mesh stays: $(tail -n 1 "$WORK/step.log")"
+  rm -f "$(mesh_folder)/interface"
+}
+
+mesh_firewall_note() {
+  if [ -z "$ENDPOINT" ]; then return 0; fi
+  api=$(port_setting api 0)
+  if have ufw && ufw status 2>/dev/null | grep -q '^Status: active'; then
+    note "ufw is active. Other hosts need: ufw allow 7403/udp && ufw allow $api/tcp"
+  elif have firewall-cmd && firewall-cmd --state >/dev/null 2>&1; then
+    note "firewalld is active. Other hosts need: firewall-cmd --permanent --add-port=7403/udp --add-port=$api/tcp && firewall-cmd --permanent --zone=trusted --add-interface=skepwg && firewall-cmd --reload"
+  elif have nft && nft list ruleset 2>/dev/null | grep -qE 'hook input.*policy drop'; then
+    note "nftables drops what comes in. Other hosts need these rules for input: udp dport 7403 accept; tcp dport $api accept; iifname skepwg accept"
+  fi
+}

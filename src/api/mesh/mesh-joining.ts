@@ -1,0 +1,78 @@
+/** Who gets into the mesh, and the refusals. Both sides of a join use them. */
+import { z } from 'zod';
+import { SkepError } from '../../base/core/errors.ts';
+import type { CellId } from '../../model/ids.ts';
+import { type MeshHost, meshEndpointSchema, meshKeySchema } from '../../model/mesh.ts';
+import { isHostAddress, nextAddress, routeInto } from '../../model/mesh-range.ts';
+import { meshHostsMax } from './mesh-report.ts';
+
+export const routesMax = 2_000;
+
+export const meshWishSchema = z.strictObject({
+  publicKey: meshKeySchema,
+  endpoint: meshEndpointSchema.optional(),
+  /** The ranges that the host routes already. */
+  routes: z.array(z.string().max(18)).max(routesMax),
+});
+export type MeshWish = z.infer<typeof meshWishSchema>;
+
+export const wayToMove =
+  'found a new cluster with `install.sh --mesh`, and move the applications there: docs/mesh.md';
+
+export const noMesh = (): SkepError =>
+  new SkepError('InvalidRequest', 'this cluster has no mesh, and a running cluster cannot get one', {
+    field: 'mesh',
+    hint: `go on without --mesh, or ${wayToMove}`,
+  });
+
+/** Throws when the mesh would take away addresses that the host uses. */
+export function checkRange(name: string, range: string, routes: readonly string[]): void {
+  const route = routeInto(range, routes);
+  if (route === undefined) return;
+  throw new SkepError('InvalidConfig', `${name} already routes ${route}, and the mesh needs ${range}`, {
+    field: 'mesh.range',
+    hint: 'remove that route (`ip route show table all`), or found the cluster with another --mesh-range',
+  });
+}
+
+/** Throws when another host has the key, the address or the endpoint. WireGuard would mix up the two. */
+export function checkClaim(host: MeshHost, all: readonly MeshHost[]): void {
+  const others = all.filter(({ name }) => name !== host.name);
+  const refuse = (field: 'publicKey' | 'address' | 'endpoint', what: string, hint: string): void => {
+    const other = others.find((one) => one[field] !== undefined && one[field] === host[field]);
+    if (other === undefined) return;
+    throw new SkepError('ResourceExists', `${host.name} has the same ${what} as ${other.name}`, {
+      field: 'mesh',
+      hint: `${hint}. If ${other.name} is gone for good: skep cert revoke ${other.name}`,
+    });
+  };
+  refuse(
+    'publicKey',
+    'WireGuard key',
+    `one is probably a copy of the other. On ${host.name}, delete pki/mesh.key in the data directory, and start the agent again`,
+  );
+  refuse('endpoint', `endpoint ${host.endpoint}`, 'give each host its own address or port with --endpoint');
+  refuse('address', `address ${host.address}`, `let ${host.name} join again`);
+  if (isHostAddress(host.range, host.address)) return;
+  throw new SkepError('InvalidRequest', `${host.address} is not an address for a host in ${host.range}`, {
+    field: 'address',
+    hint: `let ${host.name} join again`,
+  });
+}
+
+/** The record of a host that joins. It keeps its address when it asks again. Throws the refusal. */
+export function admitToMesh(name: CellId, wish: MeshWish, range: string, all: readonly MeshHost[]): MeshHost {
+  checkRange(name, range, wish.routes);
+  const taken = all.map(({ address }) => address);
+  const free = all.length < meshHostsMax ? nextAddress(range, taken) : undefined;
+  const address = all.find((one) => one.name === name)?.address ?? free;
+  if (address === undefined) {
+    throw new SkepError('InvalidRequest', `the mesh ${range} has no room for another host`, {
+      hint: 'revoke hosts that are gone: skep cert revoke NAME',
+    });
+  }
+  const { publicKey, endpoint } = wish;
+  const host: MeshHost = { v: 1, name, publicKey, address, range, ...(endpoint && { endpoint }) };
+  checkClaim(host, all);
+  return host;
+}

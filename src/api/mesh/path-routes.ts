@@ -1,0 +1,38 @@
+/** The paths between the hosts of the mesh, as operators see them. */
+import { z } from 'zod';
+import { paths } from '../paths.ts';
+
+const meshPathSchema = z.object({
+  /** The two hosts, in the order of their names. */
+  hosts: z.tuple([z.string(), z.string()]),
+  /** `unknown`: neither host has reported on it lately. */
+  state: z.enum(['direct', 'relayed', 'broken', 'unknown']),
+  /** The host that relays. */
+  via: z.string().optional(),
+  roundTripMs: z.number().optional(),
+  /** Since the last handshake of the two hosts with each other. Absent: there was none. */
+  handshakeAgeMs: z.number().optional(),
+  /** The largest packet that passes, in bytes. Absent: not measured. */
+  largestPacket: z.number().int().optional(),
+  /** What is wrong with it, and what to do. */
+  fault: z.object({ text: z.string(), hint: z.string() }).optional(),
+});
+export type MeshPath = z.infer<typeof meshPathSchema>;
+
+const meshHostViewSchema = z.object({
+  name: z.string(),
+  /** Its address in the mesh. */
+  address: z.string(),
+  /** Absent: it is behind NAT. */
+  endpoint: z.string().optional(),
+  /** `kernel` or `wireguard-go`. Absent: it has not reported lately, or its interface is down. */
+  driver: z.string().optional(),
+});
+
+export const pathRoutes = {
+  /** The hosts of the mesh and the path between each two. Both lists are empty in a cluster without a mesh. */
+  listPaths: {
+    ...paths.listPaths,
+    response: z.object({ hosts: z.array(meshHostViewSchema), rows: z.array(meshPathSchema) }),
+  },
+} as const;

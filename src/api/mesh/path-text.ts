@@ -1,0 +1,50 @@
+/** A path of the mesh in words, for commands, the doctor and the terminal UI. */
+import { spanOf } from '../../base/core/words.ts';
+import { meshMtu } from '../../model/mesh.ts';
+import type { MeshPath } from './path-routes.ts';
+
+export const noMeshText = 'This cluster has no mesh: its hosts reach each other directly.';
+
+export const pathName = ({ hosts }: MeshPath): string => hosts.join(' - ');
+
+export const wayText = ({ state, via }: MeshPath): string =>
+  state === 'relayed' ? `relayed by ${via}` : state;
+
+export function roundTripText({ roundTripMs: ms }: MeshPath): string {
+  if (ms === undefined) return '';
+  return ms < 1 ? '<1 ms' : `${Math.round(ms)} ms`;
+}
+
+export function handshakeText({ handshakeAgeMs: ms, state }: MeshPath): string {
+  if (ms !== undefined) return `${spanOf(ms)} ago`;
+  return state === 'unknown' ? '' : 'never';
+}
+
+export const isNarrow = ({ largestPacket = meshMtu }: MeshPath): boolean => largestPacket < meshMtu;
+
+export function pathSeverity(path: MeshPath): 'ok' | 'warn' | 'bad' {
+  if (path.state === 'broken' || isNarrow(path)) return 'bad';
+  return path.fault !== undefined || path.state === 'unknown' ? 'warn' : 'ok';
+}
+
+/** `h1 - h3: direct, 61 ms, last handshake 40s ago`. */
+export function pathText(path: MeshPath): string {
+  const handshake = path.handshakeAgeMs === undefined ? '' : `last handshake ${handshakeText(path)}`;
+  const facts = [wayText(path), roundTripText(path), handshake].filter((fact) => fact !== '');
+  return `${pathName(path)}: ${facts.join(', ')}${path.fault ? `; ${path.fault.text}` : ''}`;
+}
+
+/** A page shows so many, besides those that need a look. Six hosts have 15. */
+const shownMax = 15;
+
+/** All paths of a small mesh. Of a large one, the worst. */
+export function fewPaths(all: readonly MeshPath[]): { shown: readonly MeshPath[]; more: number } {
+  if (all.length <= shownMax) return { shown: all, more: 0 };
+  const rank = (path: MeshPath): number =>
+    ({ bad: 0, warn: 1, ok: path.state === 'relayed' ? 2 : 3 })[pathSeverity(path)];
+  const worst = all.toSorted((a, b) => rank(a) - rank(b) || (b.roundTripMs ?? 0) - (a.roundTripMs ?? 0));
+  return { shown: worst.slice(0, shownMax), more: all.length - shownMax };
+}
+
+export const morePathsText = (more: number): string =>
+  `${more} more paths are no worse than these: skep mesh paths`;

@@ -1,0 +1,22 @@
+/** `skep mesh`: the encrypted network between the hosts. */
+import { meshPathsCommand } from './paths.ts';
+import { Command } from 'commander';
+import type { Host } from '../io.ts';
+import { rekeyCommand } from './rekey.ts';
+
+const manual = `
+A cluster has a mesh when its first host was installed with --mesh.
+
+Examples:
+  $ skep mesh paths
+  $ skep mesh rekey office-1`;
+
+export function meshCommand(host: Host): Command {
+  return new Command('mesh')
+    .summary('the encrypted network between hosts')
+    .description('Looks after the WireGuard network between the hosts.')
+    .usage('COMMAND [OPTIONS]')
+    .addCommand(meshPathsCommand(host))
+    .addCommand(rekeyCommand(host))
+    .addHelpText('after', manual);
+}

@@ -1,0 +1,118 @@
+/** `skep mesh paths`, and the same paths below what other commands print. */
+
+import { Command } from 'commander';
+import type { CellView } from '../../api/endpoints.ts';
+import type { MeshPath } from '../../api/mesh/path-routes.ts';
+import {
+  fewPaths,
+  handshakeText,
+  morePathsText,
+  noMeshText,
+  pathName,
+  pathSeverity,
+  pathText,
+  roundTripText,
+  wayText,
+} from '../../api/mesh/path-text.ts';
+import { type Check, check } from '../../api/status/doctor-shapes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import type { Column } from '../core/table.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+
+const manual = `
+Two hosts talk directly where they can. Otherwise a host with an endpoint relays. HANDSHAKE is
+the last one of the two hosts with each other. MTU is the largest packet that has passed, and
+must be 1280. Each host measures its paths itself, and reports at least every 10 s.
+
+The exit status is 1 when a path is broken or its MTU is too small.
+
+Examples:
+  $ skep mesh paths
+  $ skep mesh paths office`;
+
+const columns: readonly Column<MeshPath>[] = [
+  { title: 'PATH', cell: pathName },
+  { title: 'WAY', cell: wayText },
+  { title: 'ROUND TRIP', align: 'right', cell: roundTripText },
+  { title: 'HANDSHAKE', align: 'right', cell: handshakeText },
+  { title: 'MTU', align: 'right', cell: ({ largestPacket }) => String(largestPacket ?? '') },
+  { title: 'WHY', cell: ({ fault }) => fault?.text ?? '' },
+];
+
+export const isMesh = (cells: readonly CellView[]): boolean =>
+  cells.some(({ presence }) => presence.outerAddress !== undefined);
+
+const askPaths = ({ client, signal }: Cli) => client.call('listPaths', {}, { signal });
+
+export function meshPathsCommand(host: Host): Command {
+  const command = new Command('paths')
+    .summary('show how each two hosts reach each other')
+    .description('Shows the hosts of the mesh, and the path between each two.')
+    .argument('[host]', 'only the paths of this HOST')
+    .addHelpText('after', manual)
+    .action((name: string | undefined) => runCli(host, command, (cli) => list(cli, name)));
+  return withGlobals(command);
+}
+
+async function list(cli: Cli, name: string | undefined): Promise<number> {
+  const all = await askPaths(cli);
+  const hosts = all.hosts.filter((one) => one.name === (name ?? one.name));
+  if (name !== undefined && hosts.length === 0 && all.hosts.length > 0) {
+    const hint = 'see all hosts: skep mesh paths';
+    throw new SkepError('ResourceNotFound', `the mesh has no host ${name}`, { hint });
+  }
+  const rows = all.rows.filter((path) => name === undefined || path.hosts.includes(name));
+  if (isData(cli)) await printData(cli, { hosts, rows });
+  else if (hosts.length === 0) cli.note(noMeshText);
+  else {
+    if (isForPeople(cli)) {
+      const facts: Column<(typeof hosts)[number]>[] = [
+        { title: 'HOST', cell: (one) => one.name },
+        { title: 'MESH ADDRESS', cell: (one) => one.address },
+        { title: 'ENDPOINT', cell: (one) => one.endpoint ?? 'behind NAT' },
+        { title: 'WIREGUARD', cell: (one) => one.driver ?? '' },
+      ];
+      await printListing(cli, { columns: facts, rows: hosts, nameOf: (one) => one.name, none: '' });
+      cli.print('');
+    }
+    await printTable(cli, rows);
+  }
+  return rows.some((path) => pathSeverity(path) === 'bad') ? 1 : 0;
+}
+
+/** A script that cuts columns expects one table. */
+const isForPeople = ({ format, flags }: Cli): boolean =>
+  (format === 'table' || format === 'wide') && flags.headers;
+
+async function printTable(cli: Cli, rows: readonly MeshPath[]): Promise<void> {
+  const none = 'The mesh has only one host.';
+  await printListing(cli, { columns, rows, nameOf: ({ hosts }) => hosts.join(':'), none });
+  if (!isForPeople(cli)) return;
+  for (const hint of new Set(rows.flatMap(({ fault }) => fault?.hint ?? [])))
+    cli.print(`${cli.paint('cyan', 'Try:')} ${escapeText(hint)}`);
+}
+
+/** Adds the paths of some hosts, or of all, to a page. The page is worth having without them. */
+export async function printPaths(cli: Cli, of?: readonly string[]): Promise<void> {
+  if (!isForPeople(cli)) return;
+  const { rows = [] } = (await askPaths(cli).catch(() => undefined)) ?? {};
+  const { shown, more } = fewPaths(
+    rows.filter(({ hosts }) => of?.some((one) => hosts.includes(one)) ?? true),
+  );
+  if (shown.length === 0) return;
+  cli.print('');
+  await printTable(cli, shown);
+  if (more > 0) cli.print(morePathsText(more));
+}
+
+/** Empty without a mesh, and when the server is older. */
+export async function pathChecks(cli: Cli): Promise<Check[]> {
+  const { shown, more } = fewPaths((await askPaths(cli).catch(() => undefined))?.rows ?? []);
+  return [
+    ...shown.map((path) => check('mesh.path', pathSeverity(path), pathText(path), path.fault?.hint)),
+    ...(more === 0 ? [] : [check('mesh.more', 'ok', morePathsText(more))]),
+  ];
+}

@@ -1,0 +1,56 @@
+/** `skep mesh rekey`: lets a host replace its WireGuard key. */
+import { Command, Option } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
+import type { CellId } from '../../model/ids.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { formatDuration } from '../core/format.ts';
+import { parseDurationMs } from '../core/quantity.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+
+const manual = `
+The host makes the key itself, and only its public half leaves it. Connections stay open.
+If somebody else may have the host's disk, revoke the host: skep cert revoke HOST.
+
+Examples:
+  $ skep mesh rekey office-1`;
+
+const lookEveryMs = 250;
+
+export function rekeyCommand(host: Host): Command {
+  const command = new Command('rekey')
+    .summary("replace a host's WireGuard key")
+    .description('Lets a host make a new WireGuard key, and waits until the cluster has it.')
+    .argument('<host>', 'a host of the mesh')
+    .addOption(
+      new Option('--timeout <time>', 'how long to wait')
+        .argParser((text) => parseDurationMs('--timeout', text))
+        .default(30_000, '30s'),
+    )
+    .addHelpText('after', manual)
+    .action((name: CellId, { timeout }: { readonly timeout: number }) =>
+      runCli(host, command, (cli) => rekey(cli, name, timeout)),
+    );
+  return withGlobals(command);
+}
+
+async function rekey(cli: Cli, name: CellId, timeoutMs: number): Promise<undefined> {
+  const { client, signal } = cli;
+  const { clock } = cli.io;
+  await client.call('rekeyMeshHost', { params: { name } }, { signal });
+  for (const until = clock.monotonic() + timeoutMs; clock.monotonic() < until; ) {
+    const { rows } = await client.call('listMeshHosts', {}, { signal });
+    const host = rows.find((one) => one.name === name);
+    if (host === undefined) throw new SkepError('ResourceNotFound', `${name} has left the mesh meanwhile`);
+    if (host.needsNewKey !== true) {
+      if (isData(cli)) await printData(cli, host);
+      cli.note(escapeText(`${name} has a new key: ${host.publicKey}`));
+      return;
+    }
+    await clock.sleep(lookEveryMs, signal);
+  }
+  throw new SkepError('Timeout', `${name} still has its old key after ${formatDuration(timeoutMs)}`, {
+    hint: "it changes the key as soon as its agent reaches a server's outer address: skep doctor",
+  });
+}

@@ -1,0 +1,62 @@
+/** The settings of the mesh. The comment above a field is its description in docs/reference/settings.md. */
+import { z } from 'zod';
+import { networkRange } from '../../../model/ip.ts';
+import { ipv4Overlaps, ipv4Range, ipv4RangeText } from '../../../model/ipv4-range.ts';
+import { defaultMeshPort, defaultMeshRange } from '../../../model/mesh.ts';
+import { endpointOf } from '../../../model/mesh-range.ts';
+import { defaultServiceRange } from '../../../model/service.ts';
+
+function isUsable(text: string): boolean {
+  if (networkRange(text) !== text) return false;
+  const range = ipv4Range(text);
+  return ipv4RangeText(range) === text && range.bits >= 8 && range.bits <= 24;
+}
+
+const reserved = [defaultServiceRange, '0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/3'];
+
+export const meshSettingsSchema = z.strictObject({
+  /** IP address at which other hosts reach this one, with a UDP port if a router forwards another one. Without it the host is behind NAT. */
+  endpoint: z
+    .string()
+    .refine(
+      (text) => endpointOf(text, defaultMeshPort) !== undefined,
+      'must be an IP address that other hosts can reach, such as 203.0.113.5 or 203.0.113.5:7403',
+    )
+    .optional(),
+  /** UDP port of WireGuard on this host. */
+  port: z
+    .number()
+    .int()
+    .min(1, 'must be 1 to 65535')
+    .max(65_535, 'must be 1 to 65535')
+    .default(defaultMeshPort),
+  /** The hosts get their addresses from this range. It counts only on the host that founds the cluster. */
+  range: z
+    .string()
+    .refine(isUsable, { message: 'must be a range from /8 to /24, such as 10.213.0.0/16', abort: true })
+    .refine(
+      (text) => !reserved.some((one) => ipv4Overlaps(ipv4Range(one), ipv4Range(text))),
+      `must not overlap the addresses of services (${defaultServiceRange}), or those for loopback, links and multicast`,
+    )
+    .default(defaultMeshRange),
+});
+
+interface Settings {
+  readonly mesh?: unknown;
+  readonly address: string;
+  readonly insecure: boolean;
+  readonly etcdEndpoints: readonly string[];
+}
+
+/** Settings that do not go with a mesh. */
+export function meshProblems({ mesh, address, insecure, etcdEndpoints }: Settings) {
+  if (mesh === undefined) return [];
+  const all = [
+    [address !== '127.0.0.1', 'address', 'the host gets its address from the cluster'],
+    [insecure, 'insecure', 'hosts prove with their certificates whose key they register'],
+    [etcdEndpoints.length > 0, 'etcdEndpoints', 'hosts get their addresses when they join a server'],
+  ] as const;
+  return all
+    .filter(([isSet]) => isSet)
+    .map(([, name, why]) => ({ path: [name], reason: `does not go with "mesh": ${why}` }));
+}

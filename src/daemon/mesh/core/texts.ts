@@ -1,0 +1,133 @@
+/** The files that packaging/mesh.sh loads, and what it prints. Every value in them has passed a schema. */
+import { ipv4Range } from '../../../model/ipv4-range.ts';
+import { type MeshHost, meshEndpointSchema, meshInterface, meshMtu } from '../../../model/mesh.ts';
+import { twinAddress } from '../../../model/mesh-range.ts';
+
+/** The place of this host in the mesh. It never changes. */
+export interface MeshPlace {
+  readonly address: string;
+  readonly range: string;
+}
+
+/** Hosts ask this TCP port of each other, and the kernel answers with a reset. The router asks the same one. */
+export const probePort = 7454;
+
+/** Routers forget a quiet connection after 30 s. */
+const keepaliveSeconds = 15;
+
+export interface Peer {
+  readonly host: MeshHost;
+  readonly via?: string | undefined;
+  readonly endpoint?: string | undefined;
+}
+
+/** The sources that a peer may use, which are also what is sent to it. */
+export function allowedOf({ host, via }: Peer, all: readonly Peer[]): string[] {
+  const relayed = all.filter((one) => one.via === host.name).map((one) => one.host.address);
+  const own = via === undefined ? [host.address] : [];
+  return [twinAddress(host.range, host.address), ...own, ...relayed].map((one) => `${one}/32`).sort();
+}
+
+/** For `wg syncconf`. The script adds the private key. */
+export function peersText(port: number, peers: readonly Peer[]): string {
+  const lines = peers.flatMap((peer) => [
+    `\n[Peer] # ${peer.host.name}`,
+    `PublicKey = ${peer.host.publicKey}`,
+    `AllowedIPs = ${allowedOf(peer, peers).join(', ')}`,
+    `PersistentKeepalive = ${keepaliveSeconds}`,
+    ...(peer.endpoint === undefined ? [] : [`Endpoint = ${peer.endpoint}`]),
+  ]);
+  return `${[`ListenPort = ${port}`, ...lines].join('\n')}\n`;
+}
+
+/** Each address has its own half of the range, so a probe of a twin also comes from a twin. */
+export function interfaceText({ address, range }: MeshPlace, tcpPorts: readonly number[]): string {
+  const bits = ipv4Range(range).bits + 1;
+  return `${address}/${bits} ${twinAddress(range, address)}/${bits} ${range} ${meshMtu} ${tcpPorts.join(',')}\n`;
+}
+
+/** A table of its own, because a host without services has no other. */
+export function rulesText(range: string): string {
+  const inside = `{ "${meshInterface}", "lo" }`;
+  return `table ip skep-mesh
+delete table ip skep-mesh
+table ip skep-mesh {
+  chain arriving {
+    type filter hook prerouting priority raw
+    iifname "${meshInterface}" goto from-tunnel
+    iifname "lo" accept
+    ip saddr ${range} drop # a forged source
+    ip daddr ${range} goto to-tunnel
+  }
+  chain from-tunnel {
+    ip daddr != ${range} drop # a peer gets no way into this host's networks
+    fib daddr type != local notrack # this host only relays it
+  }
+  chain to-tunnel {
+${['skep-*', 'docker*', 'br-*', 'podman*', 'cni-*'].map((bridge) => `    iifname "${bridge}" accept`).join('\n')}
+    drop # a neighbour that uses this host as its router
+  }
+  chain probes {
+    type filter hook input priority filter - 10
+    iifname "${meshInterface}" tcp dport ${probePort} reject with tcp reset
+  }
+  chain leaving {
+    type filter hook postrouting priority filter
+    oifname "${meshInterface}" icmp type redirect drop
+    ip daddr ${range} oifname != ${inside} drop # never in clear, also without the interface
+  }
+}
+`;
+}
+
+export interface DevicePeer {
+  readonly endpoint: string | undefined;
+  readonly allowed: readonly string[];
+  /** In milliseconds since 1970. */
+  readonly handshakeAt: number | undefined;
+}
+
+export interface DeviceState {
+  readonly driver: 'kernel' | 'wireguard-go';
+  readonly publicKey: string;
+  readonly port: number;
+  /** By public key. */
+  readonly peers: ReadonlyMap<string, DevicePeer>;
+}
+
+/** Reads the output of `mesh.sh FOLDER show`: the driver, then `wg show … dump` without the private key. */
+export function parseDevice(text: string): DeviceState {
+  const [driver, own = '', ...lines] = text.trim().split('\n');
+  const [publicKey = '', port] = own.split('\t');
+  const peers = lines.map((line): [string, DevicePeer] => {
+    const [key = '', , endpoint, allowed = '', handshake] = line.split('\t');
+    return [
+      key,
+      {
+        endpoint: meshEndpointSchema.safeParse(endpoint).data,
+        allowed: allowed.split(',').sort(),
+        handshakeAt: Number(handshake) * 1_000 || undefined,
+      },
+    ];
+  });
+  return {
+    driver: driver === 'kernel' ? driver : 'wireguard-go',
+    publicKey,
+    port: Number(port),
+    peers: new Map(peers),
+  };
+}
+
+/** Whether the interface has this key, this port, and exactly these peers. */
+export function isInForce(
+  device: DeviceState,
+  { publicKey, port, peers }: { publicKey: string; port: number; peers: readonly Peer[] },
+): boolean {
+  if (device.publicKey !== publicKey || device.port !== port || device.peers.size !== peers.length)
+    return false;
+  return peers.every((peer) => {
+    const found = device.peers.get(peer.host.publicKey);
+    const isAimed = peer.endpoint === undefined || found?.endpoint === peer.endpoint;
+    return isAimed && found?.allowed.join() === allowedOf(peer, peers).join();
+  });
+}

@@ -1,0 +1,136 @@
+/** How a host gets its place in the mesh: it founds the mesh, joins it, or restores its cluster. */
+import { checkRange, type MeshWish, wayToMove } from '../../api/mesh/mesh-joining.ts';
+import type { MeshList } from '../../api/mesh/mesh-list.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { withPort } from '../../model/address.ts';
+import type { MeshHost } from '../../model/mesh.ts';
+import { endpointOf, nextAddress } from '../../model/mesh-range.ts';
+import type { AgentConfig } from '../core/agent-config.ts';
+import { PkiFolder } from '../pki-files.ts';
+import { otherServers } from '../serving-file.ts';
+import { interfaceText, type MeshPlace, peersText, rulesText } from './core/texts.ts';
+import { hostRoutes, meshDevice } from './device.ts';
+import { MeshFiles } from './files.ts';
+
+export const ownEndpoint = ({ mesh }: AgentConfig): string | undefined =>
+  mesh?.endpoint === undefined ? undefined : endpointOf(mesh.endpoint, mesh.port);
+
+/** Throws when the settings and the data directory disagree about the mesh. Gives a founder its place. */
+export async function prepareMesh(config: AgentConfig): Promise<void> {
+  const { mesh, name, dataDir } = config;
+  const files = new MeshFiles(dataDir);
+  if (new PkiFolder(dataDir).readHost() !== undefined) {
+    if ((mesh === undefined) === (files.place() === undefined)) return;
+    throw mesh === undefined ? meshStays(name) : noMeshLater(name);
+  }
+  if (mesh === undefined || config.join.length > 0) return;
+  if (mesh.endpoint === undefined) {
+    throw new SkepError('InvalidConfig', 'the host that founds a mesh needs an endpoint', {
+      field: 'mesh.endpoint',
+      hint: 'name the address at which the other hosts reach this one: install.sh --mesh --endpoint ADDRESS',
+    });
+  }
+  checkRange(name, mesh.range, await hostRoutes());
+  const place = { address: nextAddress(mesh.range, []) ?? '', range: mesh.range };
+  files.enter(place, { epoch: 0, revision: 0, hosts: [], servers: [] });
+}
+
+const noMeshLater = (name: string): SkepError =>
+  new SkepError('InvalidConfig', `${name} is in a cluster without a mesh, which cannot get one later`, {
+    field: 'mesh',
+    hint: `take "mesh" out of the settings, or ${wayToMove}`,
+  });
+
+const meshStays = (name: string): SkepError =>
+  new SkepError('InvalidConfig', `the cluster of ${name} has a mesh, and the settings name none`, {
+    field: 'mesh',
+    hint: 'add "mesh: {}" to the settings, with "endpoint" if other hosts can reach this one',
+  });
+
+/** What a joining host asks for. Undefined: it is not set up for a mesh. */
+export async function meshWish(config: AgentConfig): Promise<MeshWish | undefined> {
+  if (config.mesh === undefined) return undefined;
+  const publicKey = new MeshFiles(config.dataDir).publicKey();
+  return { publicKey, endpoint: ownEndpoint(config), routes: await hostRoutes() };
+}
+
+/** Keeps the answer to a join. */
+export function joinedMesh({ name, dataDir }: AgentConfig, list: MeshList | undefined): void {
+  const own = list?.hosts.find((host) => host.name === name);
+  if (list === undefined || own === undefined)
+    throw new SkepError('Unavailable', `the server's list of the mesh lacks ${name}`);
+  new MeshFiles(dataDir).enter(own, list);
+}
+
+/** The settings of a host that has its place. It reaches the servers through the tunnel, whatever `join` names. */
+export function inMesh(config: AgentConfig): AgentConfig {
+  const files = new MeshFiles(config.dataDir);
+  const address = config.mesh && files.place()?.address;
+  if (address === undefined) return config;
+  const placed = { ...config, address };
+  const listed = serversIn(files.memory().list, config.name);
+  const servers = [...new Set([...listed, ...otherServers(placed)])];
+  return config.join.length === 0 || servers.length === 0 ? placed : { ...placed, join: servers };
+}
+
+/** The API addresses of the other servers, inside the tunnel. */
+export const serversIn = ({ hosts, servers }: MeshList, own: string): string[] =>
+  servers.flatMap(({ name, port }) => {
+    const host = hosts.find((one) => one.name === name);
+    return host === undefined || name === own ? [] : [withPort(host.address, port)];
+  });
+
+/** Writes what the script needs besides the peers. Returns whether anything has changed. */
+export async function describeInterface(config: AgentConfig, place: MeshPlace): Promise<boolean> {
+  const files = new MeshFiles(config.dataDir);
+  const hasRules = await files.put('rules.nft', rulesText(place.range));
+  return (await files.put('interface', interfaceText(place, Object.values(config.ports)))) || hasRules;
+}
+
+/** Throws when a backup and the settings of this host disagree about the mesh. */
+export function checkRestoredMesh({ mesh }: AgentConfig, hosts: readonly MeshHost[]): void {
+  if ((mesh === undefined) === (hosts.length === 0)) return;
+  const [has, hint] =
+    mesh === undefined
+      ? ['a mesh, and this host is not set up for one', 'with --mesh --endpoint ADDRESS']
+      : ['no mesh, and this host is set up for one', 'without --mesh'];
+  throw new SkepError('InvalidRequest', `the cluster in the backup has ${has}`, {
+    field: 'mesh',
+    hint: `restore it on a host that was installed ${hint}`,
+  });
+}
+
+/**
+ * Gives this host its place in the mesh of a backup, and raises the interface, on which the new store listens. The
+ * private keys are in no backup. So on a new machine the agent registers its own key when it starts.
+ * @param isMember this host is in the cluster of the backup already
+ */
+export async function restoreMesh(
+  config: AgentConfig,
+  hosts: readonly MeshHost[],
+  isMember: boolean,
+): Promise<AgentConfig> {
+  const range = hosts[0]?.range;
+  if (config.mesh === undefined || range === undefined) return config;
+  const files = new MeshFiles(config.dataDir);
+  let place = isMember ? files.place() : undefined;
+  if (place === undefined) {
+    checkRange(config.name, range, await hostRoutes());
+    const taken = hosts.map(({ address }) => address);
+    const address = hosts.find(({ name }) => name === config.name)?.address ?? nextAddress(range, taken);
+    if (address === undefined) throw new SkepError('InvalidRequest', `the mesh ${range} is full`);
+    place = { address, range };
+    files.enter(place, { epoch: 0, revision: 0, hosts: [...hosts], servers: [] });
+    await files.put('peers.conf', peersText(config.mesh.port, []));
+  }
+  files.publicKey();
+  await describeInterface(config, place);
+  await meshDevice(files.folder).raise();
+  return { ...config, address: place.address };
+}
+
+/** Where the API listens. In a mesh that is outside the tunnel too: hosts join there, and ask there when they are cut off. */
+export function apiHostOf(config: AgentConfig): string {
+  if (config.mesh === undefined) return config.address;
+  return ownEndpoint(config)?.startsWith('[') ? '::' : '0.0.0.0';
+}

@@ -1,0 +1,136 @@
+/**
+ * What a host keeps of the mesh. `pki/` has its private key and its address. `mesh/` has what the servers last said,
+ * and the files from which packaging/mesh.sh sets up the interface without the agent.
+ */
+import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { z } from 'zod';
+import { meshListSchema } from '../../api/mesh/mesh-list.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { renameDurablySync, syncFolderSync, writeDurably, writeDurablySync } from '../../base/durable.ts';
+import { cellIdSchema } from '../../model/ids.ts';
+import { meshEndpointSchema, meshRangeSchema } from '../../model/mesh.ts';
+import type { MeshPlace } from './core/texts.ts';
+
+const placeSchema = z.object({ address: z.ipv4(), range: meshRangeSchema });
+
+const memorySchema = z.object({
+  list: meshListSchema,
+  /** By the name of the peer. */
+  paths: z.record(
+    z.string(),
+    z.object({ via: cellIdSchema.optional(), endpoint: meshEndpointSchema.optional() }),
+  ),
+});
+export type MeshMemory = z.infer<typeof memorySchema>;
+
+/** What stands before the 32 bytes of an X25519 key in PKCS #8. */
+const keyPrefix = Buffer.from('302e020100300506032b656e04220420', 'hex');
+
+export class MeshFiles {
+  readonly folder: string;
+  readonly #place: string;
+  readonly #key: string;
+  readonly #nextKey: string;
+  #remembered = '';
+
+  constructor(dataDir: string) {
+    this.folder = join(dataDir, 'mesh');
+    this.#place = join(dataDir, 'pki/mesh.json');
+    this.#key = join(dataDir, 'pki/mesh.key');
+    this.#nextKey = join(dataDir, 'pki/mesh-next.key');
+  }
+
+  /** Undefined: this host is in no mesh. */
+  place(): MeshPlace | undefined {
+    if (!existsSync(this.#place)) return undefined;
+    const place = read(this.#place, placeSchema);
+    if (place !== undefined) return place;
+    throw new SkepError('InvalidConfig', `${this.#place} cannot be read`, {
+      hint: `write it again with this host's address and the range of the mesh: {"address":"198.18.0.2","range":"198.18.0.0/16"}`,
+    });
+  }
+
+  /** A host takes its place in a mesh, and forgets the paths of any other. */
+  enter({ address, range }: MeshPlace, list: MeshMemory['list']): void {
+    writeSync(join(this.folder, 'memory.json'), JSON.stringify({ list, paths: {} }));
+    writeSync(this.#place, `${JSON.stringify({ address, range })}\n`);
+  }
+
+  /** Servers can tell it again, so a damaged file counts as missing. */
+  memory(): MeshMemory {
+    const empty = { list: { epoch: 0, revision: 0, hosts: [], servers: [] }, paths: {} };
+    return read(join(this.folder, 'memory.json'), memorySchema) ?? empty;
+  }
+
+  /** The revision grows with every write in the cluster, and alone is no reason to write. */
+  async remember({ list, paths }: MeshMemory): Promise<void> {
+    const gist = JSON.stringify([{ ...list, revision: 0 }, paths]);
+    if (gist === this.#remembered) return;
+    await this.put('memory.json', JSON.stringify({ list, paths }));
+    this.#remembered = gist;
+  }
+
+  /** Writes a file of `mesh/` if it differs. Returns whether it did. */
+  async put(name: 'memory.json' | 'interface' | 'peers.conf' | 'rules.nft', text: string): Promise<boolean> {
+    const path = join(this.folder, name);
+    if (textOf(path) === text) return false;
+    makeFolder(this.folder);
+    await writeDurably(path, text);
+    return true;
+  }
+
+  /** Makes a key if there is none that can be read. The servers then learn it as they learn any new key. */
+  publicKey(): string {
+    return publicKeyIn(this.#key) ?? makeKey(this.#key);
+  }
+
+  /** The key that waits until the servers have it. */
+  nextKey(): string | undefined {
+    return publicKeyIn(this.#nextKey);
+  }
+
+  makeNextKey(): string {
+    return makeKey(this.#nextKey);
+  }
+
+  useNextKey(): void {
+    renameDurablySync(this.#nextKey, this.#key);
+  }
+}
+
+function makeKey(path: string): string {
+  const { privateKey, publicKey } = generateKeyPairSync('x25519');
+  writeSync(path, `${raw(privateKey.export({ type: 'pkcs8', format: 'der' }))}\n`);
+  return raw(publicKey.export({ type: 'spki', format: 'der' }));
+}
+
+function publicKeyIn(path: string): string | undefined {
+  const bytes = Buffer.from(textOf(path) ?? '', 'base64');
+  if (bytes.length !== 32) return undefined;
+  const key = createPrivateKey({ key: Buffer.concat([keyPrefix, bytes]), format: 'der', type: 'pkcs8' });
+  return raw(createPublicKey(key).export({ type: 'spki', format: 'der' }));
+}
+
+const raw = (der: Buffer): string => der.subarray(-32).toString('base64');
+
+const textOf = (path: string): string | undefined =>
+  existsSync(path) ? readFileSync(path, 'utf8') : undefined;
+
+function makeFolder(path: string): void {
+  if (mkdirSync(path, { recursive: true, mode: 0o700 }) !== undefined) syncFolderSync(dirname(path));
+}
+
+function writeSync(path: string, text: string): void {
+  makeFolder(dirname(path));
+  writeDurablySync(path, text);
+}
+
+function read<S extends z.ZodType>(path: string, schema: S): z.output<S> | undefined {
+  try {
+    return schema.parse(JSON.parse(readFileSync(path, 'utf8')));
+  } catch {
+    return undefined;
+  }
+}

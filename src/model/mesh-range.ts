@@ -1,0 +1,55 @@
+/**
+ * The addresses of the mesh. The lower half of its range has the hosts. Each host also has a twin address in the upper
+ * half, which never takes a relay. So a host can try the direct path while it uses another one.
+ */
+import { splitPort, withPort } from './address.ts';
+import { ipAddress, isLinkLocal, networkRange } from './ip.ts';
+import { ipv4Halves, ipv4Number, ipv4Overlaps, ipv4Range, ipv4Size, ipv4Text } from './ipv4-range.ts';
+
+const hostsOf = (range: string) => ipv4Halves(ipv4Range(range))[0];
+
+export const twinAddress = (range: string, address: string): string =>
+  ipv4Text(ipv4Number(address) + ipv4Size(hostsOf(range)));
+
+export function isHostAddress(range: string, address: string): boolean {
+  const hosts = hostsOf(range);
+  const place = ipv4Number(address) - hosts.first;
+  return place > 0 && place < ipv4Size(hosts) - 1;
+}
+
+/**
+ * The one after the highest, so that the address of a removed host rests: a host that was away may still trust it.
+ * Undefined: the range is full.
+ */
+export function nextAddress(range: string, taken: readonly string[]): string | undefined {
+  const hosts = hostsOf(range);
+  const count = ipv4Size(hosts) - 2;
+  const places = new Set(taken.map((address) => ipv4Number(address) - hosts.first));
+  const highest = Math.max(0, ...places);
+  for (let step = 0; step < count; step++) {
+    const place = ((highest + step) % count) + 1;
+    if (!places.has(place)) return ipv4Text(hosts.first + place);
+  }
+  return undefined;
+}
+
+/** A VPN may replace the default route by two halves of all addresses. The routes of the mesh are more exact. */
+const leastBits = 8;
+
+/** The first of these routes that leads into the range. */
+export const routeInto = (range: string, routes: readonly string[]): string | undefined =>
+  routes.find(
+    (route) =>
+      networkRange(route) !== undefined &&
+      ipv4Range(route).bits >= leastBits &&
+      ipv4Overlaps(ipv4Range(route), ipv4Range(range)),
+  );
+
+/** The setting `mesh.endpoint` as `ADDRESS:PORT`. Undefined: no other host could send there. */
+export function endpointOf(text: string, defaultPort: number): string | undefined {
+  const { host, port } = splitPort(text) ?? { host: text, port: defaultPort };
+  const address = ipAddress(host);
+  if (address === undefined || port < 1 || port > 65_535) return undefined;
+  const isUseless = isLinkLocal(address) || /^(0\.|127\.|::1?$)/.test(address);
+  return isUseless ? undefined : withPort(address, port);
+}

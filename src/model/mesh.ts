@@ -1,0 +1,46 @@
+/** The mesh: a WireGuard interface on each host, whose address is the host's address in the cluster. */
+import { z } from 'zod';
+import { splitPort } from './address.ts';
+import { cellIdSchema } from './ids.ts';
+import { ipAddress } from './ip.ts';
+
+/** The rules take every interface named `skep-…` for a container's bridge. packaging/mesh.sh has the name too. */
+export const meshInterface = 'skepwg';
+/** The UDP port of WireGuard. */
+export const defaultMeshPort = 7403;
+export const defaultMeshRange = '198.18.0.0/16';
+/** Of the interface. WireGuard adds up to 80 bytes. */
+export const meshMtu = 1280;
+
+/** A public key of WireGuard: 32 bytes in base64. */
+export const meshKeySchema = z
+  .string()
+  .regex(/^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/, 'must be a public key of WireGuard');
+
+/** It goes into the settings of WireGuard, so it is never a name, and never other text. */
+export const meshEndpointSchema = z
+  .string()
+  .max(64)
+  .regex(/^[0-9a-f.:[\]]+$/, 'must be an IP address with a port')
+  .refine((text) => {
+    const { host = '', port = 0 } = splitPort(text) ?? {};
+    return ipAddress(host) === host && port >= 1 && port <= 65_535;
+  }, 'must be an IP address with a port');
+
+export const meshRangeSchema = z.cidrv4({ error: 'must be a range such as 198.18.0.0/16' });
+
+/** A host of the mesh. A cluster without such records has no mesh. */
+export const meshHostSchema = z.object({
+  v: z.literal(1),
+  name: cellIdSchema,
+  publicKey: meshKeySchema,
+  /** Its address in the cluster. */
+  address: z.ipv4(),
+  /** The same for all hosts. */
+  range: meshRangeSchema,
+  /** Where others reach its WireGuard, such as `203.0.113.5:7403`. Absent: it is behind NAT. */
+  endpoint: meshEndpointSchema.optional(),
+  /** `true`: an admin has asked for a new key, and the host has not made one yet. */
+  needsNewKey: z.boolean().optional(),
+});
+export type MeshHost = z.infer<typeof meshHostSchema>;

@@ -1,0 +1,34 @@
+/** The part of a join that gives a host its place in the mesh. */
+
+import type { JoinRequest } from '../../api/auth/auth-shapes.ts';
+import { admitToMesh, noMesh } from '../../api/mesh/mesh-joining.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { MeshHost } from '../../model/mesh.ts';
+import type { ApiContext } from '../context.ts';
+import type { Unique } from '../write.ts';
+import { meshHostsOf } from './desk.ts';
+
+/** Whoever takes a key, an address or an endpoint writes it. */
+export const meshTurn: Unique = { unique: 'mesh' };
+
+/** The record of the host, by this server's copy. Undefined: the cluster has no mesh. Throws the refusal. */
+export function placeInMesh(
+  { mesh, replica, server }: ApiContext,
+  { name, mesh: wish }: Pick<JoinRequest, 'name' | 'mesh'>,
+): MeshHost | undefined {
+  if (mesh === undefined) {
+    if (wish === undefined) return undefined;
+    throw noMesh();
+  }
+  if (wish === undefined) {
+    throw new SkepError('InvalidRequest', `this cluster has a mesh, and ${name} is not set up for it`, {
+      field: 'mesh',
+      hint: 'run install.sh with --mesh, and with --endpoint ADDRESS if other hosts can reach this one',
+    });
+  }
+  // The founder writes its record a moment after its start. Until then, its address looks free.
+  if (!replica.state.meshHosts.has(server as CellId))
+    throw new SkepError('Unavailable', `server ${server} has not registered in the mesh yet`);
+  return admitToMesh(name, wish, mesh.range, meshHostsOf(replica.state));
+}

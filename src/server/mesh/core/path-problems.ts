@@ -1,0 +1,64 @@
+/** The problems of the mesh. A host that is blocked or down is one problem, not one for each of its paths. */
+import type { MeshPath } from '../../../api/mesh/path-routes.ts';
+import { isNarrow, pathName } from '../../../api/mesh/path-text.ts';
+import { type FoundProblem, problem, withFewLines } from '../../../api/status/problem.ts';
+import type { ProblemCode } from '../../../api/status/problem-codes.ts';
+import type { Fault, PathMap } from './paths.ts';
+
+const linesMax = 3;
+
+export function pathProblems(map: PathMap, servers: ReadonlySet<string>): FoundProblem[] {
+  const paths = map.all();
+  const broken = paths.filter(({ hosts }) => map.bothSay(...hosts, ({ answers }) => !answers));
+  const isExplained = ({ hosts }: MeshPath): boolean =>
+    hosts.some((name) => map.blockOf(name) ?? map.downOf(name));
+  const ofPaths = (code: ProblemCode, some: readonly MeshPath[], words: string, say = ownFault) =>
+    withFewLines(
+      some.map((path) =>
+        problem(code, { subject: path.hosts.join(':'), short: `${pathName(path)} ${words}`, ...say(path) }),
+      ),
+      linesMax,
+      (count) => `${count} more paths: skep mesh paths`,
+    );
+  const betweenServers = paths.filter(
+    (path) => path.state === 'relayed' && path.hosts.every((name) => servers.has(name)) && !isExplained(path),
+  );
+  return [
+    ...map.hosts.flatMap(({ name }) => ofHost(map, name, broken)),
+    ...ofPaths(
+      'mesh.path',
+      broken.filter((path) => !isExplained(path)),
+      'broken',
+    ),
+    ...ofPaths('mesh.mtu', paths.filter(isNarrow), 'MTU too small'),
+    ...ofPaths('mesh.servers', betweenServers, 'servers need a relay', ({ hosts: [a, b], via }) => ({
+      text: `the servers ${a} and ${b} reach each other only through ${via}, so its loss separates them`,
+      hint: `give one of them an endpoint, or let another host serve: skep server remove ${b}`,
+    })),
+  ];
+}
+
+const ownFault = (path: MeshPath): Fault => ({
+  text: `path ${pathName(path)}: ${path.fault?.text}`,
+  hint: path.fault?.hint ?? 'skep mesh paths',
+});
+
+function ofHost(map: PathMap, name: string, broken: readonly MeshPath[]): FoundProblem[] {
+  const [trouble, block] = [map.troubleOf(name), map.blockOf(name)];
+  const found = (code: ProblemCode, fault: Fault | undefined, isBad: boolean, words: string) =>
+    fault === undefined
+      ? []
+      : [
+          problem(code, {
+            subject: name,
+            severity: isBad ? 'error' : 'warning',
+            short: `${name} ${words}`,
+            ...fault,
+          }),
+        ];
+  const isCutOff = broken.some(({ hosts }) => hosts.includes(name));
+  return [
+    ...found('mesh.host', trouble, map.downOf(name) !== undefined, 'has a problem with the mesh'),
+    ...found('mesh.port', block, isCutOff, 'UDP blocked'),
+  ];
+}

@@ -1,0 +1,21 @@
+/** The paths over which connections come to some hosts, as steps of `skep why`. */
+import type { MeshPath } from '../../../api/mesh/path-routes.ts';
+import { fewPaths, morePathsText, pathSeverity, pathText } from '../../../api/mesh/path-text.ts';
+import type { TraceStep } from '../../../api/services/service-shapes.ts';
+
+/** @param from the hosts where connections begin */
+export function pathSteps(
+  all: readonly MeshPath[],
+  from: ReadonlySet<string>,
+  to: ReadonlySet<string>,
+): TraceStep[] {
+  const { shown, more } = fewPaths(
+    all.filter(({ hosts: [a, b] }) => (from.has(a) && to.has(b)) || (from.has(b) && to.has(a))),
+  );
+  const steps = shown.map((path) => ({
+    ok: pathSeverity(path) !== 'bad',
+    text: `path ${pathText(path)}`,
+    ...(path.fault && { hint: path.fault.hint }),
+  }));
+  return more === 0 ? steps : [...steps, { ok: true, text: morePathsText(more) }];
+}

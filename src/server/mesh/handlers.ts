@@ -1,0 +1,78 @@
+/** The routes of the mesh. A host is known by its certificate, so it can change nothing but its own record. */
+import { checkClaim, noMesh } from '../../api/mesh/mesh-joining.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { standingOf } from '../../model/auth.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { MeshHost } from '../../model/mesh.ts';
+import { keyOf, revokedKey } from '../../store/core/keys.ts';
+import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { journal, nounOf, put, write } from '../write.ts';
+import { meshTurn } from './admit.ts';
+import { type MeshDesk, meshHostsOf, meshListOf } from './desk.ts';
+
+function deskOf({ mesh }: ApiContext): MeshDesk {
+  if (mesh === undefined) throw noMesh();
+  return mesh;
+}
+
+function hostOf({ caller }: Call): CellId {
+  if (caller?.how === 'certificate') return caller.name as CellId;
+  throw new SkepError('Unauthenticated', 'only a host with a certificate is part of the mesh');
+}
+
+const listMeshHosts: Handler<'listMeshHosts'> = async (context, _input, call) => ({
+  rows: meshHostsOf(await currentState(context, call.signal)),
+});
+
+const syncMesh: Handler<'syncMesh'> = async (context, { body }, call) =>
+  await deskOf(context).sync(hostOf(call), body, call.signal);
+
+/** It also makes the record: for the founder, and for a host that has joined after the backup that was restored. */
+const setMeshHost: Handler<'setMeshHost'> = async (context, { body }, call) => {
+  const { range } = deskOf(context);
+  const name = hostOf(call);
+  const key = keyOf('meshHost', { name });
+  await write(context, call, [key, revokedKey(call.caller?.serial ?? ''), meshTurn], ([record, revoked]) => {
+    const revocation = nounOf('revoked', revoked);
+    if (revocation !== undefined && standingOf(revocation, context.clock.now()) === 'nothing')
+      throw new SkepError('Unauthorized', `the certificates of ${name} were revoked`);
+    const before = nounOf('meshHost', record);
+    const isStillAsked = before?.needsNewKey === true && before.publicKey === body.publicKey;
+    const host: MeshHost = { v: 1, name, range, ...body, ...(isStillAsked && { needsNewKey: true }) };
+    checkClaim(host, meshHostsOf(context.replica.state));
+    const changes = changesOf(before, host);
+    if (changes.length === 0) return { result: undefined };
+    const message = `${name} ${changes.join(', and ')}`;
+    const line = journal(context, call, { type: 'auth.certificate', subject: name, message });
+    return { puts: [put(key, host), line], result: undefined };
+  });
+  return meshListOf(context.replica.state);
+};
+
+function changesOf(before: MeshHost | undefined, { address, publicKey, endpoint }: MeshHost): string[] {
+  const where = endpoint === undefined ? 'has no endpoint' : `has the endpoint ${endpoint}`;
+  return [
+    ...(before?.address === address ? [] : [`is ${address} in the mesh`]),
+    ...(before?.publicKey === publicKey ? [] : [`has the WireGuard key ${publicKey}`]),
+    ...(before?.endpoint === endpoint ? [] : [where]),
+  ];
+}
+
+const rekeyMeshHost: Handler<'rekeyMeshHost'> = async (context, { params: { name } }, call) => {
+  deskOf(context);
+  const key = keyOf('meshHost', { name });
+  const { revision } = await write(context, call, [key], ([record]) => {
+    const host = nounOf('meshHost', record);
+    if (host === undefined) {
+      const hint = '`skep cells` and `skep server ls` list the hosts';
+      throw new SkepError('ResourceNotFound', `the mesh has no host ${name}`, { hint });
+    }
+    if (host.needsNewKey === true) return { result: undefined };
+    const message = `asked ${name} for a new WireGuard key`;
+    const line = journal(context, call, { type: 'auth.certificate', subject: name, message });
+    return { puts: [put(key, { ...host, needsNewKey: true }), line], result: undefined };
+  });
+  return { revision };
+};
+
+export const meshHandlers = { listMeshHosts, syncMesh, setMeshHost, rekeyMeshHost };

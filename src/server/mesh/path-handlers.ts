@@ -1,0 +1,50 @@
+/** What a server says about the paths of the mesh, from its records and the reports of the hosts. */
+import type { TraceStep } from '../../api/services/service-shapes.ts';
+import type { FoundProblem } from '../../api/status/problem.ts';
+import type { MeshLinks } from '../../model/quorum.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { type ApiContext, currentState, type Handler } from '../context.ts';
+import { pathProblems } from './core/path-problems.ts';
+import { pathSteps } from './core/path-steps.ts';
+import { PathMap } from './core/paths.ts';
+
+type Mesh = ApiContext['mesh'];
+
+const hostsOf = ({ meshHosts }: ClusterState) => [...meshHosts.values()].map(({ value }) => value);
+const mapOf = (state: ClusterState, mesh: Mesh): PathMap =>
+  new PathMap(hostsOf(state), mesh?.reports() ?? new Map());
+
+export const meshProblems = (state: ClusterState, mesh: Mesh): FoundProblem[] =>
+  pathProblems(mapOf(state, mesh), new Set(state.servers.keys()));
+
+/** From hosts that are present. A lost one begins no connections. */
+export function meshSteps(
+  { mesh, replica: { state } }: ApiContext,
+  instances: readonly { readonly cell: string; readonly ready: boolean }[],
+  from: Iterable<string> = state.cells.keys(),
+): TraceStep[] {
+  const to = new Set(instances.flatMap(({ cell, ready }) => (ready ? cell : [])));
+  const present = new Set<string>(state.cells.keys());
+  return pathSteps(mapOf(state, mesh).all(), new Set([...from].filter((host) => present.has(host))), to);
+}
+
+/** Undefined without a mesh. */
+export function meshLinks(state: ClusterState, mesh: Mesh): MeshLinks | undefined {
+  if (state.meshHosts.size === 0) return undefined;
+  const map = mapOf(state, mesh);
+  return {
+    hasEndpoint: (name) => map.hosts.some((host) => host.name === name && host.endpoint !== undefined),
+    directMs: (a, b) => map.directMs(a, b),
+  };
+}
+
+const listPaths: Handler<'listPaths'> = async (context, _input, call) => {
+  const state = await currentState(context, call.signal);
+  const map = mapOf(state, context.mesh);
+  const hosts = hostsOf(state)
+    .map(({ name, address, endpoint }) => ({ name, address, endpoint, driver: map.reportOf(name)?.driver }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { hosts, rows: map.all() };
+};
+
+export const pathHandlers = { listPaths };

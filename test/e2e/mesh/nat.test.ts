@@ -1,0 +1,49 @@
+/** Two public hosts, and two that are 60 ms away behind NAT. h1 is the only server. */
+import { afterAll, expect, onTestFailed } from 'vitest';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import { onlyLongTest } from '../../kit/long-run.ts';
+import { meshHosts, meshRig } from '../../kit/mesh-hosts.ts';
+
+const rig = meshRig();
+afterAll(() => rig.run(['down']));
+
+onlyLongTest(
+  'hosts behind NAT take a relay, another one when it dies, and the direct path when there is one',
+  async () => {
+    const hosts = ['h1', 'h2', 'h3', 'h4'];
+    const net = await meshHosts(rig, { count: 4, hosts, endpoints: ['h1', 'h2'], internet: true });
+    onTestFailed(async () => void process.stderr.write(await net.logs()));
+    const untilPath = async (relay?: string): Promise<void> => {
+      const began = Date.now();
+      await eventually(`the path goes through ${relay ?? 'no relay'}`, 90_000, async () => {
+        expect([await net.nextHop('h3', 'h4'), await net.nextHop('h4', 'h3')]).toEqual([
+          relay ?? 'h4',
+          relay ?? 'h3',
+        ]);
+      });
+      await net.untilReaches('h3', 'h4');
+      process.stderr.write(`through ${relay ?? 'no relay'} after ${Date.now() - began} ms\n`);
+    };
+    await untilPath('h1');
+
+    // The relay is the only server too, so nobody can tell the two what to do.
+    await rig.run(['kill', 'h1']);
+    await untilPath('h2');
+    await rig.run(['start', 'h1']);
+    await net.whole();
+    await untilPath('h2');
+
+    // Without their agents, the two keep their paths. The relay must not answer for the dead one.
+    const dead = await net.addressOf('h4');
+    await net.signalAgent('h3', 'KILL');
+    expect(await net.reaches('h3', dead)).toBe(true);
+    await rig.run(['kill', 'h4']);
+    expect(await net.reaches('h3', dead)).toBe(false);
+    await rig.run(['start', 'h4']);
+    await net.untilReaches('h3', 'h4');
+
+    for (const host of ['h3', 'h4']) await rig.run(['line', host, 'nat']);
+    await untilPath();
+  },
+  600_000,
+);

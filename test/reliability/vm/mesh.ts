@@ -1,0 +1,141 @@
+/**
+ * Row 105. h1 has systemd and wireguard-go, and founds a mesh. The host in QEMU has the WireGuard of Debian's kernel,
+ * and joins from behind NAT. Both are set up by install.sh.
+ */
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { messageOf } from '../../../src/base/core/errors.ts';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import { type Rig, rigOf } from '../../kit/rig.ts';
+import { rigName } from '../hosts/rig.ts';
+import { Notes } from '../notes.ts';
+import type { Played } from '../session.ts';
+import { must, put, saidBy, until, vm } from './host.ts';
+import type { VmFiles } from './rows.ts';
+
+export const meshVmRow = {
+  id: 105,
+  fault: "a host with the kernel's WireGuard joins one with wireguard-go; both lose power",
+};
+
+const checkout = fileURLToPath(new URL('../../../', import.meta.url)).replace(/\/$/, '');
+const image = 'skep-test/busybox:1';
+const v1 = '198.18.0.2';
+
+export async function playMeshOnVm(files: VmFiles, keep: boolean): Promise<Played> {
+  process.stderr.write(`\nrow ${meshVmRow.id}: ${meshVmRow.fault}\n`);
+  const rig = rigOf({ name: `w${process.pid % 100_000}`, env: { RIG_INIT: 'systemd', RIG_SHARE: checkout } });
+  const notes = new Notes();
+  let failure: string | undefined;
+  try {
+    await Promise.all([vm('up'), found(rig, notes, files)]);
+    const page = await join(rig, notes, files);
+    await upgrade(rig, notes);
+    await cutPower(rig, notes, page);
+    await uninstall(rig, notes);
+  } catch (error) {
+    failure = messageOf(error);
+    const log = 'journalctl -u skep -u skep-mesh -u skep-wireguard -n 30 -o cat';
+    notes.say(`BROKE OFF ${failure}\n${(await rig.shell('h1', log)).stdout}\n${await saidBy(log)}`);
+  } finally {
+    if (!keep) await Promise.all([vm('down'), rig.run(['down'])]);
+  }
+  const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
+  return { ...meshVmRow, seconds, figures: notes.figures, verdict: undefined, failure };
+}
+
+async function found(rig: Rig, notes: Notes, { releases }: VmFiles): Promise<void> {
+  await rig.run(['up', '1'], 900_000);
+  await rig.run(['put', 'h1', releases[0], '/root/skep.run']);
+  await rig.run(['put', 'h1', releases[1], '/root/next.run']);
+  // On a machine whose own kernel has WireGuard, an interface that is there already decides.
+  await rig.must(
+    'h1',
+    'if unshare -n ip link add t type wireguard 2>/dev/null; then apt-get -qy install wireguard-go && wireguard-go skepwg; fi',
+  );
+  const install = `sh skep.run --install-docker --mesh --endpoint ${rig.addressOf('h1')}`;
+  const { code, stdout, stderr } = await rig.shell('h1', install, 600_000);
+  if (code !== 0) throw new Error(`${stdout}${stderr}`);
+  const driver = await rig.must('h1', driverOf);
+  notes.holds('h1 uses wireguard-go', driver.trim() === 'wireguard-go', driver);
+  await rig.must(
+    'h1',
+    `sh ${checkout}/scripts/test-image.sh ${image} &&
+    skep run web ${image} --expose 80 -- sh -c 'echo through-the-mesh >/www/index.html; exec httpd -f -p 80 -h /www'`,
+  );
+}
+
+const driverOf = 'sh /opt/skep/current/packaging/mesh.sh /var/lib/skep/mesh show | head -n 1';
+
+/** The neighbour of the host in QEMU becomes its router, with an address in the network of the rig. */
+function connect(rig: Rig): void {
+  const [router, hub] = [`skep-vm-${rigName}`, `${rig.name}-sw`];
+  const script = `ip -n ${hub} link add p-vm type veth peer name wan netns ${router}
+    ip -n ${hub} link set p-vm master br0 up
+    ip -n ${router} address add ${rig.addressOf('h90')}/24 dev wan; ip -n ${router} link set wan up
+    ip netns exec ${router} sysctl -qw net.ipv4.ip_forward=1
+    ip netns exec ${router} iptables -t nat -A POSTROUTING -o wan -j MASQUERADE`;
+  execFileSync('sh', ['-ec', script]);
+}
+
+/** Returns a condition: the service on h1 answers the host in QEMU. */
+async function join(rig: Rig, notes: Notes, { releases }: VmFiles): Promise<string> {
+  connect(rig);
+  notes.say(await must('uname -sr; systemctl start docker'));
+  // A base image from before the mesh.
+  if ((await saidBy('command -v wg')) === '' && existsSync('/usr/bin/wg'))
+    await vm('put', '/usr/bin/wg', '/usr/bin/wg');
+  const token = (await rig.must('h1', 'skep token create --role cell')).trim();
+  const server = `${rig.addressOf('h1')}:7400`;
+  await must(`echo ${token} | sh ${await put(releases[0])} --mesh --join ${server} --token -`);
+  const driver = await must(driverOf);
+  notes.holds("v1 uses the kernel's WireGuard", driver === 'kernel', driver);
+  const service = (await rig.must('h1', 'getent hosts web.default.skep.internal')).split(/\s/)[0];
+  const page = `curl -sm 5 http://${service} | grep -q through-the-mesh`;
+  notes.holds('v1 reaches a service on h1', (await saidBy(`${until(90, page)}; echo yes`)) === 'yes');
+  return page;
+}
+
+async function upgrade(rig: Rig, notes: Notes): Promise<void> {
+  const identity = 'cat /sys/class/net/skepwg/ifindex; pidof wireguard-go';
+  const before = await rig.must('h1', identity);
+  await rig.must('h1', 'sh next.run');
+  const after = await rig.must('h1', identity);
+  notes.holds('an upgrade of h1 leaves its interface and wireguard-go alone', before === after, after);
+}
+
+async function cutPower(rig: Rig, notes: Notes, page: string): Promise<void> {
+  const answers = async (): Promise<void> => {
+    const { stderr } = await rig.shell('h1', `timeout 5 bash -c ': </dev/tcp/${v1}/7454'`);
+    if (!stderr.includes('Connection refused')) throw new Error(`v1 does not answer: ${stderr}`);
+  };
+  // Syncs only this, so that the power cut still shows what Skep has not synced.
+  const disable = 'systemctl disable skep && sync /etc/systemd/system/multi-user.target.wants';
+  await Promise.all([must(disable), rig.must('h1', disable)]);
+  await vm('kill');
+  await rig.run(['reboot', 'h1', '--hard']);
+  await vm('start');
+  await eventually('h1 reaches v1', 300_000, answers);
+  const running = 'pidof node etcd || true';
+  const left = `${await must(running)}${await rig.must('h1', running)}`.trim();
+  notes.holds('after both lost power, the mesh works without any agent or etcd', left === '', left);
+  await rig.must('h1', 'systemctl enable --now skep');
+  await must('systemctl enable --now skep');
+  await eventually('both cells are present', 300_000, async () => {
+    const { cells } = JSON.parse(await rig.must('h1', 'skep status -o json')) as {
+      cells: { present: number };
+    };
+    if (cells.present < 2) throw new Error(`${cells.present} are`);
+  });
+  const said = await saidBy(`${until(120, page)}; echo yes`);
+  notes.holds('with the agents, v1 reaches the service again', said === 'yes', said);
+}
+
+async function uninstall(rig: Rig, notes: Notes): Promise<void> {
+  await rig.must('h1', 'sh next.run --uninstall --no-drain --yes');
+  const traces = `{ ip -br link; ip route; nft list tables; iptables -S; ls /etc/systemd/system; ps -eo comm; } |
+    grep -E 'skepwg|skep-mesh|wireguard|198[.]18[.]' || true`;
+  const left = (await rig.must('h1', traces)).trim();
+  notes.holds('uninstall leaves nothing of the mesh', left === '', left);
+}
