@@ -5,7 +5,6 @@
  * The rows of vm/ follow, on one host with a kernel of its own, and then those of engines/.
  */
 
-import { meshRow, playMesh } from './mesh/rows.ts';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -34,6 +33,8 @@ import { clientNetwork, rig, rigFolder, rootOf, tryRig } from './hosts/rig.ts';
 import { currentRevision, watchStore } from './hosts/store-watch.ts';
 import { isolationRow, playIsolation } from './isolation/rows.ts';
 import { longRunRow, playLongRun } from './long-run.ts';
+import { meshUpkeepRow, playMeshUpkeep } from './mesh/host-add.ts';
+import { meshRow, playMesh } from './mesh/rows.ts';
 import { drillRow, playDrill } from './rehearsals/drill.ts';
 import { playRehearsal, rehearsalRow } from './rehearsals/migration.ts';
 import { playRestic, resticRow } from './restic/rows.ts';
@@ -241,6 +242,7 @@ async function everything(): Promise<number> {
     ...(isWanted(drillRow) ? [async () => reportMore([await playDrill()], onTwoHosts)] : []),
     ...(isWanted(longRunRow) ? [async () => reportMore([playLongRun()], 'this machine')] : []),
     ...(isWanted(meshRow) ? [onMesh] : []),
+    ...(isWanted(meshUpkeepRow) ? [async () => reportMore([await playMeshUpkeep()], withSystemd)] : []),
     ...(isWanted(gettingStartedRow)
       ? [async () => reportMore([await playGettingStarted()], withSystemd)]
       : []),
@@ -269,6 +271,7 @@ if (flags.list) {
     drillRow,
     longRunRow,
     meshRow,
+    meshUpkeepRow,
     gettingStartedRow,
     hostAddRow,
     watchedImagesRow,

@@ -42,6 +42,7 @@ interface Flags {
   readonly new?: boolean;
   readonly name?: string;
   readonly address?: readonly string[];
+  readonly mesh?: boolean;
   readonly via?: string;
 }
 
@@ -57,6 +58,8 @@ export function hostAddCommand(host: Host): Command {
       'the address at which other hosts reach a host (default: that which ssh reaches)',
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
+    .option('--mesh', 'connect a new cluster by WireGuard (default: if a host has a public address)')
+    .option('--no-mesh', 'do not, although a host has a public address')
     .option('--via <host>', 'how to log in to a server of the cluster', checkDestination)
     .addHelpText('after', manual)
     .action((hosts: string[], flags: Flags) =>
@@ -84,6 +87,7 @@ function wishesOf(hosts: readonly string[], flags: Flags): AddWishes {
   return {
     destinations,
     addresses: new Map(addresses),
+    mesh: flags.mesh,
     isNew: flags.new === true,
     via: flags.via,
   };

@@ -4,19 +4,22 @@ import { SkepError } from '../../base/core/errors.ts';
 import { createClient } from '../../client/client.ts';
 import type { Cli } from '../cli.ts';
 import { loadContext } from '../load-context.ts';
+import { doorOf } from './core/facts.ts';
 
 /** The addresses without those of the host. If it was among them, those of the other servers take its place. */
 function without(addresses: readonly string[], servers: Status['servers'], own: readonly string[]): string[] {
   if (!addresses.some((address) => own.includes(address))) return [...addresses];
-  const all = [...addresses, ...servers.map(({ apiAddress }) => apiAddress)];
+  const all = [...addresses, ...servers.map(doorOf)];
   return [...new Set(all)].filter((address) => !own.includes(address));
 }
 
 /** The addresses at which this command reaches the host. */
 export function addressesOf({ address }: Cli, status: Status, host: string): string[] {
   const isOnly = 'servers' in address && address.servers.length === 1 && status.server === host;
-  const own = status.servers.filter(({ server }) => server === host).map(({ apiAddress }) => apiAddress);
-  return [...own, ...(isOnly ? address.servers : [])];
+  const own = status.servers
+    .filter(({ server }) => server === host)
+    .flatMap((one) => [one.apiAddress, doorOf(one)]);
+  return [...new Set(own), ...(isOnly ? address.servers : [])];
 }
 
 /** Throws when no other server can be asked. */

@@ -125,7 +125,7 @@ export async function survey(cli: Cli, visits: Visits, wishes: AddWishes): Promi
     : programOfHost(cluster.server.remote, cluster.server.facts.release));
   const unfit = await forHosts(cli, fresh, async (host) => {
     const { remote } = await visits.visit(host.destination);
-    const script = checkScript(installWords(host, cluster?.join));
+    const script = checkScript(installWords(host, plan.hasMesh, cluster?.join));
     const { code, stderr } = await remote.run(script, { input: installerOf(program) });
     if (code !== 0)
       throw new SkepError(
@@ -177,6 +177,7 @@ async function existing(
       id: clusterId,
       servers: names,
       hosts: [...new Set([...names, ...cells.present, ...cells.away])],
+      hasMesh: server.facts.hasMesh,
       door: splitPort(doorOf(own))?.host ?? '',
       join: doorOf(own),
       server,

@@ -24,6 +24,7 @@ export interface Facts {
   readonly release: string;
   /** The public key that its upgrades must be signed with. */
   readonly pinned: string;
+  readonly hasMesh: boolean;
   /** It keeps the private key that signs upgrades. */
   readonly hasKey: boolean;
   /** An install.sh of an earlier `skep host add` is still at work. */
@@ -50,6 +51,7 @@ export function parseFacts(text: string): Facts {
     address: of('address'),
     release: of('release'),
     pinned: of('pinned'),
+    hasMesh: of('mesh') === 'yes',
     hasKey: of('key') === 'yes',
     isRunning: of('running') === 'yes',
     isFinished: of('unfinished') === '',
@@ -63,6 +65,7 @@ export const clusterStatusSchema = z.object({
     z.object({
       server: z.string(),
       apiAddress: z.string(),
+      outerAddress: z.string().optional(),
       health: z.string(),
     }),
   ),
@@ -70,7 +73,8 @@ export const clusterStatusSchema = z.object({
 export type ClusterStatus = z.infer<typeof clusterStatusSchema>;
 
 /** Where a host or a user outside of the cluster reaches a server: `HOST:PORT`. */
-export const doorOf = (server: Omit<ClusterStatus['servers'][number], 'health'>): string => server.apiAddress;
+export const doorOf = (server: Omit<ClusterStatus['servers'][number], 'health'>): string =>
+  server.outerAddress ?? server.apiAddress;
 
 export const votes = ({ health }: { readonly health: string }): boolean =>
   health === 'leader' || health === 'follower';

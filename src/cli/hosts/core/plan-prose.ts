@@ -17,7 +17,7 @@ export interface PlanFacts {
   readonly allowsReboot: boolean;
 }
 
-export function planLines({ hosts }: AddPlan, facts: PlanFacts): string[] {
+export function planLines({ hosts, hasMesh }: AddPlan, facts: PlanFacts): string[] {
   const installs = (host: HostPlan): string => {
     if (!isNew(host))
       return host.action === 'keep' ? 'nothing: it is in the cluster' : 'the rest of its installation';
@@ -27,7 +27,7 @@ export function planLines({ hosts }: AddPlan, facts: PlanFacts): string[] {
     { title: 'HOST', cell: (host) => host.destination },
     { title: 'NAME', cell: (host) => host.name },
     { title: 'ROLE', cell: (host) => (host.role === 'both' ? 'server and cell' : 'cell') },
-    { title: 'ADDRESS', cell: (host) => host.address },
+    { title: 'ADDRESS', cell: (host) => host.address ?? 'behind NAT' },
     { title: 'INSTALLS', cell: installs },
   ];
   const fresh = hosts.filter(isNew);
@@ -40,7 +40,7 @@ export function planLines({ hosts }: AddPlan, facts: PlanFacts): string[] {
     ? hosts.filter((host) => host.keepsKey && (isNew(host) || !host.facts.hasKey))
     : [];
   const repinned = fresh.filter(({ facts: { pinned } }) => pinned !== '' && pinned !== facts.pinned);
-  const open = fresh.filter(({ address }) => isPublicIpv4(address));
+  const open = fresh.filter(({ address = '' }) => isPublicIpv4(address));
   const total = facts.hostCount + fresh.length;
   const notes = [
     fresh.length > 0 &&
@@ -50,8 +50,16 @@ export function planLines({ hosts }: AddPlan, facts: PlanFacts): string[] {
       `The key that signs upgrades is kept on ${names(keepers)}, where only root can read it.`,
     repinned.length > 0 &&
       `Warning: ${names(repinned)} had pinned another key for upgrades. The cluster's key replaces it.`,
-    open.length > 0 &&
-      `Warning: traffic of services goes unencrypted to the public addresses of ${names(open)}. If they have a private network or a VPN, name it with --address.`,
+    hasMesh &&
+      fresh.length > 0 &&
+      'All traffic between the hosts goes through a WireGuard mesh. Open 7403/udp, and 7400/tcp on servers.',
+    hasMesh &&
+      facts.cluster === undefined &&
+      open.length > 0 &&
+      'Skep proposes the mesh for hosts with public addresses. To do without it, add --no-mesh.',
+    !hasMesh &&
+      open.length > 0 &&
+      `Warning: traffic of services goes unencrypted to the public addresses of ${names(open)}.`,
     fresh.length > 0 &&
       total < 3 &&
       `With ${plural(total, 'host')} the cluster has one server, and does not survive its loss.`,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Facts, parseFacts } from './facts.ts';
-import { type ClusterNow, planHosts, refusalsOf, type Seen, type Wishes } from './plan.ts';
+import { type ClusterNow, installWords, planHosts, refusalsOf, type Seen, type Wishes } from './plan.ts';
 import { planLines } from './plan-prose.ts';
 
 const bare = (name: string, address: string, more: Partial<Facts> = {}): Seen => ({
@@ -12,11 +12,12 @@ const bare = (name: string, address: string, more: Partial<Facts> = {}): Seen =>
 });
 const some = (count: number): Seen[] =>
   Array.from({ length: count }, (_, at) => bare(`n${at}`, `10.0.0.${at + 1}`));
-const usual: Wishes = { addresses: new Map() };
+const usual: Wishes = { mesh: undefined, addresses: new Map() };
 const clusterOf = (servers: string[], cells: string[] = []): ClusterNow => ({
   id: 'c1',
   servers,
   hosts: [...servers, ...cells],
+  hasMesh: false,
   door: '10.0.0.99',
 });
 
@@ -77,12 +78,25 @@ const told = {
   allowsReboot: true,
 };
 
-test('the plan warns of public addresses and of a key that it replaces', () => {
+test('public addresses get the mesh, and a public host founds it', () => {
+  const plan = planHosts(spread, undefined, usual);
+  expect(plan.hosts.map((host) => installWords(host, plan.hasMesh, undefined).slice(2).join(' '))).toEqual([
+    'rented --install-docker --mesh --endpoint 93.184.216.1',
+    'other --install-docker --mesh --endpoint 94.130.0.1',
+    'office --install-docker --mesh',
+  ]);
+  expect(planLines(plan, told).join('\n')).toContain('add --no-mesh');
+});
+
+test('without the mesh, the plan warns of public addresses and of a key that it replaces', () => {
   const hosts = [...spread, bare('used', '10.0.0.1', { pinned: 'old' })];
-  const text = planLines(planHosts(hosts, undefined, usual), told).join('\n');
+  const text = planLines(planHosts(hosts, undefined, { ...usual, mesh: false }), told).join('\n');
   expect(text).toContain('unencrypted to the public addresses of rented, other');
   expect(text).toContain('used had pinned another key');
 });
+
+test('a host cannot bring the mesh into a cluster', () =>
+  expect(() => planHosts(some(1), clusterOf(['a']), { ...usual, mesh: true })).toThrow('has no mesh'));
 
 test.each([
   [{ boot: 'n0', hostname: 'n0' }, 'the same machine as root@n0'],

@@ -1,6 +1,7 @@
 /** Decides what each host of `skep host add` becomes: its name, role and address. */
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
+import { isPublicIpv4 } from '../../../model/ip.ts';
 import type { Facts } from './facts.ts';
 
 const wantedServers = 3;
@@ -15,11 +16,14 @@ export interface ClusterNow {
   readonly servers: readonly string[];
   /** The names of all its hosts, also of lost ones. */
   readonly hosts: readonly string[];
+  readonly hasMesh: boolean;
   /** The address of the server that new hosts join, without the port. */
   readonly door: string;
 }
 
 export interface Wishes {
+  /** Undefined: as the cluster has it; a new one gets the mesh when a host has a public address. */
+  readonly mesh: boolean | undefined;
   /** By destination. */
   readonly addresses: ReadonlyMap<string, string>;
 }
@@ -29,7 +33,8 @@ export interface HostPlan extends Seen {
   readonly action: 'found' | 'join' | 'finish' | 'keep';
   readonly name: string;
   readonly role: 'both' | 'cell';
-  readonly address: string;
+  /** With the mesh, its endpoint; undefined: it is behind NAT. */
+  readonly address: string | undefined;
   /** It gets a copy of the key that signs upgrades. */
   readonly keepsKey: boolean;
 }
@@ -37,6 +42,7 @@ export interface HostPlan extends Seen {
 export interface AddPlan {
   /** The host that founds the cluster is the first. */
   readonly hosts: readonly HostPlan[];
+  readonly hasMesh: boolean;
 }
 
 export interface Refusal {
@@ -83,14 +89,34 @@ function refusalOf(host: Seen, all: readonly Seen[], clusterId: string | undefin
 const addressOf = ({ destination, facts }: Seen, { addresses }: Wishes): string | undefined =>
   addresses.get(destination) ?? facts.addresses[0];
 
-/** @throws SkepError when a host can get no name */
+/** @throws SkepError when the wishes do not fit the cluster, or a host can get no name */
 export function planHosts(all: readonly Seen[], cluster: ClusterNow | undefined, wishes: Wishes): AddPlan {
   const fresh = all.filter(({ facts }) => facts.cluster === '');
+  const isPublic = (host: Seen): boolean => isPublicIpv4(addressOf(host, wishes) ?? '');
+  const hasMesh = cluster?.hasMesh ?? wishes.mesh ?? fresh.some(isPublic);
+  if (wishes.mesh === !hasMesh) {
+    throw new SkepError(
+      'InvalidRequest',
+      `this cluster has ${hasMesh ? 'a' : 'no'} mesh, and a host cannot differ`,
+      {
+        hint: `leave out ${hasMesh ? '--no-mesh' : '--mesh'}, or make another cluster with --new`,
+      },
+    );
+  }
+  const first = fresh.find(isPublic) ?? fresh[0];
+  const door = cluster?.door ?? (first && addressOf(first, wishes)) ?? '';
+  // A private address helps the others only if it is in the network of the server that they join.
+  const isReached = (host: Seen): boolean =>
+    !hasMesh ||
+    isPublic(host) ||
+    wishes.addresses.has(host.destination) ||
+    networkOf(addressOf(host, wishes) ?? '') === networkOf(door);
+  const ordered = [...fresh.filter(isReached), ...fresh.filter((host) => !isReached(host))];
   const [servers, hosts] = [cluster?.servers.length ?? 0, cluster?.hosts.length ?? 0];
   // Two servers survive less than one does, so the second comes only with a third host.
   const room = (hosts + fresh.length >= wantedServers ? wantedServers : 1) - servers;
   const taken = new Set(cluster?.hosts);
-  const joining = fresh.map((host, at): HostPlan => {
+  const joining = ordered.map((host, at): HostPlan => {
     const name = nameOf(host, fresh, taken);
     taken.add(name);
     return {
@@ -98,12 +124,12 @@ export function planHosts(all: readonly Seen[], cluster: ClusterNow | undefined,
       action: cluster === undefined && at === 0 ? 'found' : 'join',
       name,
       role: at < room ? 'both' : 'cell',
-      address: addressOf(host, wishes) ?? '',
+      address: isReached(host) ? addressOf(host, wishes) : undefined,
       keepsKey: at < room || hosts + at < wantedServers,
     };
   });
   const members = all.filter((host) => !fresh.includes(host)).map((host) => memberPlan(host, cluster));
-  return { hosts: [...members, ...joining] };
+  return { hosts: [...members, ...joining], hasMesh };
 }
 
 function memberPlan(host: Seen, cluster: ClusterNow | undefined): HostPlan {
@@ -112,6 +138,8 @@ function memberPlan(host: Seen, cluster: ClusterNow | undefined): HostPlan {
   const action = isFinished ? 'keep' : 'finish';
   return { ...host, action, name, role: isServer ? 'both' : 'cell', address, keepsKey: isServer };
 }
+
+const networkOf = (address: string): string => address.split('.', 2).join('.');
 
 /** Its host name, as install.sh takes it. Hosts from one image have the same, so then the name that the user typed. */
 function nameOf(host: Seen, fresh: readonly Seen[], taken: ReadonlySet<string>): string {
@@ -133,15 +161,17 @@ const plainName = (text: string): string =>
     .slice(0, 60) || 'host';
 
 /** The arguments of install.sh for a new host, without its source and its token. */
-export function installWords(host: HostPlan, door: string | undefined): string[] {
+export function installWords(host: HostPlan, hasMesh: boolean, door: string | undefined): string[] {
+  const address =
+    host.address === undefined ? [] : [hasMesh ? '--endpoint' : '--advertise-addr', host.address];
   return [
     // Before the cluster exists, a check has no server to name, and a cell needs one.
     door === undefined ? 'both' : host.role,
     '--name',
     host.name,
     '--install-docker',
-    '--advertise-addr',
-    host.address,
+    ...(hasMesh ? ['--mesh'] : []),
+    ...address,
     ...(door === undefined ? [] : ['--join', door, '--token', '-']),
   ];
 }

@@ -35,6 +35,7 @@ echo "name=$(setting name)"
 echo "address=$(setting address)"
 echo "release=$(basename "$(readlink "$current")")"
 echo "pinned=$(sed -n "s/^PINNED_KEY='\\(.*\\)'$/\\1/p" "$current/install.sh")"
+if grep -q '^mesh:' "$config"; then echo mesh=yes; fi
 if [ -s "$key" ]; then echo key=yes; fi
 if is_running; then echo running=yes; fi
 if [ -e "$root/var/lib/skep-install/undo" ] || [ ! -e "$root/var/lib/skep-install/started" ]; then echo unfinished=yes; fi`);
