@@ -17,7 +17,9 @@ const limits = () => ({ signal: AbortSignal.timeout(20_000), deadlineMs: 10_000 
 
 async function plainTunnel(hosts: readonly [string, string]): Promise<void> {
   const rig = rigHere();
-  const keys = await Promise.all(hosts.map((host) => rig.must(host, 'umask 077; wg genkey | tee plain.key | wg pubkey')));
+  const keys = await Promise.all(
+    hosts.map((host) => rig.must(host, 'umask 077; wg genkey | tee plain.key | wg pubkey')),
+  );
   for (const [at, host] of hosts.entries()) {
     const peer = `peer ${keys[1 - at]?.trim()} endpoint ${rig.addressOf(hosts[1 - at] ?? '')}:51820 allowed-ips ${plainAddress(1 - at)}`;
     await rig.must(
@@ -37,7 +39,13 @@ export async function compareTunnels(
 ): Promise<{ ours: Figures; wireguard: Figures }> {
   const [rig, [near, far]] = [rigHere(), hosts];
   const spots = spotsOf(rig);
-  const cluster = await foundCluster({ rig, hosts, servers: 1, program: programOnHosts(), meshEndpoints: hosts });
+  const cluster = await foundCluster({
+    rig,
+    hosts,
+    servers: 1,
+    program: programOnHosts(),
+    meshEndpoints: hosts,
+  });
   await plainTunnel(hosts);
   await cluster.insist(['cell', 'cordon', near]);
   await cluster.api().call('desireLrp', { body: { guid: 'stream', expose: [{ port }], ...idler } }, limits());
@@ -50,7 +58,9 @@ export async function compareTunnels(
     [{ host: far, in: 'stream' }, far].map((spot) => spots.start(spot, 'stream-talk', 'serve', String(port))),
   );
   for (const address of [service, plainAddress(1)])
-    await eventually(address, 60_000, () => rig.must(near, `echo p | busybox nc -w 2 ${address} ${port} | grep -q !`));
+    await eventually(address, 60_000, () =>
+      rig.must(near, `echo p | busybox nc -w 2 ${address} ${port} | grep -q !`),
+    );
   const turns: { mesh: number; plain: number }[] = [];
   for (let round = 0; round < (options.quick ? 3 : 9); round++) {
     const client = await spots.start(near, 'stream-talk', 'measure', String(port), service, plainAddress(1));

@@ -5,7 +5,7 @@
  * last one of 5,000 services with 3 instances changes, time and again: processor time of the router and of nft.
  * route-http.ts measures requests through HAProxy, and route-mesh.ts a stream over the mesh.
  */
-import { compareTunnels } from './route-mesh.ts';
+
 import type { DesiredLrpInput } from '../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../src/model/ids.ts';
 import { eventually } from '../test/kit/e2e-cluster.ts';
@@ -16,6 +16,7 @@ import { idler, webServer } from '../test/kit/services/web-lrps.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere } from './hosts/rig.ts';
 import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
 import { compareProxies } from './route-http.ts';
+import { compareTunnels } from './route-mesh.ts';
 import { changeCpuMs } from './rule-changes.ts';
 
 export const ratioOf = { figure: 'gbit_per_s', better: 'more' } as const;

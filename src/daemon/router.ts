@@ -85,6 +85,7 @@ export function hostRouter(
     proxy,
     cellId: name,
     address,
+    hasMesh: config.mesh !== undefined,
     kernel: { ...kernel, obstacle },
     places,
     holder: isUnderSystemd() ? socketUnits : ownListeners(signal),

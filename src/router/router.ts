@@ -31,6 +31,8 @@ export interface RouterOptions {
   readonly cellId: CellId;
   /** Where the other hosts reach this one: an IPv4 address. */
   readonly address: string;
+  /** The address is that of a tunnel. */
+  readonly hasMesh?: boolean;
   readonly kernel: Kernel;
   readonly holder: PortHolder;
   readonly places: Places;

@@ -19,6 +19,7 @@ import type { Flows, Kernel } from './kernel-port.ts';
 
 export interface RuleKeeperOptions {
   readonly kernel: Kernel;
+  readonly hasMesh?: boolean;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly log: Log;
@@ -244,7 +245,7 @@ export class RuleKeeper {
   }
 
   *#textSteps(): Generator<void, string> {
-    const text = yield* this.#rules.textSteps();
+    const text = yield* this.#rules.textSteps(this.#options.hasMesh);
     return this.#binds ? `${bindingText}${text}${this.#claims.text}` : text;
   }
 

@@ -1,7 +1,8 @@
 /** `skep mesh`: the encrypted network between the hosts. */
-import { meshPathsCommand } from './paths.ts';
+
 import { Command } from 'commander';
 import type { Host } from '../io.ts';
+import { meshPathsCommand } from './paths.ts';
 import { rekeyCommand } from './rekey.ts';
 
 const manual = `

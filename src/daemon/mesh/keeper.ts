@@ -2,7 +2,7 @@
  * Keeps the interface of this host as the list and the probes say. The interface works without it: it only brings
  * changes, and saves them for the next boot.
  */
-import { PacketSizes } from './packet-size.ts';
+
 import { isOlderList, type MeshList, meshListSchema } from '../../api/mesh/mesh-list.ts';
 import type { MeshReport } from '../../api/mesh/mesh-report.ts';
 import { type Nap, nap, pause, toNextBeat } from '../../base/clock.ts';
@@ -13,6 +13,7 @@ import { type DeviceState, isInForce, type MeshPlace, peersText } from './core/t
 import type { MeshDevice } from './device.ts';
 import { describeInterface, ownEndpoint } from './enter.ts';
 import { MeshFiles } from './files.ts';
+import { PacketSizes } from './packet-size.ts';
 import { MeshPeers } from './peers.ts';
 import { MeshServers, type MeshServersOptions } from './servers.ts';
 

@@ -105,6 +105,15 @@ function tableOf(input: HostFacts): FakeTable {
   return new FakeTable().load(allText(rules));
 }
 
+test('only a host of a mesh gets rules about its interface', () => {
+  const rules = new HostRules();
+  change(rules, facts([]));
+  const inMesh = allAtOnce(rules.textSteps(true)).split('\n');
+  const others = inMesh.filter((line) => !line.includes('skepwg'));
+  expect(inMesh.length - others.length).toBe(2);
+  expect(allText(rules)).toBe(others.join('\n'));
+});
+
 describe('where a service leads to', () => {
   const own = container('db-0', '198.19.128.5');
   const where = (instances: readonly ListedInstance[], more: Partial<HostFacts> = {}): string[] =>

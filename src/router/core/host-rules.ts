@@ -104,8 +104,8 @@ export class HostRules {
   }
 
   /** All rules. */
-  textSteps(): Generator<void, string> {
-    return fullSteps(this.#range, this.#table.all(), this.#pickers);
+  textSteps(hasMesh = false): Generator<void, string> {
+    return fullSteps(this.#range, this.#table.all(), this.#pickers, hasMesh);
   }
 
   #touchedCells({ list, silent }: HostFacts): ReadonlySet<CellId> {

@@ -2,7 +2,6 @@
  * The rules of the kernel as text for nft. One table has everything: `network.sh` adds the routes and addresses beside
  * it. docs/architecture.md says what they are for.
  */
-
 import { ipv4Halves, ipv4Range, ipv4RangeText } from '../../model/ipv4-range.ts';
 import { meshInterface } from '../../model/mesh.ts';
 import { isOfBinding } from './binding.ts';
@@ -42,13 +41,18 @@ export function* fullSteps(
   range: string,
   elements: Iterable<Difference>,
   pickers: ReadonlySet<string>,
+  hasMesh: boolean,
 ): Generator<void, string> {
   const known = new Set(pickers);
   const text = yield* changeSteps(elements, known);
-  return `table ip skep\ndelete table ip skep\n${tableText(range)}${[...pickers].map(pickerText).join('')}${text}`;
+  return `table ip skep\ndelete table ip skep\n${tableText(range, hasMesh)}${[...pickers].map(pickerText).join('')}${text}`;
 }
 
-function tableText(range: string): string {
+const meshRules = (range: string): string => `
+    iifname "${meshInterface}" ip daddr != ${range} fib daddr type != local accept # a relay must not answer for a dead host
+    iifname != "${meshInterface}" ip saddr @cells fib saddr oifname "${meshInterface}" drop # forged: it has not come through the tunnel`;
+
+function tableText(range: string, hasMesh: boolean): string {
   const names = `{ ${nameServers(range).join(', ')} }`;
   const services = ipv4RangeText(ipv4Halves(ipv4Range(range))[0]);
   return `table ip skep {
@@ -61,9 +65,7 @@ ${sets}
     iifname "skep-*" iifname . ip saddr != @own-networks drop # a forged source
     ct direction reply accept
     iifname "skep-*" goto from-container
-    ip saddr ${range} drop # a server would take it for a container
-    iifname "${meshInterface}" ip daddr != ${range} fib daddr type != local accept # a relay must not answer for a dead host
-    iifname != "${meshInterface}" ip saddr @cells fib saddr oifname "${meshInterface}" drop # forged: it has not come through the tunnel
+    ip saddr ${range} drop # a server would take it for a container${hasMesh ? meshRules(range) : ''}
     ip saddr @cells tcp dport ${alivePort} reject with tcp reset
     ip daddr ${range} goto refuse
     jump host-ports

@@ -25,7 +25,7 @@ export const requestIdOf = (request: IncomingMessage): string | undefined => ids
 /** The log of refusals has these, and limits their number. */
 const refusals = [400, 401, 403, 413, 429];
 /** Clients repeat these every few seconds. */
-const routine = /^\/v1\/(domains|auth\/challenge)/;
+const routine = /^\/v1\/(domains|auth\/challenge|mesh\/sync)/;
 
 /** Changes are logged at level `info`. Reads are many, so they need `debug`. */
 export function logRequests(app: FastifyInstance, { log, identify }: ApiOptions): void {

@@ -41,7 +41,7 @@ async function restartAgent(host: string): Promise<void> {
 
 const untilServed = (): Promise<void> =>
   eventually('the container on h1 reaches the one on h2', 90_000, async () => {
-    const answer = await spotsOf(rig).at({ host: 'h1', in: 'visitor' }, 'wget -qO- -T 2 http://web');
+    const answer = await spotsOf(rig).at({ host: 'h1', in: 'visitor' }, 'timeout 5 wget -qO- http://web');
     expect(answer.stdout.trim(), answer.stderr).toBe('0');
   });
 
@@ -59,6 +59,8 @@ hostTest('hosts get addresses, and a service crosses the tunnel', async () => {
   const visitor = { guid: 'visitor', domain: 'shop', everyCell: true, ...idler };
   await net.api().call('desireLrp', { body: visitor }, limits());
   await untilServed();
+  // Each host repeats its sync all day.
+  expect(await rig.must('h1', 'cat /var/log/agent.log')).not.toContain('/v1/mesh/sync');
 });
 
 hostTest('a packet from outside with a source in the mesh reaches nothing', async () => {

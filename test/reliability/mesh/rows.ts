@@ -8,12 +8,22 @@ import { eventually, testImage } from '../../kit/e2e-cluster.ts';
 import { spotsOf } from '../../kit/services/spots.ts';
 import { Notes } from '../notes.ts';
 import type { Played } from '../session.ts';
-import { bigBytes, bringUp, fromContainer, fromLaptop, hostPort, publishedPort, secretWord, served } from './shop.ts';
+import {
+  bigBytes,
+  bringUp,
+  fromContainer,
+  fromLaptop,
+  hostPort,
+  publishedPort,
+  secretWord,
+  served,
+} from './shop.ts';
 import { ask, hosts, install, paths, publicHosts, rig, skep, voters, whole } from './world.ts';
 
 export const meshRow = {
   id: 104,
-  fault: 'in a mesh with two hosts behind NAT: an update, reboots, the loss of the relay, bad lines, a revocation',
+  fault:
+    'in a mesh with two hosts behind NAT: an update, reboots, the loss of the relay, bad lines, a revocation',
 };
 
 export async function playMesh(release: string): Promise<Played> {
@@ -41,11 +51,18 @@ async function layout(notes: Notes): Promise<void> {
   await whole();
   const cells = await skep('cells');
   notes.say(cells);
-  notes.holds('skep cells shows one relayed path', cells.match(/relayed/g)?.length === 1 && /h3 - h4 +relayed by h[12]/.test(cells));
+  notes.holds(
+    'skep cells shows one relayed path',
+    cells.match(/relayed/g)?.length === 1 && /h3 - h4 +relayed by h[12]/.test(cells),
+  );
   const far = (await paths()).find(({ hosts: ends }) => ends.join() === 'h1,h3');
   notes.count('the round trip from h1 to h3, in ms', Math.round(far?.roundTripMs ?? 0), 60, true);
   const servers = await voters();
-  notes.holds('both public hosts are servers', publicHosts.every((host) => servers.includes(host)), servers.join());
+  notes.holds(
+    'both public hosts are servers',
+    publicHosts.every((host) => servers.includes(host)),
+    servers.join(),
+  );
   const { stdout } = await rig.shell('client', 'skep doctor');
   notes.holds('skep doctor on the laptop shows the relay', /h3 - h4: relayed by h[12]/.test(stdout), stdout);
 }
@@ -54,7 +71,11 @@ async function layout(notes: Notes): Promise<void> {
 async function capture(): Promise<() => Promise<Buffer>> {
   const script = fileURLToPath(new URL('../../rig/rig.sh', import.meta.url));
   const env = { ...process.env, RIG: rig.name, RIG_DIR: rig.folder };
-  const child = spawn('bash', [script, 'capture', `not host ${rig.addressOf('client')} or port ${hostPort}`], { env });
+  const child = spawn(
+    'bash',
+    [script, 'capture', `not host ${rig.addressOf('client')} or port ${hostPort}`],
+    { env },
+  );
   const parts: Buffer[] = [];
   child.stdout.on('data', (part: Buffer) => parts.push(part));
   const ended = once(child, 'close');
@@ -98,8 +119,17 @@ async function update(notes: Notes): Promise<void> {
   const failure = await bringUp(2).catch((error: unknown) => error);
   const reports = await Promise.all(loads.map((load) => load.stop()));
   if (failure !== undefined) throw failure;
-  notes.count('requests during the update', reports.reduce((sum, one) => sum + one.asked, 0), 20, true);
-  notes.count('of those, failed', reports.reduce((sum, one) => sum + one.failed.length, 0), 0);
+  notes.count(
+    'requests during the update',
+    reports.reduce((sum, one) => sum + one.asked, 0),
+    20,
+    true,
+  );
+  notes.count(
+    'of those, failed',
+    reports.reduce((sum, one) => sum + one.failed.length, 0),
+    0,
+  );
   const answer = await fromContainer('h3', 'wget -qO- http://web/');
   notes.holds('the new version answers', answer.includes('web 2'), answer);
 }
@@ -112,7 +142,9 @@ async function outerAddresses(notes: Notes): Promise<void> {
     notes.holds(`the route answers at ${address}`, await isWeb(address, '-H "Host: shop.example.com"'));
   }
   const program = `sh -c 'echo ${secretWord} >/tmp/index.html; httpd -p 81 -h /tmp; httpd -f -p 80 -h /tmp'`;
-  await skep(`run one ${testImage} -p 80 --host-port 81:${hostPort} --constraint node.hostname==h2 -- ${program}`);
+  await skep(
+    `run one ${testImage} -p 80 --host-port 81:${hostPort} --constraint node.hostname==h2 -- ${program}`,
+  );
   const printed = (await skep('ps one')).match(/\d+\.\d+\.\d+\.\d+:\d+/g) ?? [];
   notes.count('addresses that skep ps prints', printed.length, 2, true);
   const stop = await capture();
@@ -151,7 +183,11 @@ async function reboots(notes: Notes): Promise<void> {
     const from = Date.now();
     await served(hosts);
     await whole();
-    notes.time(`${host} boots → all hosts reach web and db, and nothing is wrong`, Date.now() - from, 120_000);
+    notes.time(
+      `${host} boots → all hosts reach web and db, and nothing is wrong`,
+      Date.now() - from,
+      120_000,
+    );
   }
 }
 
@@ -189,11 +225,20 @@ async function revoked(notes: Notes): Promise<void> {
   const { hosts: all } = await ask<{ hosts: { name: string; address: string }[] }>('mesh paths');
   const others = all.filter(({ name }) => name !== cell);
   const answering = async (): Promise<number> => {
-    const tries = others.flatMap(({ address }) => [`busybox ping -c 2 -W 3 ${address}`, `curl -fs --max-time 5 ${address}:${publishedPort}`]);
-    return (await Promise.all(tries.map((one) => rig.shell(cell, one)))).filter(({ code }) => code === 0).length;
+    const tries = others.flatMap(({ address }) => [
+      `busybox ping -c 2 -W 3 ${address}`,
+      `curl -fs --max-time 5 ${address}:${publishedPort}`,
+    ]);
+    return (await Promise.all(tries.map((one) => rig.shell(cell, one)))).filter(({ code }) => code === 0)
+      .length;
   };
   await served(hosts);
-  notes.count(`addresses and ports in the mesh that ${cell} reaches`, await answering(), 2 * others.length, true);
+  notes.count(
+    `addresses and ports in the mesh that ${cell} reaches`,
+    await answering(),
+    2 * others.length,
+    true,
+  );
   const key = (await rig.must(cell, 'wg show skepwg public-key')).trim();
   await rig.must(cell, 'kill -s STOP $(cat /run/skep/agent.pid)');
   await skep(`cert revoke ${cell}`);

@@ -44,7 +44,10 @@ export async function bringUp(version: number): Promise<void> {
 
 /** What a container of the application gets on this host. It asks the engine, so it needs no server. */
 export const fromContainer = (host: string, command: string): Promise<string> =>
-  rig.must(host, `docker exec $(docker ps -q --filter label=skep.guid=shop_probe | head -n 1) sh -c '${command}'`);
+  rig.must(
+    host,
+    `docker exec $(docker ps -q --filter label=skep.guid=shop_probe | head -n 1) sh -c '${command}'`,
+  );
 
 export const fromLaptop = (url: string, more = ''): Promise<string> =>
   rig.must('client', `curl -fsS --max-time 5 ${more} ${url}`);
