@@ -11,7 +11,7 @@ import { spotsOf } from '../../kit/services/spots.ts';
 import { idler, webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';
 
-const reason = await whyNoHosts();
+const reason = isLongRun ? await whyNoHosts() : 'it takes minutes, so it is a part of the long run';
 const rig = meshRig();
 let net: MeshHosts;
 
@@ -21,7 +21,6 @@ function hostTest(name: string, body: () => Promise<void>): void {
     await body();
   });
 }
-const slowTest: typeof hostTest = (name, body) => (isLongRun ? hostTest(name, body) : undefined);
 
 beforeAll(async () => {
   if (reason === undefined) net = await meshHosts(rig, { count: 3, hosts: ['h1', 'h2'], endpoints: ['h1'] });
@@ -118,7 +117,7 @@ hostTest('a host with the key of another is refused', async () => {
   await rig.must('h3', 'rm /var/lib/skep/pki/mesh.key');
 });
 
-slowTest('a host says so when nobody answers at the endpoint, and gets in when that is mended', async () => {
+hostTest('a host says so when nobody answers at the endpoint, and gets in when that is mended', async () => {
   await edit('h1', 's/"endpoint":"10.77.0.11"/"endpoint":"10.77.0.11:7499"/');
   await restartAgent('h1');
   await eventually('h1 has moved', 60_000, async () =>
@@ -133,7 +132,7 @@ slowTest('a host says so when nobody answers at the endpoint, and gets in when t
   await net.untilReaches('h3', 'h2');
 });
 
-slowTest('a host that returns with an old list learns the new keys, and drops a revoked host', async () => {
+hostTest('a host that returns with an old list learns the new keys, and drops a revoked host', async () => {
   await rig.run(['kill', 'h2']);
   await net.insist(['mesh', 'rekey', 'h1']);
   await net.insist(['cert', 'revoke', 'h3', '--yes']);
@@ -143,7 +142,7 @@ slowTest('a host that returns with an old list learns the new keys, and drops a 
   await untilServed();
 });
 
-slowTest(
+hostTest(
   'the interface comes back without agent and etcd, and nothing leaves in clear meanwhile',
   async () => {
     for (const host of net.hosts) await net.signalAgent(host, 'KILL');
@@ -156,13 +155,13 @@ slowTest(
   },
 );
 
-slowTest('flushed rules and a dead wireguard-go are repaired', async () => {
+hostTest('flushed rules and a dead wireguard-go are repaired', async () => {
   await rig.must('h2', 'nft delete table ip skep-mesh; kill -s KILL $(pidof wireguard-go)');
   await eventually('the rules are back', 60_000, () => rig.must('h2', 'nft list table ip skep-mesh'));
   await untilServed();
 });
 
-slowTest('a new machine restores the cluster, and the others find it', async () => {
+hostTest('a new machine restores the cluster, and the others find it', async () => {
   await net.insist(['backup', 'save', '/root/later']);
   await net.signalAgent('h1', 'KILL');
   await rig.must(

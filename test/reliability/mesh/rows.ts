@@ -35,7 +35,9 @@ export async function playMesh(release: string): Promise<Played> {
   try {
     await rig.run(['down']);
     await install(release);
-    for (const part of [layout, traffic, relayLost, reboots, badLines, revoked]) await part(notes);
+    // The row is long, so one run shows all parts that fail.
+    for (const part of [layout, traffic, outerAddresses, relayLost, badLines, reboots, revoked])
+      await part(notes).catch((error: unknown) => notes.holds(`${part.name} ends`, false, messageOf(error)));
   } catch (error) {
     failure = messageOf(error);
     notes.say(`BROKE OFF ${failure}\n${(await rig.shell('client', 'skep status; skep mesh paths')).stdout}`);
@@ -50,7 +52,7 @@ export async function playMesh(release: string): Promise<Played> {
 async function layout(notes: Notes): Promise<void> {
   await whole();
   const cells = await skep('cells');
-  notes.say(cells);
+  notes.say(`${cells}\n${await skep('mesh paths')}`);
   notes.holds(
     'skep cells shows one relayed path',
     cells.match(/relayed/g)?.length === 1 && /h3 - h4 +relayed by h[12]/.test(cells),
@@ -107,7 +109,6 @@ async function traffic(notes: Notes): Promise<void> {
   const bytes = await stop();
   notes.count('MB captured between the hosts', Math.floor(bytes.length / 1e6), 4, true);
   notes.count('words of a service in clear', timesIn(bytes, secretWord) + timesIn(bytes, 'GET /'), 0);
-  await outerAddresses(notes);
 }
 
 async function update(notes: Notes): Promise<void> {
@@ -153,9 +154,9 @@ async function outerAddresses(notes: Notes): Promise<void> {
     notes.holds(`${address} answers the laptop`, answers && address.startsWith(rig.addressOf('h2')));
   }
   notes.count('words that a capture finds outside the mesh', timesIn(await stop(), secretWord), 1, true);
-  await skep('rm one');
+  await skep('rm one --yes');
   const moving = rig.addressOf('h90');
-  await skep(`route edge ${publicHosts.join(' ')}`);
+  await skep(`route edge ${publicHosts.join(' ')} --yes`);
   await skep(`address add ${moving}`);
   notes.holds('the route answers at the public address', await isWeb(moving, '-H "Host: shop.example.com"'));
 }
@@ -241,7 +242,7 @@ async function revoked(notes: Notes): Promise<void> {
   );
   const key = (await rig.must(cell, 'wg show skepwg public-key')).trim();
   await rig.must(cell, 'kill -s STOP $(cat /run/skep/agent.pid)');
-  await skep(`cert revoke ${cell}`);
+  await skep(`cert revoke ${cell} --yes`);
   const from = Date.now();
   for (const { name } of others)
     await eventually(`${name} has dropped ${cell}`, 60_000, async () => {
