@@ -24,7 +24,6 @@ import { checkBackup, type RestoreWishes, restoredRecord, stampOf } from './core
 import { readClusterId, writeClusterId } from './data-folder.ts';
 import { checkRestoredMesh, restoreMesh } from './mesh/enter.ts';
 import { adoptAuthorities, endLeftEtcd, etcdFolderOf, holdServer, withEtcd } from './new-store.ts';
-import { PkiFolder } from './pki-files.ts';
 
 export interface RestoreRequest extends RestoreWishes, SecretWishes {
   readonly config: AgentConfig;
@@ -66,8 +65,7 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
     const staging = `${folder}.restoring`;
     await endLeftEtcd(config, staging);
     await rm(staging, { recursive: true, force: true });
-    const isMember = new PkiFolder(config.dataDir).readHost()?.clusterId === backup.header.clusterId;
-    const placed = { ...request, config: await restoreMesh(config, meshHosts, isMember) };
+    const placed = { ...request, config: await restoreMesh(config, meshHosts, backup.header.clusterId) };
     const built = await build({ request: placed, backup, staging, restored });
     const movedTo = await exchange(folder, staging, restored.at);
     writeClusterId(config.dataDir, backup.header.clusterId);

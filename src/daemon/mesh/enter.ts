@@ -103,16 +103,17 @@ export function checkRestoredMesh({ mesh }: AgentConfig, hosts: readonly MeshHos
 /**
  * Gives this host its place in the mesh of a backup, and raises the interface, on which the new store listens. The
  * private keys are in no backup. So on a new machine the agent registers its own key when it starts.
- * @param isMember this host is in the cluster of the backup already
+ * @param clusterId of the backup
  */
 export async function restoreMesh(
   config: AgentConfig,
   hosts: readonly MeshHost[],
-  isMember: boolean,
+  clusterId: string,
 ): Promise<AgentConfig> {
   const range = hosts[0]?.range;
   if (config.mesh === undefined || range === undefined) return config;
   const files = new MeshFiles(config.dataDir);
+  const isMember = new PkiFolder(config.dataDir).readHost()?.clusterId === clusterId;
   let place = isMember ? files.place() : undefined;
   if (place === undefined) {
     checkRange(config.name, range, await hostRoutes());
