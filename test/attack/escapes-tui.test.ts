@@ -10,6 +10,7 @@ import { alertsPage } from '../../src/tui/core/alerts/alerts-page.ts';
 import { wantsOf } from '../../src/tui/core/app/app.ts';
 import { applicationsPage } from '../../src/tui/core/applications/application-pages.ts';
 import { forwardsPage } from '../../src/tui/core/forwards/forward-pages.ts';
+import { pathsPage } from '../../src/tui/core/mesh/paths-page.ts';
 import type { Data, Page, Want } from '../../src/tui/core/page.ts';
 import type { PageFactories } from '../../src/tui/core/pages.ts';
 import { runsPage, schedulesPage } from '../../src/tui/core/schedules/schedule-pages.ts';
@@ -89,6 +90,7 @@ const pagesOf = (pages: PageFactories): Page[] => [
   volumePage({ domain: 'shop', name: 'db' }, pages),
   alertsPage(''),
   forwardsPage(),
+  pathsPage(),
   schedulesPage('', pages),
   runsPage('dump', pages),
   pages.metrics({ kind: 'instance', name: 'web' }),
@@ -128,6 +130,10 @@ const answers: Readonly<Record<string, unknown>> = {
   forwards: [
     { target: 'db', local: 1, remote: 2, instance: 'db/0', connections: 1, startedAt: now, trouble: 'lost' },
   ],
+  paths: {
+    hosts: [{ name: 'a', address: '198.18.0.1', endpoint: '203.0.113.1:7403' }],
+    rows: [{ hosts: ['a', 'b'], state: 'relayed', via: 'c', fault: { text: 'blocked', hint: 'open it' } }],
+  },
   schedules: { rows: scheduleRows },
   schedule: scheduleRows[1],
   story: {
@@ -203,6 +209,7 @@ test('the tricks are drawn, made visible', () => {
   for (const title of ['images', 'secrets and files', 'volumes', 'applications', 'alerts', 'schedules'])
     expect(drawn.get(title), title).toBe(true);
   expect(drawn.get('forwards')).toBe(true);
+  expect(drawn.get('paths of the mesh')).toBe(true);
   expect(drawn.get('what happened to web')).toBe(true);
 });
 

@@ -64,6 +64,7 @@ function run(what: string, settings: Readonly<Record<string, string>> = {}): str
     end_process() { kill "$1"; }
     cluster_id() { :; }
     has_mesh() { false; }
+    is_server() { [ "$ROLE" != cell ]; }
     . '${packaging}/install/services.sh'
     ${what}`;
   const env = { PATH: process.env['PATH'], ...variables };

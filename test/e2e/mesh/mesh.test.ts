@@ -50,7 +50,13 @@ hostTest('hosts get addresses, and a service crosses the tunnel', async () => {
     { name: 'h2', address: '198.18.0.2', publicKey: await net.keyOf('h2') },
   ]);
   await net.insist(['cell', 'cordon', 'h1']);
-  await net.api().call('desireLrp', { body: { guid: 'web', domain: 'shop', ...webServer(80) } }, limits());
+  await net
+    .api()
+    .call(
+      'desireLrp',
+      { body: { guid: 'web', domain: 'shop', expose: [{ port: 80 }], ...webServer(80) } },
+      limits(),
+    );
   await eventually('web runs on h2', 60_000, async () => {
     expect(await rig.must('h2', 'docker ps -q --filter label=skep.guid=web')).not.toBe('');
   });

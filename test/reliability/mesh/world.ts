@@ -43,7 +43,9 @@ export async function install(release: string): Promise<void> {
     writeFileSync(fileOn(host, 'etc/rig-boot.d/skep'), bootHook, { mode: 0o755 });
     const endpoint = publicHosts.includes(host) ? `--endpoint ${rig.addressOf(host)}` : '';
     if (host !== 'h1')
-      writeFileSync(fileOn(host, 'root/token'), await rig.must('h1', 'skep token create --role cell'), { mode: 0o600 });
+      writeFileSync(fileOn(host, 'root/token'), await rig.must('h1', 'skep token create --role cell'), {
+        mode: 0o600,
+      });
     const joins = host === 'h1' ? '' : `cell --join ${rig.addressOf('h1')}:7400 --token-file token`;
     await rig.must(host, `sh skep.run --mesh ${endpoint} ${joins}`);
   }
