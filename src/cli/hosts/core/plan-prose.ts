@@ -53,13 +53,9 @@ export function planLines({ hosts, hasMesh }: AddPlan, facts: PlanFacts): string
     hasMesh &&
       fresh.length > 0 &&
       'All traffic between the hosts goes through a WireGuard mesh. Open 7403/udp, and 7400/tcp on servers.',
-    hasMesh &&
-      facts.cluster === undefined &&
-      open.length > 0 &&
-      'Skep proposes the mesh for hosts with public addresses. To do without it, add --no-mesh.',
     !hasMesh &&
       open.length > 0 &&
-      `Warning: traffic of services goes unencrypted to the public addresses of ${names(open)}.`,
+      `Warning: traffic of services goes unencrypted to the public addresses of ${names(open)}. If they have a private network or a VPN, name it with --address.${facts.cluster === undefined ? ' Otherwise add --mesh.' : ''}`,
     fresh.length > 0 &&
       total < 3 &&
       `With ${plural(total, 'host')} the cluster has one server, and does not survive its loss.`,

@@ -78,19 +78,20 @@ const told = {
   allowsReboot: true,
 };
 
-test('public addresses get the mesh, and a public host founds it', () => {
-  const plan = planHosts(spread, undefined, usual);
+test('a public host founds a mesh', () => {
+  const plan = planHosts(spread, undefined, { ...usual, mesh: true });
   expect(plan.hosts.map((host) => installWords(host, plan.hasMesh, undefined).slice(2).join(' '))).toEqual([
     'rented --install-docker --mesh --endpoint 93.184.216.1',
     'other --install-docker --mesh --endpoint 94.130.0.1',
     'office --install-docker --mesh',
   ]);
-  expect(planLines(plan, told).join('\n')).toContain('add --no-mesh');
+  expect(planLines(plan, told).join('\n')).toContain('Open 7403/udp');
+  expect(planLines(planHosts(spread, undefined, usual), told).join('\n')).toContain('add --mesh');
 });
 
 test('without the mesh, the plan warns of public addresses and of a key that it replaces', () => {
   const hosts = [...spread, bare('used', '10.0.0.1', { pinned: 'old' })];
-  const text = planLines(planHosts(hosts, undefined, { ...usual, mesh: false }), told).join('\n');
+  const text = planLines(planHosts(hosts, undefined, usual), told).join('\n');
   expect(text).toContain('unencrypted to the public addresses of rented, other');
   expect(text).toContain('used had pinned another key');
 });

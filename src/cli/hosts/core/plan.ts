@@ -22,7 +22,7 @@ export interface ClusterNow {
 }
 
 export interface Wishes {
-  /** Undefined: as the cluster has it; a new one gets the mesh when a host has a public address. */
+  /** Undefined: as the cluster has it. A new one gets none. */
   readonly mesh: boolean | undefined;
   /** By destination. */
   readonly addresses: ReadonlyMap<string, string>;
@@ -93,15 +93,11 @@ const addressOf = ({ destination, facts }: Seen, { addresses }: Wishes): string 
 export function planHosts(all: readonly Seen[], cluster: ClusterNow | undefined, wishes: Wishes): AddPlan {
   const fresh = all.filter(({ facts }) => facts.cluster === '');
   const isPublic = (host: Seen): boolean => isPublicIpv4(addressOf(host, wishes) ?? '');
-  const hasMesh = cluster?.hasMesh ?? wishes.mesh ?? fresh.some(isPublic);
-  if (wishes.mesh === !hasMesh) {
-    throw new SkepError(
-      'InvalidRequest',
-      `this cluster has ${hasMesh ? 'a' : 'no'} mesh, and a host cannot differ`,
-      {
-        hint: `leave out ${hasMesh ? '--no-mesh' : '--mesh'}, or make another cluster with --new`,
-      },
-    );
+  const hasMesh = cluster?.hasMesh ?? wishes.mesh ?? false;
+  if (wishes.mesh === true && !hasMesh) {
+    throw new SkepError('InvalidRequest', 'this cluster has no mesh, and a host cannot differ', {
+      hint: 'leave out --mesh, or make another cluster with --new',
+    });
   }
   const first = fresh.find(isPublic) ?? fresh[0];
   const door = cluster?.door ?? (first && addressOf(first, wishes)) ?? '';
