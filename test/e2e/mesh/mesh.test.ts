@@ -3,6 +3,7 @@
  * wrong ways. Each test goes on where the one before has ended.
  */
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
+import { readBackup, verifyBackup } from '../../../src/store/backup-file.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { isLongRun } from '../../kit/long-run.ts';
 import { type MeshHosts, meshHosts, meshRig } from '../../kit/mesh-hosts.ts';
@@ -101,7 +102,9 @@ hostTest('a host changes its key, and no private key is in a backup', async () =
   expect(await net.keyOf('h2')).not.toBe(before);
   await untilServed();
   await net.insist(['backup', 'save', '/root/backup']);
-  const backup = await rig.must('h1', 'zcat -f /root/backup');
+  const file = await verifyBackup(`${rig.rootOf('h1')}/root/backup`, limits().signal);
+  let backup = '';
+  for await (const portion of readBackup(file)) backup += portion.map(({ value }) => value).join();
   expect(backup).toContain(await net.keyOf('h2'));
   for (const host of net.hosts)
     expect(backup).not.toContain((await rig.must(host, 'cat /var/lib/skep/pki/mesh.key')).trim());
