@@ -51,6 +51,7 @@ step_engine() {
   ready_engine
   service_packages
   volume_packages
+  git_packages
   action_packages
   step_ok "${ENGINE_NAME:+$ENGINE_NAME answers}"
 }
@@ -135,7 +136,7 @@ mount_cgroups() {
 
 step_etcd() {
   step 'etcd' 6
-  git_packages
+  if ! runs_containers; then git_packages; fi
   if release_has etcd; then
     brought=$(header etcd)
     step_ok "${brought:+version $brought, }in the release"

@@ -47,8 +47,8 @@ haproxy_note() {
   esac
 }
 
+# A cell may become a server later.
 git_packages() {
-  if ! is_server; then return 0; fi
   try_packages 'no application can follow a repository' git:git ssh:openssh-client update-ca-certificates:ca-certificates
 }
 

@@ -5,12 +5,14 @@ import {
   buildService,
   buildShop,
 } from '../../../test/kit/applications/application-world.ts';
+import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import type { Caller } from '../../api/access.ts';
 import { commitCell } from '../../api/follow/follow-text.ts';
 import { untilAborted } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
-import { keyOf } from '../../store/core/keys.ts';
+import { keyOf, volumeKey } from '../../store/core/keys.ts';
 import { rehearsalsOf } from '../rehearsals/records.ts';
 import { followProblems } from './core/problems.ts';
 
@@ -296,4 +298,36 @@ test('a rehearsal counts for no newer commit, and for none after a pause', async
   await world.call('steerFollow', { params, body: { order: 'pause' } });
   await world.pass(60_000);
   expect([world.lrp('web')?.image, (await view())?.head]).toEqual(['web:1', undefined]);
+});
+
+test('only a person repeats a migration that has failed', async () => {
+  const withMigration = (run: string, image: string) =>
+    buildShop([
+      buildService('migrate', { run, completes: 'must', noRestart: true }),
+      buildService('web', { image }, { migrate: 'completed' }),
+    ]);
+  const { push } = await begin();
+  expect(await push(withMigration('exit 3', 'web:2'))).toMatchObject({ state: 'failed' });
+  expect(await push(withMigration('exit 3', 'web:3'))).toMatchObject({
+    state: 'waiting',
+    text: 'it runs migrate again, whose last run has not completed',
+  });
+  expect(await push(withMigration('exit 0', 'web:3'))).toMatchObject({ state: 'applied' });
+});
+
+test('a rollback with the data pauses the following, and its plan says so', async () => {
+  const mounts = [{ kind: 'volume' as const, volume: 'data', path: '/data' }];
+  const withData = (image: string) => buildShop([buildService('web', { image, mounts })]);
+  const { world, push, view } = await begin(withData('web:1'));
+  await push(withData('web:2'));
+  const cellId = [...world.state.cells.values()][0]?.value.cellId ?? ('a' as CellId);
+  const before = { lrp: 'shop_web', lrpEpoch: world.lrp('web')?.epoch ?? '', from: 1, to: 2 };
+  const sets = [{ id: 'old', kind: 'snapshot' as const, cellId, epoch: 1, at: 1, before }];
+  const volume = buildVolume('shop/data', cellId, { sets });
+  await world.server.put(volumeKey(volume), encode('volume', volume));
+  const web = { guid: 'shop_web' };
+  const { from, to, warnings } = await world.call('planUndo', { params: web, query: {} });
+  expect(warnings.join()).toContain('skep app resume shop');
+  await world.call('startUndo', { params: web, body: { from, to, snapshots: ['old'] } });
+  expect((await view())?.paused?.cause).toBe('rollback');
 });

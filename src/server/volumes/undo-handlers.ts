@@ -15,6 +15,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import { currentState, type Handler } from '../context.ts';
+import { followWarnings, pauseFollowing } from '../follow/records.ts';
 import { refuseRemoved } from '../lrps/lrps.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 import { changeVolumes } from './change.ts';
@@ -24,7 +25,9 @@ import { undoPlan } from './undo-plan.ts';
 
 const planUndo: Handler<'planUndo'> = async (context, { params: { guid }, query }, call) => {
   const state = await currentState(context, call.signal);
-  return undoPlan(state, refuseRemoved(state, guid, state.desired.get(guid)?.value), query.to);
+  const desired = refuseRemoved(state, guid, state.desired.get(guid)?.value);
+  const plan = undoPlan(state, desired, query.to);
+  return { ...plan, warnings: [...plan.warnings, ...followWarnings(state, desired.domain, true)] };
 };
 
 const startUndo: Handler<'startUndo'> = async (context, { params: { guid }, body }, call) => {
@@ -53,6 +56,7 @@ const startUndo: Handler<'startUndo'> = async (context, { params: { guid }, body
       });
     },
   });
+  await pauseFollowing(context, call, desired.domain, 'rollback');
   return { job: begun.id };
 };
 

@@ -155,7 +155,7 @@ describe('the packages for followed repositories', () => {
       { COMMANDS: 'ssh update-ca-certificates apt-get', DRY_RUN: '1', ROLE: 'server' },
       ['change: apt-get install git'],
     ],
-    [{ COMMANDS: '', ROLE: 'cell' }, []],
+    [{ COMMANDS: 'git ssh update-ca-certificates' }, []],
   ])('with %o', (settings, expected) => {
     expect(run('git_packages', settings)).toEqual(expected);
   });

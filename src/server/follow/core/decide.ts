@@ -15,9 +15,13 @@ const volumeReasons: Partial<Record<ApplicationPlan['volumes'][number]['action']
 /** Why a person must see the plan first. */
 function reasonsToWait({ services, volumes }: ApplicationPlan): string[] {
   return [
-    ...services.flatMap(({ name, action, deletes, startsWithout }) => [
+    ...services.flatMap(({ name, action, deletes, startsWithout, differences }) => [
       ...(action === 'remove' ? [`it removes the service ${name}`] : []),
       ...(deletes.length > 0 ? [`it deletes data of ${name}`] : []),
+      // Its last run may have done a part of its work.
+      ...(differences.some(({ before, after }) => after === 'runs again' && before !== 'crashed')
+        ? [`it runs ${name} again, whose last run has not completed`]
+        : []),
       ...(startsWithout === undefined ? [] : [`it starts ${name} without its data`]),
     ]),
     ...volumes.flatMap(({ name, action }) =>
