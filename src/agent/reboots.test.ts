@@ -15,7 +15,13 @@ test.each([
   'allowed: %s, systemd: %s, an order for the boot %s: %s',
   async (allowReboot, hasSystemd, hostBoot, end) => {
     const reboot = vi.fn(async () => undefined);
-    const rebooter = { hostBoot: 'now', hasSystemd, neededFor: async () => undefined, reboot };
+    const rebooter = {
+      hostBoot: 'now',
+      hasSystemd,
+      uptimeMs: () => 0,
+      neededFor: async () => undefined,
+      reboot,
+    };
     const parts = { rebooter, config: { allowReboot }, log: silentLog };
     const answer = await answerReboot(parts, { kind: 'reboot', order: { hostBoot, by: 'ann' } }).catch(
       () => undefined,

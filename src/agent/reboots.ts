@@ -8,6 +8,7 @@ export interface Rebooter {
   /** Changes with each boot. */
   readonly hostBoot: string;
   readonly hasSystemd: boolean;
+  uptimeMs(): number;
   /** What asks for a reboot. Undefined: nothing does. */
   neededFor(): Promise<string | undefined>;
   /** Resolves a moment before the host goes down. A second call does nothing more. */
@@ -29,7 +30,12 @@ export async function answerReboot(
   const obstacle = config?.allowReboot !== true ? 'not-allowed' : hasSystemd ? undefined : 'no-systemd';
   if (order === undefined) {
     const neededFor = await rebooter.neededFor();
-    return { hostBoot, obstacle, neededFor: neededFor && clipped(neededFor, 200) };
+    return {
+      hostBoot,
+      uptimeMs: rebooter.uptimeMs(),
+      obstacle,
+      neededFor: neededFor && clipped(neededFor, 200),
+    };
   }
   if (obstacle !== undefined) throw new SkepError('InvalidStateTransition', rebootObstacles[obstacle].text);
   if (order.hostBoot === hostBoot) {

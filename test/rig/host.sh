@@ -253,12 +253,16 @@ shut_down() {
 }
 
 run_in() { # HOST COMMAND...: in all namespaces and the cgroup of the host
-  local name=$1 pid
+  local name=$1 pid parent=(--)
   shift
   pid=$(pid_of "$name") || die "$name is down"
+  # At its end systemd stops all processes for a moment. nsenter would stop with its child and never reap it, and the
+  # host could not go down. So a shell waits for the child.
+  # shellcheck disable=SC2016 # for that shell
+  if has_systemd "$name"; then parent=(--no-fork -- /bin/sh -c '"$@"; exit $?' sh); fi
   (
     enter_cgroups "$name" 2>/dev/null
-    exec nsenter -t "$pid" -m -u -i -n -p -C -- env -i "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" \
+    exec nsenter -t "$pid" -m -u -i -n -p -C "${parent[@]}" env -i "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" \
       HOME=/root TERM="${TERM:-dumb}" LANG=C.UTF-8 "$@" 9>&-
   )
 }

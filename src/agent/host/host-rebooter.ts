@@ -1,39 +1,30 @@
 /** Reboots this host through systemd, and finds out whether its packages ask for that. */
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { release } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { statField } from '../../base/core/proc-stat.ts';
 import { someOf } from '../../base/core/text.ts';
+import { hostBootHere, hostUptimeMs } from '../../base/host-boot.ts';
 import type { Rebooter } from '../reboots.ts';
 import { isUnderSystemd } from './release-installer.ts';
 
-const bootIdFile = '/proc/sys/kernel/random/boot_id';
 const unit = 'skep-reboot';
 const systemdDeadlineMs = 10_000;
 
 /** Undefined when the kernel names no boot. */
 export function hostRebooter(): Rebooter | undefined {
-  if (!existsSync(bootIdFile)) return undefined;
+  const hostBoot = hostBootHere();
+  if (hostBoot === undefined) return undefined;
   return {
-    hostBoot: `${readFileSync(bootIdFile, 'utf8').trim()}-${startOfInit()}`,
+    hostBoot,
+    uptimeMs: hostUptimeMs,
     hasSystemd: isUnderSystemd(),
     neededFor: () => rebootNeededFor('/', release()),
     reboot,
   };
-}
-
-/** A host that is a container keeps its kernel when it reboots, but gets a new PID 1. */
-function startOfInit(): string {
-  try {
-    return statField(readFileSync('/proc/1/stat', 'utf8'), 'startTime');
-  } catch {
-    // With hidepid, an agent without root does not see it.
-    return '0';
-  }
 }
 
 const run = (program: string, ...args: string[]) =>

@@ -10,6 +10,7 @@ export type RebootRequest = z.infer<typeof rebootRequest>;
 
 export const rebootAnswerSchema = z.object({
   hostBoot: z.string().max(64),
+  uptimeMs: z.number().optional(),
   /** Why the host cannot be rebooted. */
   obstacle: z.enum(['not-allowed', 'no-systemd']).optional(),
   /** What asks for a reboot, such as `linux-image-6.1.0-28-amd64`. Absent: nothing does. */

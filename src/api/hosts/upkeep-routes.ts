@@ -12,6 +12,8 @@ const rebootPlanSchema = z.object({
   host: cellIdSchema,
   /** Names this boot of the host. Absent: the host did not say. */
   hostBoot: z.string().optional(),
+  /** How long ago that boot was. */
+  uptimeMs: z.number().optional(),
   /** What asks for a reboot. Absent: nothing does. */
   neededFor: z.string().optional(),
   /** Why the host cannot be rebooted. */

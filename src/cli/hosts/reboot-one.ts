@@ -12,12 +12,11 @@ const returnLimitMs = 15 * 60_000;
 const settleLimitMs = 5 * 60_000;
 const undrainDeadlineMs = 10_000;
 
-/** @param unready the LRPs that were not ready before. The host is well without them */
-export async function rebootOne(
+/** Drains the host, and returns when its agent has agreed to reboot. */
+export async function orderReboot(
   cli: Cli,
   { host, hostBoot = '' }: RebootPlan,
   anyway: boolean,
-  unready: ReadonlySet<string>,
 ): Promise<void> {
   const { client, signal } = cli;
   const step = async (name: 'begin' | 'continue' | 'reboot') => {
@@ -50,9 +49,9 @@ export async function rebootOne(
     throw error;
   }
   cli.note(`${host}: rebooting`);
-  await awaitReturn(cli, host, hostBoot, unready);
 }
 
+/** @param unready the LRPs that were not ready before. The host is well without them */
 export async function awaitReturn(
   cli: Cli,
   host: CellId,

@@ -3,6 +3,7 @@ import { Command, Option } from 'commander';
 import type { RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
+import { hostBootHere } from '../../base/host-boot.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -12,7 +13,7 @@ import type { Host } from '../io.ts';
 import { allPages } from '../lookup.ts';
 import { askPlan, confirm } from '../prompt.ts';
 import { pauseText, type Roles, rebootLines, rebootOrder } from './core/reboot-plan.ts';
-import { awaitReturn, rebootOne } from './reboot-one.ts';
+import { awaitReturn, orderReboot } from './reboot-one.ts';
 import { serverLacks, timeoutOption, untilNothingLeft } from './wait.ts';
 
 const manual = `
@@ -76,22 +77,31 @@ async function reboot(cli: Cli, names: readonly string[], flags: Flags): Promise
   // While a host is drained, the plans of the others count without it.
   const isBegun = plans[0]?.host === roles.begun;
   for (const [place, plan] of plans.entries()) refuse(plan, flags.anyway === true || (isBegun && place > 0));
-  if (flags.plan !== true && plans.length > 0) {
-    await confirm(cli, `Reboot ${plans.length === 1 ? plans[0]?.host : plural(plans.length, 'host')}?`);
-    await inTurn(cli, plans, flags.anyway === true, rebooted);
+  const exitCode = leftOut.length > 0 ? exitCodes.partial : exitCodes.done;
+  if (flags.plan === true) {
+    if (plans.length === 0) cli.note(nothingToDo);
+    return exitCode;
   }
-  if (flags.plan !== true) await report(cli, rebooted);
-  else if (plans.length === 0) cli.note(nothingToDo);
-  return leftOut.length > 0 ? exitCodes.partial : exitCodes.done;
+  if (plans.length > 0)
+    await confirm(cli, `Reboot ${plans.length === 1 ? plans[0]?.host : plural(plans.length, 'host')}?`);
+  const rebooting = await inTurn(cli, plans, { anyway: flags.anyway === true, own: roles.own, rebooted });
+  await report(cli, rebooted, rebooting);
+  return rebooting === undefined || rebooting === plans.at(-1)?.host ? exitCode : exitCodes.partial;
 }
 
 const nothingToDo = 'No host needs a reboot.';
 
-async function report(cli: Cli, rebooted: readonly CellId[]): Promise<void> {
-  if (isData(cli)) return await printData(cli, { rebooted });
+async function report(cli: Cli, rebooted: readonly CellId[], rebooting: CellId | undefined): Promise<void> {
+  if (isData(cli)) return await printData(cli, { rebooted, rebooting });
   if (cli.format === 'name') for (const host of rebooted) cli.print(host);
-  else cli.print(rebooted.length === 0 ? nothingToDo : `Rebooted and well: ${rebooted.join(', ')}.`);
-  if (rebooted.length > 0) cli.note('What has moved stays where it is. To spread it again: skep rebalance');
+  else if (rebooted.length > 0) cli.print(`Rebooted and well: ${rebooted.join(', ')}.`);
+  else if (rebooting === undefined) cli.print(nothingToDo);
+  if (rebooting !== undefined)
+    cli.warn(
+      `${rebooting} goes down now, so this command ends here. The cluster ends the drain when it is back. Then see: skep status`,
+    );
+  else if (rebooted.length > 0)
+    cli.note('What has moved stays where it is. To spread it again: skep rebalance');
 }
 
 interface Survey {
@@ -112,7 +122,11 @@ async function survey(cli: Cli, names: readonly string[]): Promise<Survey> {
   const begun =
     cells.find(({ spec }) => spec?.drain?.upkeep?.kind === 'reboot')?.presence.cellId ?? drainedOff[0];
   const servers = status.servers.map(({ server }) => server);
-  const own = 'servers' in cli.address ? undefined : status.server;
+  const here = hostBootHere();
+  const own =
+    'socketPath' in cli.address
+      ? status.server
+      : cells.find(({ presence }) => here !== undefined && presence.hostBoot === here)?.presence.cellId;
   const roles = { servers, leader: status.leader?.server, own, begun };
   const hosts: string[] = [...cells.map(({ presence }) => presence.cellId), ...drainedOff];
   const away: string[] = lost.map(({ cellId }) => cellId).filter((host) => !hosts.includes(host));
@@ -162,37 +176,60 @@ function refuse({ host, refusal, risks: [risk] }: RebootPlan, isAnyway: boolean)
   });
 }
 
+interface Turns {
+  readonly anyway: boolean;
+  readonly own: string | undefined;
+  /** Grows with each host that is back and well. */
+  readonly rebooted: CellId[];
+}
+
+/** Returns the host that this command runs on, as soon as that goes down. */
 async function inTurn(
   cli: Cli,
   plans: readonly RebootPlan[],
-  anyway: boolean,
-  rebooted: CellId[],
-): Promise<void> {
-  for (const [place, agreed] of plans.entries()) {
+  { anyway, own, rebooted }: Turns,
+): Promise<CellId | undefined> {
+  const left = plans.map(({ host }) => host);
+  const tellRest = (host: CellId): void => {
+    const when = left.includes(host) ? 'To continue' : `When ${host} is well, continue with`;
+    if (left.length > 0) cli.warn(`${when}: skep host reboot ${left.join(' ')}${anyway ? ' --anyway' : ''}`);
+  };
+  for (const agreed of plans) {
     const { host } = agreed;
     try {
-      const wait = { host, late: 'still waits for the servers', limitMs: 60_000, hint: 'see skep server ls' };
-      await untilNothingLeft(cli, wait, () => serverLacks(cli));
-      const plan = await planOf(cli, host);
-      if (plan.hostBoot !== undefined && plan.hostBoot !== agreed.hostBoot)
-        cli.note(`${host} has booted meanwhile`);
-      else {
-        refuse(plan, anyway);
-        refuseNewPause(agreed, plan, anyway);
-        await rebootOne(cli, plan, anyway, await unreadyNow(cli, host));
-        cli.note(`${host} is well`);
+      const plan = await planAgain(cli, agreed, anyway);
+      const unready = await unreadyNow(cli, host);
+      if (plan !== undefined) await orderReboot(cli, plan, anyway);
+      left.shift();
+      if (host === own) {
+        tellRest(host);
+        return host;
       }
+      await awaitReturn(cli, host, agreed.hostBoot ?? '', unready);
+      cli.note(`${host} is well`);
       rebooted.push(host);
     } catch (error) {
-      const rest = plans.slice(place + 1).map((plan) => plan.host);
       if (rebooted.length > 0) cli.warn(`Rebooted and well: ${rebooted.join(', ')}.`);
-      if (rest.length > 0)
-        cli.warn(
-          `The command stopped at ${host}. For the hosts after it: skep host reboot ${rest.join(' ')}`,
-        );
+      if (plans.length > 1) tellRest(host);
       throw error;
     }
   }
+  return undefined;
+}
+
+/** The cluster has changed since the operator agreed. Undefined: the host has booted meanwhile. */
+async function planAgain(cli: Cli, agreed: RebootPlan, anyway: boolean): Promise<RebootPlan | undefined> {
+  const { host } = agreed;
+  const wait = { host, late: 'still waits for the servers', limitMs: 60_000, hint: 'see skep server ls' };
+  await untilNothingLeft(cli, wait, () => serverLacks(cli));
+  const plan = await planOf(cli, host);
+  if (plan.hostBoot !== undefined && plan.hostBoot !== agreed.hostBoot) {
+    cli.note(`${host} has booted meanwhile`);
+    return undefined;
+  }
+  refuse(plan, anyway);
+  refuseNewPause(agreed, plan, anyway);
+  return plan;
 }
 
 /** The operator has agreed to the pauses of the plan, and to no other. */

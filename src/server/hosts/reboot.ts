@@ -81,7 +81,7 @@ async function askHost(
   state: ClusterState,
   host: CellId,
   { signal }: Call,
-): Promise<Pick<RebootPlan, 'hostBoot' | 'neededFor' | 'refusal'>> {
+): Promise<Pick<RebootPlan, 'hostBoot' | 'uptimeMs' | 'neededFor' | 'refusal'>> {
   const presence = state.cells.get(host)?.value;
   if (presence === undefined)
     return { refusal: { text: 'it is away', hint: 'start it, or mend its network' } };

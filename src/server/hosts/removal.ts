@@ -74,7 +74,8 @@ async function serverObstacles(
     await removableServer(context, host, force, call);
     return [];
   } catch (error) {
-    if (!(error instanceof SkepError) || error.retryable) throw error;
+    if (!(error instanceof SkepError)) throw error;
+    if (error.retryable && error.code !== 'InsufficientResources') throw error;
     return [{ text: error.message, hint: error.hint ?? 'skep server ls' }];
   }
 }

@@ -10,6 +10,8 @@ import {
   type ClusterRecords,
   clusterRecords,
 } from '../../../test/kit/builders.ts';
+import { runCli } from '../../../test/kit/cli/cli-run.ts';
+import { eventually } from '../../../test/kit/e2e-cluster.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
@@ -17,6 +19,8 @@ import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { cellWords, wordsOf } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
+import { encode } from '../../store/core/codec.ts';
+import { leaderKey } from '../../store/core/keys.ts';
 import type { Dispatcher } from '../context.ts';
 
 let server: ApiServer;
@@ -32,7 +36,7 @@ function answerOf(cellId: string, request: StreamRequest): object {
     return { store: cellId, copies };
   }
   if (request.kind === 'reboot' && request.order !== undefined) orders.push(cellId);
-  return { hostBoot: 'first' };
+  return { hostBoot: 'first', uptimeMs: 200_000 };
 }
 
 const dispatcher: Dispatcher = {
@@ -119,6 +123,31 @@ test('a service that would be down forbids the reboot, unless the operator accep
   expect(drain()).toBeUndefined();
   await step('begin', 'a', true);
   expect(drain()?.upkeep).toEqual({ kind: 'reboot', hostBoot: 'first' });
+});
+
+async function startSkep(words: string) {
+  const leader = encode('leader', { v: 1, server: 'host-a', raftTerm: 1, since: 0 });
+  await server.seed({ puts: [{ key: leaderKey, value: leader }] });
+  return runCli(words.split(' '), { server: server.socketPath });
+}
+
+test('a command on the host itself ends when that host goes down', async () => {
+  await seed({ cells: [cell('host-a')] });
+  const { code, out, err } = await startSkep('host reboot host-a --yes -o json');
+  expect([await code, orders], err.text).toEqual([0, ['host-a']]);
+  expect(JSON.parse(out.text)).toEqual({ rebooted: [], rebooting: 'host-a' });
+  expect(err.text).toContain('1. host-a, up for 3m20s');
+});
+
+test.each([
+  ['a: task', [buildTask({ state: 'RUNNING', cellId: 'a' })], 'To continue: skep host reboot a b --anyway'],
+  ['a: rebooting', [], 'When a is well, continue with: skep host reboot b --anyway'],
+])('Ctrl-C at "%s" names the hosts that are left', async (words, tasks, advice) => {
+  await seed({ tasks });
+  const { code, err, signal } = await startSkep('host reboot --all --yes --anyway');
+  await eventually(words, 30_000, async () => expect(err.text).toContain(words));
+  signal('SIGINT');
+  expect([await code, err.text]).toEqual([130, expect.stringContaining(advice)]);
 });
 
 test('a host stays while it has the only copy of an image that a stopped LRP needs', async () => {

@@ -46,6 +46,19 @@ async function refuses(
   notes.holds(`it refuses ${what}`, code === status && words.test(said), `status ${code}`);
 }
 
+/** Ends the command as soon as it has printed the words. */
+async function interrupted(notes: Notes, command: string, words: string): Promise<string> {
+  const wait = `until grep -q '${words}' out || ! kill -0 $!; do sleep 0.2; done`;
+  return (await attempt(notes, `: >out; ${command} >out 2>&1 & ${wait}; kill $!; wait; cat out`)).said;
+}
+
+const untilBack = (before: readonly string[]): Promise<void> =>
+  eventually('a host has booted, and is in service', 180_000, async () => {
+    if ((await boots()).every((boot) => before.includes(boot))) throw new Error('none has booted');
+    const { problems } = await json<Status>('skep status');
+    if (problems.length > 0) throw new Error(problems.join('; '));
+  });
+
 async function drainedHosts(): Promise<number> {
   const cells = await json<{ spec?: { drain?: object } }[]>('skep cells');
   return cells.filter(({ spec }) => spec?.drain !== undefined).length;
@@ -60,8 +73,12 @@ async function rebootAll(notes: Notes): Promise<void> {
   notes.holds('--needed takes the host that asks', needed.map(({ host }) => host).join() === 'h2');
   const before = await boots();
   await underLoad(notes, async () => {
-    const said = await type(notes, 'skep host reboot --all --yes');
+    const said = await interrupted(notes, 'skep host reboot --all --yes', ': rebooting');
     notes.holds('the plan says that the database pauses', /shop_db pauses[^]*draining/.test(said));
+    const rest = /continue with: (skep host reboot h\d h\d)$/m.exec(said)?.[1];
+    if (rest === undefined) throw new Error('the interrupted command has not named the other two hosts');
+    await untilBack(before);
+    await type(notes, `skep host reboot --all --plan; ${rest} --yes`);
   });
   notes.count(
     'hosts that have booted',
@@ -82,15 +99,12 @@ async function rebootAll(notes: Notes): Promise<void> {
   await rebootOwnHost(notes);
 }
 
-/** The command dies with the host, so only the cluster can end the drain. */
+/** The command ends before the host is back, so only the cluster can end the drain. */
 async function rebootOwnHost(notes: Notes): Promise<void> {
-  const [before] = await boots();
-  await attempt(notes, 'timeout 150 ssh -o ServerAliveInterval=5 h1 skep host reboot h1 --yes');
-  await eventually('h1 is back and in service', 180_000, async () => {
-    if ((await boots())[0] === before) throw new Error('it has not booted');
-    const { problems } = await json<Status>('skep status');
-    if (problems.length > 0) throw new Error(problems.join('; '));
-  });
+  const before = await boots();
+  const said = await type(notes, 'skep host reboot h1 --yes', 'h1');
+  notes.holds('on the host itself it says that it ends', said.includes('this command ends here'));
+  await untilBack(before);
   notes.count('hosts that stay drained after a command on the host itself', await drainedHosts(), 0);
 }
 
@@ -112,14 +126,8 @@ async function removeServer(notes: Notes, release: string): Promise<void> {
   notes.count('hosts that a refusal has drained', await drainedHosts(), 0);
   await type(notes, 'skep image push skep-test/own:1 --all', home);
   await underLoad(notes, async () => {
-    const cut = await attempt(
-      notes,
-      `${remove} >out 2>&1 & until grep -q draining out || ! kill -0 $!; do sleep 0.2; done; sleep 1; kill $!; wait; cat out`,
-    );
-    notes.holds(
-      'an interrupted command says how to continue',
-      cut.said.includes('To continue: skep host rm'),
-    );
+    const said = await interrupted(notes, remove, 'the drain begins');
+    notes.holds('an interrupted command says how to continue', said.includes('To continue: skep host rm'));
     notes.holds(
       'skep status names the removal',
       (await attempt(notes, 'skep status')).said.includes('for its removal'),
@@ -127,6 +135,7 @@ async function removeServer(notes: Notes, release: string): Promise<void> {
     await type(notes, remove);
   });
   await checkRemoved(notes, home);
+  await removeDeadHost(notes);
 }
 
 async function checkRemoved(notes: Notes, host: string): Promise<void> {
@@ -153,4 +162,16 @@ async function checkRemoved(notes: Notes, host: string): Promise<void> {
   await type(notes, `skep host rm ${host} --yes; skep status; skep volume show shop/data; skep ctx show`);
   const { problems } = await json<Status>('skep status');
   notes.holds('skep status has no problems', problems.length === 0, problems.join('; '));
+}
+
+async function removeDeadHost(notes: Notes): Promise<void> {
+  const { home } = await json<{ home: string }>('skep volume show shop/data');
+  const names = async () => (await json<Servers>('skep server ls')).rows.map(({ server }) => server);
+  const dead = (await names()).find((host) => host !== home) ?? '';
+  await rig.run(['kill', dead]);
+  await refuses(notes, 'a host that ssh cannot reach', `skep host rm ${dead} --yes`, 7, /--no-uninstall/);
+  await type(notes, `skep host rm ${dead} --no-uninstall --yes`);
+  const listed = [...(await names()), await rig.must('client', 'skep cells')].join();
+  notes.holds('a dead host is gone from the servers and the cells', !listed.includes(dead), listed);
+  await type(notes, 'skep status; skep ps');
 }

@@ -63,7 +63,8 @@ export const sql = async (text: string): Promise<string> =>
 
 export async function install(host: string, release: string, role: string): Promise<void> {
   cpSync(release, `${rig.rootOf(host)}/root/skep.run`);
-  const token = host === 'h1' ? '' : await rig.must('h1', 'skep token create --role server');
+  const kind = role === 'cell' ? 'cell' : 'server';
+  const token = host === 'h1' ? '' : await rig.must('h1', `skep token create --role ${kind}`);
   writeFileSync(`${rig.rootOf(host)}/root/token`, token);
   const join = host === 'h1' ? '' : `--join ${rig.addressOf('h1')}:7400 --token-file token`;
   const line = `sh skep.run ${role} --install-docker ${join} --advertise-addr ${rig.addressOf(host)} --quiet`;

@@ -2,6 +2,7 @@
 import type { RebootPlan } from '../../../api/hosts/upkeep-routes.ts';
 import { plural } from '../../../base/core/text.ts';
 import { escapeText } from '../../core/escape.ts';
+import { formatDuration } from '../../core/format.ts';
 
 export interface Roles {
   readonly servers: readonly string[];
@@ -27,8 +28,8 @@ export const pauseText = ({ guid, volumes }: RebootPlan['pauses'][number]): stri
 
 export function rebootLines(plans: readonly RebootPlan[], own: string | undefined): string[] {
   return plans
-    .flatMap(({ host, neededFor, refusal, risks, moves, tasks, pauses, notes }, place) => [
-      `${place + 1}. ${host}${neededFor === undefined ? '' : ` (needed for ${neededFor})`}`,
+    .flatMap(({ host, uptimeMs, neededFor, refusal, risks, moves, tasks, pauses, notes }, place) => [
+      `${place + 1}. ${host}${uptimeMs === undefined ? '' : `, up for ${formatDuration(uptimeMs)}`}${neededFor === undefined ? '' : ` (needed for ${neededFor})`}`,
       ...[
         ...(moves === 0
           ? []
@@ -37,7 +38,7 @@ export function rebootLines(plans: readonly RebootPlan[], own: string | undefine
         ...pauses.map(pauseText),
         ...notes,
         ...(host === own
-          ? ['this command runs there, and ends with it. The cluster ends the drain by itself']
+          ? ['this command runs there, so it cannot check that the host comes back well']
           : []),
         ...risks.map(({ text }) => `WARNING: ${text}`),
         ...(refusal === undefined ? [] : [`REFUSED: ${refusal.text}`]),

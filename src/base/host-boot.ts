@@ -1,0 +1,31 @@
+/** Names the current boot of this machine, and says how long ago it was. */
+import { existsSync, readFileSync } from 'node:fs';
+import { uptime } from 'node:os';
+import { statField } from './core/proc-stat.ts';
+
+const bootIdFile = '/proc/sys/kernel/random/boot_id';
+/** /proc counts in hundredths of a second. */
+const tickMs = 10;
+
+/** Undefined when the kernel names no boot, as on macOS. */
+export function hostBootHere(): string | undefined {
+  if (!existsSync(bootIdFile)) return undefined;
+  // A host that is a container keeps its kernel when it reboots, but gets a new PID 1.
+  return `${readFileSync(bootIdFile, 'utf8').trim()}-${startOf('1') ?? 0}`;
+}
+
+/** The age of PID 1, because the uptime of a container may be that of its kernel. */
+export function hostUptimeMs(): number {
+  const [init, own] = [startOf('1'), startOf('self')];
+  if (init === undefined || own === undefined) return Math.round(uptime() * 1_000);
+  return Math.round((own - init) * tickMs + process.uptime() * 1_000);
+}
+
+function startOf(pid: string): number | undefined {
+  try {
+    return Number(statField(readFileSync(`/proc/${pid}/stat`, 'utf8'), 'startTime'));
+  } catch {
+    // With hidepid, only root sees PID 1.
+    return undefined;
+  }
+}
