@@ -122,11 +122,16 @@ export class TlsCluster {
   }
 
   /** By the local socket of one agent: the first, unless said. */
-  skep(args: readonly string[], env: Readonly<Record<string, string>> = {}, by = 'a'): Promise<CliResult> {
+  skep(
+    args: readonly string[],
+    env: Readonly<Record<string, string>> = {},
+    by = 'a',
+    deadlineMs = 60_000,
+  ): Promise<CliResult> {
     const [command, ...program] = skepProgram;
     const own = { SKEP_SERVER: join(this.folder, by, 's.sock'), HOME: this.folder, NO_COLOR: '1' };
     const { SKEP_CONTEXT: _context, XDG_CONFIG_HOME: _config, ...rest } = process.env;
-    return run(command, [...program, ...args], { env: { ...rest, ...own, ...env }, deadlineMs: 60_000 });
+    return run(command, [...program, ...args], { env: { ...rest, ...own, ...env }, deadlineMs });
   }
 
   /** A join token in a file of its own. */

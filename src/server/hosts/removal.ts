@@ -15,6 +15,7 @@ import { hostKey } from '../auth/records.ts';
 import { isKnown } from '../cells/cells.ts';
 import type { ApiContext, Call, Handler } from '../context.ts';
 import { removableServer } from '../quorum/servers.ts';
+import { refuseLastHolder } from '../secrets/keyring.ts';
 import { leavingNotes } from '../volumes/image-data.ts';
 import { edgeRisks } from './core/survival.ts';
 import { clientWaits, edgeFactsOf, heldOn, upkeepState, workWaits } from './on-host.ts';
@@ -47,6 +48,7 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
     isServer,
     isTrusted: (await bbs.read([hostKey(id)], call)).records[0] !== undefined,
     obstacles: [
+      ...(isServer && query.force ? await keyObstacles(context, id, call) : []),
       ...(isServer ? await serverObstacles(context, id, query.force, call) : []),
       ...volumeObstacles(state, id, volumes),
       ...stuck.map(({ record, staysFor }) => ({
@@ -79,6 +81,16 @@ async function serverObstacles(
     return [{ text: error.message, hint: error.hint ?? 'skep server ls' }];
   }
 }
+
+/** `--force` of a removal accepts fewer servers, but never the loss of the secrets. */
+const keyObstacles = (context: ApiContext, host: CellId, call: Call): Promise<Obstacle[]> =>
+  refuseLastHolder(context, host, call).then(
+    () => [],
+    (error: unknown) => {
+      if (!(error instanceof SkepError) || error.code !== 'InsufficientResources') throw error;
+      return [{ text: error.message, hint: 'skep doctor says why the other servers lack it' }];
+    },
+  );
 
 const homedOn = (state: ClusterState, host: CellId) =>
   volumesOn(state, host).filter(({ home }) => home === host);
