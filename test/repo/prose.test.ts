@@ -29,6 +29,8 @@ const readers: Readonly<Record<string, string>> = {
   'src/client/request.ts': 'a server of an older release has only a sentence for a route that it lacks',
   'src/agent/sinks/loki.ts': 'what Loki says about the lines that it refuses',
   'src/api/failure-text.ts': 'what OpenSSL says; nodemailer replaces its codes',
+  'src/server/follow/core/git-errors.ts': 'what git, ssh and curl say',
+  'src/server/follow/git/system-git.ts': 'what Node says when its memory runs out',
   'src/server/views/hub.ts': 'what re2 says of an expression',
   'src/api/status/event-text.ts':
     'it shortens what older servers say; a sentence that it does not know stays long',

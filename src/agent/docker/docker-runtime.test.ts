@@ -99,7 +99,13 @@ describe('an engine that does not answer', () => {
       if (request.url?.startsWith('/containers/json'))
         response.end(JSON.stringify([{ Id: 'stuck', State: 'created', Labels: labelsOf(identity) }]));
     };
-    const volumes = new CellVolumes({ runtime, owner: () => identity, clock, log: silentLog, signal });
+    const volumes = new CellVolumes({
+      runtime,
+      owner: () => ({ ...identity, address: '127.0.0.1' }),
+      clock,
+      log: silentLog,
+      signal,
+    });
     expect(await volumes.mounting('v-1', signal)).toEqual([]);
     expect(requests).toHaveLength(1);
   });

@@ -16,6 +16,8 @@ export interface Finding extends Place {
   readonly text: string;
   /** It is about a variable that nobody has set. */
   readonly isUnset?: true;
+  /** Its name. Absent: that may be a piece of a password. */
+  readonly variable?: string;
 }
 
 /** The way from the top of a project to one value: `['services', 'web', 'ports', 0]`. */

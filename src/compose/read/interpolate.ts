@@ -96,11 +96,11 @@ function valueOf(name: string, isBraced: boolean, { lookup, report, place, path 
   const value = lookup(name);
   if (value) return partOf(name, value);
   // In `pa$sword` the name is a piece of a password.
-  const text =
-    isBraced || /^[A-Z][A-Z_]+$/.test(name)
-      ? `The variable ${name} is not set, so it is empty. Set it in .env or in the shell.`
-      : `A "$" here starts a variable that is not set, so that piece is left out. ${literalDollar}`;
-  report.say('warning', place, path, text, { isUnset: true });
+  const isNamed = isBraced || /^[A-Z][A-Z_]+$/.test(name);
+  const text = isNamed
+    ? `The variable ${name} is not set, so it is empty. Set it in .env or in the shell.`
+    : `A "$" here starts a variable that is not set, so that piece is left out. ${literalDollar}`;
+  report.say('warning', place, path, text, { isUnset: true, ...(isNamed && { variable: name }) });
   return partOf(name, { text: '', from: 'unset' });
 }
 

@@ -28,7 +28,7 @@ export class Report {
     { file, line }: Place,
     path: Path,
     text: string,
-    more: Pick<Finding, 'isUnset'> = {},
+    more: Pick<Finding, 'isUnset' | 'variable'> = {},
   ): void {
     const identity = `${file}:${line}:${text}`;
     if (this.#said.has(identity) || (severity !== 'refused' && this.findings.length >= maxFindings)) return;

@@ -143,17 +143,15 @@ function clientFindings({ project, sources }: Reading, { builds, backups = [] }:
 }
 
 /** Nobody watches this apply, so an empty password or tag must not pass as a warning. */
-const strictly = (name: string, finding: Finding): Finding =>
-  finding.isUnset === true
-    ? {
-        ...finding,
-        severity: 'refused',
-        text: finding.text.replace(
-          /^The variable (\w+) is not set.*/,
-          `The variable $1 is not set. Set it in an env file of the repository, or store it: skep secret set ${name}_$1`,
-        ),
-      }
-    : finding;
+function strictly(name: string, finding: Finding): Finding {
+  const { isUnset, variable } = finding;
+  if (isUnset !== true) return finding;
+  const text =
+    variable === undefined
+      ? finding.text
+      : `The variable ${variable} is not set. Set it in an env file of the repository, or store it: skep secret set ${name}_${variable}`;
+  return { ...finding, severity: 'refused', text };
+}
 
 export async function readCheckout(job: CheckoutJob): Promise<CheckoutAnswer> {
   const checkout = new Checkout(job);
