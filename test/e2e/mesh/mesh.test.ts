@@ -146,8 +146,10 @@ hostTest('a host that returns with an old list learns the new keys, and drops a 
   await net.insist(['mesh', 'rekey', 'h1']);
   await net.insist(['cert', 'revoke', 'h3', '--yes']);
   await rig.run(['start', 'h2']);
+  await eventually('h2 has only the new key of h1', 90_000, async () =>
+    expect((await rig.must('h2', 'wg show skepwg peers')).trim()).toBe(await net.keyOf('h1')),
+  );
   await net.untilReaches('h2', 'h1');
-  expect((await rig.must('h2', 'wg show skepwg peers')).trim()).toBe(await net.keyOf('h1'));
   await untilServed();
 });
 
