@@ -6,6 +6,7 @@
  * route-http.ts measures requests through HAProxy, and route-mesh.ts a stream over the mesh.
  */
 
+import { messageOf } from '../src/base/core/errors.ts';
 import type { DesiredLrpInput } from '../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../src/model/ids.ts';
 import { eventually } from '../test/kit/e2e-cluster.ts';
@@ -35,7 +36,11 @@ interface Bench {
 export async function measure(options: BenchOptions): Promise<Measured> {
   if (!isOnHosts()) return measureOnHosts('route', hosts.length + meshHosts.length, options);
   const rig = rigHere();
-  const tunnels = await compareTunnels(meshHosts, options);
+  // The other figures need no WireGuard.
+  const tunnels = await compareTunnels(meshHosts, options).catch((error: unknown) => {
+    options.say(`the mesh has no figure: ${messageOf(error)}`);
+    return undefined;
+  });
   for (const host of meshHosts) await rig.run(['kill', host]);
   const cluster = await foundCluster({ rig, hosts, servers: 1, program: programOnHosts() });
   const bench = { cluster, spots: spotsOf(rig), options };
@@ -59,9 +64,9 @@ export async function measure(options: BenchOptions): Promise<Measured> {
       change_cpu_ms: changeMs,
       ...service,
       ...http.ours,
-      ...tunnels.ours,
+      ...tunnels?.ours,
     },
-    peers: { container, haproxy: http.haproxy, wireguard: tunnels.wireguard },
+    peers: { container, haproxy: http.haproxy, ...(tunnels && { wireguard: tunnels.wireguard }) },
     samples,
   };
 }
