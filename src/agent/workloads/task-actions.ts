@@ -64,6 +64,13 @@ export function sawTaskContainer(attempt: TaskAttempt, container: Container | un
   attempt.looked = true;
 }
 
+/** The first words are Diego's. gVisor keeps changes outside of mounts to itself, so the engine finds no such file. */
+function unreadReason({ definition }: TaskAttempt): string {
+  return /runsc|gvisor/i.test(definition?.placement.runtime ?? '')
+    ? 'failed to fetch result: gVisor hides files outside a volume from the host. Write the result into a volume, or use --upload'
+    : 'failed to fetch result';
+}
+
 export class TaskActions {
   readonly #cell: CellContext;
 
@@ -130,7 +137,7 @@ export class TaskActions {
     const result = path === undefined ? undefined : await this.#readResult(container, path);
     const unread = path !== undefined && result === undefined;
     const hasFailed = container.exitCode !== 0 || container.oomKilled;
-    const failureReason = hasFailed ? exitReason(container) : unread ? 'failed to fetch result' : undefined;
+    const failureReason = hasFailed ? exitReason(container) : unread ? unreadReason(attempt) : undefined;
     const failed = failureReason !== undefined;
     const lines = hasFailed ? await readLastLines(this.#cell, container, attempt.definition) : undefined;
     const crashCause = lines && (await endCause(this.#cell, attempt.definition?.image, container, lines));

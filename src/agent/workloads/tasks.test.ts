@@ -54,6 +54,14 @@ test('[diego 15] a result that cannot be read fails a task that succeeded', asyn
   await world.stopAgent();
 });
 
+test('a result that gVisor hides fails the task with the reason and the way out', async () => {
+  const world = await cellWorld({ images: { job } });
+  world.servers.task({ guid: 'job', image: 'job', resultFile: '/hidden', placement: { runtime: 'runsc' } });
+  await completed(world);
+  expect(world.servers.taskOf('job').failureReason).toMatch(/^failed to fetch result: gVisor .*--upload$/);
+  await world.stopAgent();
+});
+
 test('[diego 17] a failed task keeps its own reason and its result', async () => {
   const images = { job: { ...job, exits: { afterMs: 10, code: 3 } } };
   const world = await cellWorld({ images });
