@@ -265,7 +265,15 @@ test('a viewer gets no password, whatever fails', async () => {
   expect(hiddenFields.filter((field) => !planter.planted.has(field))).toEqual([]);
   // These log somebody in, or need a copy of a volume. Any other route here needs its input in viewer-answers.ts.
   const refused = viewerTargets().flatMap(({ name }) => (viewer.answered.has(name) ? [] : name));
-  expect(refused.sort()).toEqual(['challenge', 'enter', 'getTakeover', 'join', 'planUndo', 'renewUser']);
+  expect(refused.sort()).toEqual([
+    'challenge',
+    'enter',
+    'getRehearsal',
+    'getTakeover',
+    'join',
+    'planUndo',
+    'renewUser',
+  ]);
   await planter.remove();
 }, 900_000);
 
