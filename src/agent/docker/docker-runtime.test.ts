@@ -17,6 +17,7 @@ import { buildContainerSpec } from '../../../test/kit/cells/container-spec.ts';
 import { breakSync } from '../../../test/kit/install/broken-sync.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { silentLog } from '../../base/log.ts';
+import type { CellId } from '../../model/ids.ts';
 import type { Runtime } from '../runtime.ts';
 import { CellVolumes } from '../volumes/cell-volumes.ts';
 import { labelsOf } from './container-view.ts';
@@ -101,7 +102,11 @@ describe('an engine that does not answer', () => {
     };
     const volumes = new CellVolumes({
       runtime,
-      owner: () => ({ ...identity, address: '127.0.0.1' }),
+      owner: () => ({
+        clusterId: identity.clusterId,
+        cellId: identity.cellId as CellId,
+        address: '127.0.0.1',
+      }),
       clock,
       log: silentLog,
       signal,
