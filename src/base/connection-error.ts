@@ -3,6 +3,7 @@ import { messageOf, SkepError } from './core/errors.ts';
 
 const startHint =
   'start the agent there: sudo systemctl start skep (without systemd: sudo skep agent). Or ask another server: --server HOST:PORT';
+const firstHint = 'to make a cluster, or to get a context for yours: skep host add USER@HOST';
 
 /**
  * Translates the error of a socket that could not be opened, or that broke.
@@ -27,7 +28,8 @@ export function connectionError(error: unknown, address: string): SkepError {
     case 'ECONNREFUSED':
       return new SkepError('Unavailable', `nobody answers at ${address}: no server runs there`, {
         ...details,
-        hint: startHint,
+        // A machine without an agent and without a context ends up at this address.
+        hint: address === '127.0.0.1:7400' ? `${firstHint}. On a host, ${startHint}` : startHint,
       });
     case 'ERR_TLS_CERT_ALTNAME_INVALID':
     case 'SELF_SIGNED_CERT_IN_CHAIN':

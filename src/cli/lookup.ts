@@ -12,6 +12,8 @@ import { lrpNameOf } from '../model/application-names.ts';
 import type { ProcessGuid, TaskGuid } from '../model/ids.ts';
 import { instanceName } from '../model/instance-name.ts';
 import type { Task } from '../model/task.ts';
+import { applicationIfAny } from './applications/find.ts';
+import { applicationHere } from './applications/here.ts';
 import type { Cli } from './cli.ts';
 import { escapeText } from './core/escape.ts';
 import { resolveName } from './core/target.ts';
@@ -90,7 +92,10 @@ export async function findContainer(cli: Cli, name: string): Promise<FoundContai
     const sidecar = sidecars.find((one) => lrpNameOf(domain, one.name) === name)?.name;
     if (sidecar !== undefined) return { view, sidecar };
   }
-  if (!views.some((view) => view.desired.guid.startsWith(name))) await refuseUnknown(cli, name);
+  if (!views.some((view) => view.desired.guid.startsWith(name))) {
+    await refuseUnknown(cli, name);
+    await refuseDown(cli, name);
+  }
   const guid = resolveName(
     'LRP',
     name,
@@ -132,6 +137,17 @@ async function refuseUnknown(cli: Cli, name: string): Promise<void> {
       hint: `skep rm ${name} ends them; skep run ${name} wants it again`,
     },
   );
+}
+
+/** After `skep down` the services of this directory are gone: that is no mistyped name either. */
+async function refuseDown(cli: Cli, name: string): Promise<void> {
+  const here = await applicationHere(cli);
+  const view = here === undefined ? undefined : await applicationIfAny(cli, here).catch(() => undefined);
+  if (view?.state !== 'down') return;
+  throw new SkepError('ResourceNotFound', `${here} is down, so there is no LRP "${escapeText(name)}"`, {
+    field: 'name',
+    hint: 'to run it again: skep up',
+  });
 }
 
 /** Throws `ResourceNotFound`, or `InvalidRequest` when several names fit. */

@@ -112,6 +112,52 @@ test('start of a service starts what it depends on, and nothing else', async () 
   expect((await skep('start web -d')).err).toMatch(/shop_db will have 1 instance.*shop_web will have 2/s);
 });
 
+test('stop names start, and so does each command that needs an instance', async () => {
+  expect((await skep('stop web -d')).err).toMatch(/To start it again: skep start shop_web\n/);
+  await scene.seed({ desired: [buildDesired({ guid: 'shop_idle', domain: 'shop', instances: 0 })] });
+  for (const line of ['exec idle id', 'cp idle:/etc/hosts .', 'forward idle :80'])
+    expect((await skep(line)).err, line).toMatch(/shop_idle is stopped\n.*skep start shop_idle/);
+});
+
+test('an unknown name says that the application is down', async () => {
+  expect((await skep('exec cache id')).err).not.toContain('is down');
+  const record = scene.api.replica.state.applications.get('shop')!.value;
+  const value = encode('application', { ...record, apply: { ...record.apply, kind: 'down' } });
+  await scene.api.seed({ puts: [{ key: applicationKey('shop'), value }] });
+  expect(await skep('exec cache id')).toMatchObject({
+    code: 3,
+    err: expect.stringMatching(/shop is down.*skep up/s),
+  });
+});
+
+test('forward without a port takes the only one, and lists several', async () => {
+  const withPorts = (...ports: number[]) => {
+    const exposed = [53, ...ports].map((containerPort, at) => ({
+      containerPort,
+      hostPort: 20_000 + at,
+      protocol: at === 0 ? 'udp' : 'tcp',
+    }));
+    const netInfo = { address: '10.0.0.1', instanceAddress: '172.17.0.2', ports: [], exposed };
+    return scene.api.seed({ puts: [runningPut('shop_db', 0, { netInfo })] });
+  };
+  await withPorts();
+  expect((await skep('forward db')).err).toContain('Skep knows no TCP port of shop_db');
+  await withPorts(80, 443);
+  expect((await skep('forward db')).err).toMatch(/shop_db has 80, 443\n.*skep forward shop_db 8080:80/);
+  await withPorts(5_432);
+  expect(await execRequest('forward db')).toMatchObject({ kind: 'forward', port: 5_432 });
+});
+
+test('exec enters a task, and still the sidecar of an LRP named task', async () => {
+  const running = { state: 'RUNNING', cellId: 'c-1', attempt: 'a-1' };
+  await scene.seed({ tasks: [buildTask({ guid: 'long', ...running })] });
+  for (const name of ['long', 'task:long'])
+    expect(await execRequest(`exec ${name} id`)).toMatchObject({ instanceGuid: 'a-1', args: ['id'] });
+  expect((await skep('exec task:proxy id')).err).toContain('there is no task "proxy"');
+  await scene.seedLrp('task', 1);
+  expect((await skep('exec task:proxy id')).err).toMatch(/task\/0 has no sidecar/);
+});
+
 test('rollback without a name means the application', async () => {
   expect((await skep('rollback')).err).toContain('no revision of shop before 1 has worked');
 });
@@ -223,6 +269,11 @@ test.each([
 test.each([
   ['up --force-recreate', 'skep restart'],
   ['up --scale=web=2', 'skep scale'],
+  ['exec --index 2 web id', 'NAME/INDEX'],
+  ['restart -t 5', 'stop_grace_period'],
+  ['cp db:/etc/hosts', 'TARGET is missing: a path'],
+  ['forward db:5432', 'skep forward shop_db 5432'],
+  ['forward db 1500:1 1500:2', 'local port 1500 twice'],
   ['down -v', 'skep volume rm'],
   ['run --rm web migrate', 'skep task run --like'],
   ['pull', 'skep up --pull'],

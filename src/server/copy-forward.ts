@@ -5,7 +5,7 @@ import { SkepError } from '../base/core/errors.ts';
 import { capabilities, cellKnows } from '../model/capabilities.ts';
 import type { CellId, ProcessGuid } from '../model/ids.ts';
 import type { ClusterState } from '../store/core/state.ts';
-import { noSuchLrp } from './lookup.ts';
+import { noSuchLrp, stoppedLrp } from './lookup.ts';
 
 export const isCopyOrForward = (kind: string): kind is CopyForwardRequest['kind'] =>
   kind === 'copyIn' || kind === 'copyOut' || kind === 'forward';
@@ -49,7 +49,10 @@ export function indexToForwardTo(state: ClusterState, guid: ProcessGuid): number
       best = { rank, index };
   }
   if (best !== undefined) return best.index;
-  throw new SkepError('NotRunning', `${guid} has no instance`, { hint: `see: skep why ${guid}` });
+  throw (
+    stoppedLrp(state, guid, 'NotRunning') ??
+    new SkepError('NotRunning', `${guid} has no instance`, { hint: `see: skep why ${guid}` })
+  );
 }
 
 /** A browser opens hundreds of connections, which would push all other events out. */

@@ -1,6 +1,7 @@
 /** The errors for unknown names. They suggest the name that was probably meant. */
 
-import { SkepError } from '../base/core/errors.ts';
+import { isAsleep } from '../api/lrps/autoscale-text.ts';
+import { type ErrorCode, SkepError } from '../base/core/errors.ts';
 import { didYouMean } from '../base/core/words.ts';
 import { lrpNameOf } from '../model/application-names.ts';
 import { indexesText, isWanted } from '../model/desired-lrp.ts';
@@ -39,6 +40,14 @@ export function noSuchCell(state: ClusterState, id: string): SkepError {
   return new SkepError('ResourceNotFound', `there is no cell "${id}"`, { field: 'id', hint });
 }
 
+/** Undefined unless somebody has stopped the LRP. */
+export function stoppedLrp(state: ClusterState, guid: ProcessGuid, code: ErrorCode): SkepError | undefined {
+  const lrp = state.desired.get(guid)?.value;
+  if (lrp?.instances !== 0 || lrp.everyCell === true || lrp.removedAt !== undefined || isAsleep(lrp))
+    return undefined;
+  return new SkepError(code, `${guid} is stopped`, { hint: `to start it: skep start ${guid}` });
+}
+
 /** For an index without a record: it is too high, or the instance has not been created yet. */
 export function noSuchInstance(state: ClusterState, guid: ProcessGuid, index: number): SkepError {
   const desired = state.desired.get(guid)?.value;
@@ -50,6 +59,8 @@ export function noSuchInstance(state: ClusterState, guid: ProcessGuid, index: nu
       hint: `the brain creates it in a moment. To see what it waits for: skep why ${guid}`,
     });
   }
+  const stopped = stoppedLrp(state, guid, 'ResourceNotFound');
+  if (stopped !== undefined) return stopped;
   const valid = desired === undefined ? 'none' : indexesText(desired);
   const range =
     valid === 'none'

@@ -74,6 +74,17 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     await expect(openRemote(cliOf(), 'asks')).rejects.toThrow('sudo asks for a password');
   });
 
+  it('asks again after a wrong password of sudo', async () => {
+    withAnn('again', 'ann ALL=(ALL) ALL');
+    const cli = cliOf('wrong\r');
+    const write = (text: string): boolean => {
+      if (text.startsWith('That was wrong')) (cli.io.stdin as unknown as TestInput).type('sesame\r');
+      return true;
+    };
+    const remote = await openRemote({ ...cli, io: { ...cli.io, stderr: { write } } as Io }, 'again');
+    expect(await remote.must('id -un')).toBe('root\n');
+  });
+
   it('lets ssh ask for a password at a terminal, once for all scripts', async () => {
     const sshd = ['PasswordAuthentication yes', 'AuthorizedKeysFile none'];
     withAnn('typed', 'ann ALL=(ALL) NOPASSWD: ALL', { sshd });

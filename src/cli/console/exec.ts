@@ -14,7 +14,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { parseEnvVar } from '../lrps/env-file.ts';
 import { collect } from '../lrps/spec-flags.ts';
-import { openOrFail, pickContainer } from './pick-instance.ts';
+import { openOrFail, pickAnyContainer } from './pick-instance.ts';
 import { joinConsole, terminalSize } from './terminal.ts';
 
 interface Flags {
@@ -50,6 +50,7 @@ Examples:
   $ skep exec hello/2 ls -l /etc
   $ skep exec -u postgres -e PGTZ=UTC db psql
   $ skep exec hello:proxy -- nginx -s reload
+  $ skep exec task:import ps
   $ tar c data | skep exec -i hello -- tar x -C /srv`;
 
 class ExecCommand extends Command {
@@ -84,7 +85,7 @@ export function execCommand(host: Host): Command {
     .summary('run a command in an instance')
     .description('Runs a command in a running instance.')
     .usage('[OPTIONS] NAME[/INDEX][:SIDECAR] [--] [COMMAND ARGUMENTS…]')
-    .argument('<name>', 'NAME of an LRP, or NAME/INDEX; with :SIDECAR, that sidecar of it')
+    .argument('<name>', 'NAME of an LRP or a task, or NAME/INDEX; with :SIDECAR, that sidecar of it')
     .argument('[command...]', 'what to run (default: sh)')
     .option('-i, --interactive', 'pass standard input to the command')
     .option('-t, --tty', 'give the command a terminal')
@@ -146,7 +147,7 @@ async function exec(cli: Cli, name: string, args: readonly string[], flags: Flag
   }
   checkLengths(args);
   const process = processOf(cli, flags);
-  const picked = await pickContainer(cli, name);
+  const picked = await pickAnyContainer(cli, name);
   const arg = args.length === 0 ? ['sh'] : [...args];
   const query = {
     kind: 'exec' as const,

@@ -3,27 +3,38 @@
 import { Command } from 'commander';
 import { addressFrom } from '../../api/mesh/server-addresses.ts';
 import { untilAborted } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { someOf } from '../../base/core/text.ts';
 import { createClient } from '../../client/client.ts';
-import { type PortPair, parsePortPair, portPairForms } from '../../client/core/port-pair.ts';
+import {
+  knownPorts,
+  offeredPair,
+  type PortPair,
+  parsePortPair,
+  portPairForms,
+} from '../../client/core/port-pair.ts';
 import { type ForwardOptions, forwardHost, startForward } from '../../client/forward.ts';
 import { withPort } from '../../model/address.ts';
+import { tcpPortsOf } from '../../model/service.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { findLrp, listInstances } from '../lookup.ts';
 import { serverPass } from '../server-pass.ts';
 import { pickAnyContainer } from './pick-instance.ts';
 
 const manual = `
 It listens on ${forwardHost} until Ctrl-C. PORT is any TCP port in the container, published or
-not. LOCAL:PORT names another port on this machine, and :PORT takes any free one.
+not. LOCAL:PORT names another port on this machine, and :PORT takes any free one. Without
+PORT it takes the only port of the service; one below 1024 gets a local port 8000 higher.
 With NAME alone, each connection goes to the ready instance with the lowest index. When an
 instance is replaced or a server is lost, its connections are reset, and new ones wait up
 to a minute for the next. It needs the role console.
 
 Examples:
-  $ skep forward db 5432
+  $ skep forward db
   $ skep forward db 15432:5432
   $ skep forward web/2 8080:80 :9090
   $ skep forward task:import 5005`;
@@ -32,12 +43,12 @@ export function forwardCommand(host: Host): Command {
   const command = new Command('forward')
     .summary('reach a port of an instance from this machine')
     .description('Forwards ports of this machine to a service, an instance or a task.')
-    .usage('[OPTIONS] NAME[/INDEX] [LOCAL:]PORT…')
+    .usage('[OPTIONS] NAME[/INDEX] [[LOCAL:]PORT…]')
     .argument('<name>', 'NAME of an LRP or a task, or NAME/INDEX')
-    .argument('<ports...>', 'PORT, LOCAL:PORT or :PORT')
+    .argument('[ports...]', 'PORT, LOCAL:PORT or :PORT')
     .addHelpText('after', manual)
     .action((name: string, ports: string[]) =>
-      runCli(host, command, (cli) => forward(cli, name, ports.map(portPair))),
+      runCli(host, command, (cli) => forward(cli, name, pairsOf(name, ports))),
     );
   return withGlobals(command);
 }
@@ -48,9 +59,37 @@ function portPair(text: string): PortPair {
   return pair;
 }
 
-async function forward(cli: Cli, name: string, pairs: readonly PortPair[]): Promise<undefined> {
+function pairsOf(name: string, ports: readonly string[]): PortPair[] {
+  const [, before, port] = /^(?!task:\d+$)(.+):(\d+)$/.exec(name) ?? [];
+  if (port !== undefined && ports.length === 0)
+    throw new SkepError('InvalidRequest', 'the port is a word of its own', {
+      hint: `skep forward ${before} ${port}`,
+    });
+  const pairs = ports.map(portPair);
+  const locals = pairs.map(({ local }) => local);
+  const twice = locals.find((local, at) => local !== 0 && locals.indexOf(local) !== at);
+  if (twice !== undefined) throw new SkepError('InvalidRequest', `you name the local port ${twice} twice`);
+  return pairs;
+}
+
+async function onlyPort(cli: Cli, target: string, isTask: boolean): Promise<PortPair> {
+  const [guid = ''] = target.split('/');
+  const found = isTask
+    ? []
+    : [...tcpPortsOf((await findLrp(cli, guid)).desired), ...knownPorts(await listInstances(cli, guid))];
+  const ports = [...new Set(found)];
+  const [only] = ports;
+  if (only !== undefined && ports.length === 1) return portPair(offeredPair(only));
+  const why = only === undefined ? `Skep knows no TCP port of ${guid}` : `${guid} has ${someOf(ports, 10)}`;
+  throw new SkepError('InvalidRequest', `PORT is missing: ${why}`, {
+    hint: `skep forward ${isTask ? 'task:' : ''}${target} ${only === undefined ? 'PORT' : offeredPair(only)}`,
+  });
+}
+
+async function forward(cli: Cli, name: string, typed: readonly PortPair[]): Promise<undefined> {
   const picked = await pickAnyContainer(cli, name);
   const target = name.includes('/') ? picked.target : picked.target.replace(/\/\d+$/, '');
+  const pairs = typed.length > 0 ? typed : [await onlyPort(cli, target, picked.task === true)];
   const over = new AbortController();
   const signal = AbortSignal.any([cli.signal, over.signal]);
   const { clock } = cli.io;

@@ -13,7 +13,7 @@ export async function pickInstance(cli: Cli, text: string): Promise<string> {
 }
 
 /** The same where `NAME:SIDECAR` and `NAME/INDEX:SIDECAR` are possible. */
-export async function pickContainer(cli: Cli, text: string): Promise<{ target: string; sidecar?: string }> {
+async function pickContainer(cli: Cli, text: string): Promise<{ target: string; sidecar?: string }> {
   const [rest, typed] = splitSidecar(text);
   const { name, index } = parseTarget(rest);
   const found = await findContainer(cli, name);
@@ -59,7 +59,14 @@ export async function pickAnyContainer(
   cli: Cli,
   text: string,
 ): Promise<ConsoleTarget & { sidecar?: string }> {
-  if (text.startsWith(taskPrefix)) return await pickConsole(cli, text);
+  if (text.startsWith(taskPrefix)) {
+    return await pickConsole(cli, text).catch(async (error: unknown) => {
+      // An LRP with the name `task` may have a sidecar.
+      const found = isUnknown(error) ? await pickContainer(cli, text).catch(() => undefined) : undefined;
+      if (found?.target.startsWith('task/') !== true) throw error;
+      return found;
+    });
+  }
   return await pickContainer(cli, text).catch((error: unknown) => {
     if (text.includes(':') || !isUnknown(error)) throw error;
     return pickConsole(cli, text);

@@ -10,6 +10,7 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { listInstances } from '../lookup.ts';
 import { type Owner, parseOwner, parseRemote, type Remote } from './core/paths.ts';
 import { Tally, withProgress } from './progress.ts';
 import { copyIn, copyOut } from './transfer.ts';
@@ -42,7 +43,7 @@ export function copyCommand(host: Host): Command {
     .description('Copies files and directories between this machine and a running container.')
     .usage('[OPTIONS] SOURCE TARGET')
     .argument('<source>', 'a path of this machine, NAME:PATH, or -')
-    .argument('<target>', 'the same')
+    .argument('<target>', 'a path of this machine, NAME:PATH, or -')
     .option('-a, --archive', 'keep the owners; on this machine that needs root')
     .option('-L, --follow-link', 'if SOURCE is a symbolic link, copy what it points to')
     .option('--chown <uid:gid>', 'give the files in the container to this user and group, as numbers')
@@ -107,11 +108,27 @@ async function copy(cli: Cli, source: string, target: string, flags: Flags): Pro
     tally,
     followLink: flags.followLink === true,
   };
-  const path = await withProgress(cli, tally, () => (isIn ? copyIn : copyOut)(transfer));
+  const path = await withProgress(cli, tally, () => (isIn ? copyIn : copyOut)(transfer)).catch(
+    (error: unknown) => {
+      const isMissing = error instanceof SkepError && error.code === 'ResourceNotFound';
+      if (isIn || !isMissing || !/[*?]/.test(remote.path)) throw error;
+      throw new SkepError(error.code, error.message, {
+        hint: 'skep cp knows no patterns: copy the directory, or name each file',
+      });
+    },
+  );
   const instance = withSidecarName(container.target, container.sidecar);
   const [from, to] = isIn ? [local, `${instance}:${path}`] : [`${instance}:${remote.path}`, path];
   const { files, bytes, warnings } = tally;
   if (isData(cli)) await printData(cli, { from, to, instance, files, bytes, warnings });
   else cli.note(escapeText(`Copied ${plural(files, 'file')} (${formatBytes(bytes)}) from ${from} to ${to}`));
+  if (isIn && container.task !== true && !remote.name.includes('/')) await tellOthers(cli, container.target);
   return tally.isPartial ? exitCodes.partial : exitCodes.done;
+}
+
+/** The copy is done, so a failure here is none of the command. */
+async function tellOthers(cli: Cli, instance: string): Promise<void> {
+  const [guid = ''] = instance.split('/');
+  const count = new Set((await listInstances(cli, guid).catch(() => [])).map(({ index }) => index)).size;
+  if (count > 1) cli.note(`${guid} has ${count} instances, and the copy went only to ${instance}.`);
 }

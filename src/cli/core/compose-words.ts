@@ -46,21 +46,30 @@ const commands: Readonly<Record<string, string>> = {
 const deleteVolumes = 'skep down deletes no data. Afterwards, delete each volume: skep volume rm APP/VOLUME';
 const likeService = 'to run a command like a service, once: skep task run --like SERVICE -- COMMAND';
 const recreate = 'skep restart replaces the containers: all of the application, or those of one SERVICE';
+const oneInstance = 'write NAME/INDEX, such as web/1; Skep counts from 0';
+const grace =
+  'the time to stop belongs to the service: stop_grace_period in its file, or --stop-grace of skep update';
 
 /** By the command and the flag. */
 const flags: Readonly<Record<string, string>> = {
+  'cp --index': oneInstance,
+  'down -t': grace,
   'down -v': deleteVolumes,
   'down --volumes': deleteVolumes,
   'down --rmi': 'cells remove unused images by themselves; for a pushed one: skep image rm IMAGE',
   'down -f': 'put it before the command: skep -f FILE down',
   'down -p': 'name the application: skep down NAME',
+  'exec --index': oneInstance,
+  'logs --index': oneInstance,
   'logs --no-log-prefix': 'use --no-prefix',
   'logs --no-color': 'use --color never',
   'ps -a': 'skep ps lists stopped services too',
   'ps --all': 'skep ps lists stopped services too',
   'ps --services': 'use skep ps . -o name',
+  'restart -t': grace,
   'run --rm': likeService,
   'run --no-deps': likeService,
+  'stop -t': grace,
   'up --force-recreate': recreate,
   'up --always-recreate-deps': recreate,
   'up --dry-run': 'use --plan',

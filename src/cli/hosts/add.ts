@@ -1,7 +1,7 @@
 /** `skep host add`: makes a cluster of bare hosts, or adds them to the current one. */
 import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
-import { plural, shellWord } from '../../base/core/text.ts';
+import { plural, shellWord, someOf } from '../../base/core/text.ts';
 import { isIpv4 } from '../../model/ip.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { checkContextName } from '../core/context.ts';
@@ -128,9 +128,13 @@ async function add(
     return done.length > 0 ? exitCodes.partial : exitCodes.failed;
   }
   if (!isUsable) return exitCodes.partial;
-  cli.note(
-    `${plural(done.length, 'host')} ${done.length === 1 ? 'is' : 'are'} in the cluster. Next: skep up, or skep status`,
+  const names = escapeText(
+    someOf(
+      done.map(({ name }) => name),
+      5,
+    ),
   );
+  cli.note(`${names} ${done.length === 1 ? 'is' : 'are'} in the cluster. Next: skep up, or skep status`);
   return exitCodes.done;
 }
 

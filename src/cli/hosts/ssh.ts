@@ -56,6 +56,7 @@ interface Login {
   /** The program and its arguments, before the remote command. */
   words: readonly string[];
   sudoPassword?: string;
+  sudoTries?: number;
   close?: () => void;
 }
 
@@ -98,17 +99,21 @@ async function open(cli: Cli, login: Login): Promise<Remote> {
   }
 }
 
+/** As sudo itself. */
+const sudoTriesMax = 3;
 const questions = new WeakMap<Cli, Promise<unknown>>();
 
 /** True when the user has answered something, so that another try makes sense. */
 async function askAbout(cli: Cli, login: Login, error: unknown): Promise<boolean> {
   if (!(error instanceof SshError) || !mayAsk(cli)) return false;
   const isForSsh = ['unknownKey', 'password', 'refusedKey'].includes(error.kind) && login.close === undefined;
-  if (!isForSsh && (error.kind !== 'sudoPassword' || login.sudoPassword !== undefined)) return false;
+  if (!isForSsh && (error.kind !== 'sudoPassword' || login.sudoTries === sudoTriesMax)) return false;
   const turn = (questions.get(cli) ?? Promise.resolve()).then(async () => {
     cli.signal.throwIfAborted();
-    if (isForSsh) await keepOpen(cli, login);
-    else login.sudoPassword = await readPassword(cli, `Password for sudo on ${login.destination}`);
+    if (isForSsh) return await keepOpen(cli, login);
+    const what = login.sudoTries === undefined ? 'Password' : 'That was wrong. Password';
+    login.sudoTries = (login.sudoTries ?? 0) + 1;
+    login.sudoPassword = await readPassword(cli, `${what} for sudo on ${login.destination}`);
   });
   questions.set(
     cli,

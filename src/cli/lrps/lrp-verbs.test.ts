@@ -182,7 +182,7 @@ describe('stop and rm', () => {
     const { code, err } = await skep(['stop', 'web', '-d']);
     expect({ code, err }).toEqual({
       code: 0,
-      err: 'web keeps its definition. To start it again: skep scale web 3\n',
+      err: 'web keeps its definition. To start it again: skep start web, or with as many instances as before: skep scale web 3\n',
     });
     expect(scene.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(0);
   });

@@ -57,20 +57,29 @@ async function start(cli: Cli, names: readonly string[], flags: WaitFlags): Prom
 }
 
 async function startOne(cli: Cli, desired: DesiredLrp, flags: WaitFlags): Promise<number> {
-  const { guid, domain, instances, everyCell, autoscale } = desired;
+  const { guid, domain, instances, everyCell } = desired;
   if (instances > 0 || everyCell === true || isAsleep(desired)) {
     cli.note(`${guid} is not stopped.`);
     return exitCodes.done;
   }
   const written = await lastApplied(cli, domain, guid);
   if (written?.everyCell === true) return await startOnEveryCell(cli, desired, flags);
-  if (written?.instances === 0 && autoscale === undefined) {
+  const wanted = countFor(desired, written?.instances);
+  if (wanted === 0) {
     cli.note(`${guid} has no instance in its file. To start some: skep scale ${guid} N`);
     return exitCodes.done;
   }
-  const wanted = Math.max(1, written?.instances ?? 1, autoscale?.min ?? 0);
-  return await scale(cli, guid, Math.min(wanted, autoscale?.max ?? wanted), flags);
+  return await scale(cli, guid, wanted, flags);
 }
+
+function countFor({ autoscale }: DesiredLrp, written = 1): number {
+  if (autoscale === undefined) return written;
+  return Math.min(Math.max(1, written, autoscale.min), autoscale.max);
+}
+
+/** How many instances `skep start` would give it. */
+export const countAtStart = async (cli: Cli, lrp: DesiredLrp): Promise<number> =>
+  countFor(lrp, (await lastApplied(cli, lrp.domain, lrp.guid))?.instances);
 
 /** Without a revision, the server would answer with what runs now, and that is no instance. */
 async function lastApplied(cli: Cli, name: string, guid: string) {

@@ -18,6 +18,7 @@ import { confirm } from '../prompt.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { awaitLrp } from './await-lrp.ts';
+import { countAtStart } from './start.ts';
 
 const manual = `
 NAME stops every instance and keeps the definition: 'skep start NAME' starts it again.
@@ -97,10 +98,11 @@ async function stopOne(cli: Cli, { lrp, index, leavesEveryCell }: Stop, flags: W
   if (leavesEveryCell)
     await client.call('startUpdate', { params, body: { everyCell: false, instances: 0 } }, cli);
   const { desired } = await client.call('updateLrp', { params, body: { instances: 0 } }, { signal });
-  const back = leavesEveryCell
-    ? `skep start ${guid}`
-    : `skep scale ${guid} ${Math.max(1, instances, desired.autoscale?.min ?? 0)}`;
-  cli.note(`${guid} keeps its definition. To start it again: ${back}`);
+  const before = Math.max(1, instances, desired.autoscale?.min ?? 0);
+  const isSame = leavesEveryCell || before === (await countAtStart(cli, desired).catch(() => undefined));
+  const back = isSame ? `skep start ${guid}` : `skep scale ${guid} ${before}`;
+  const ways = isSame ? back : `skep start ${guid}, or with as many instances as before: ${back}`;
+  cli.note(`${guid} keeps its definition. To start it again: ${ways}`);
   if (flags.detach === true) return exitCodes.done;
   return await awaitLrp(cli, { guid, wanted: 0, desired, timeoutMs: flags.timeout, takeBack: back });
 }

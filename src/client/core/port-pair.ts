@@ -1,4 +1,5 @@
 /** The ports of a forward, as kubectl writes them. */
+import type { ActualLrp } from '../../model/actual-lrp.ts';
 
 export interface PortPair {
   /** 0: any free port. */
@@ -15,3 +16,15 @@ export function parsePortPair(text: string): PortPair | undefined {
   const local = Number(match?.[1] ?? remote);
   return remote >= 1 && remote <= 65_535 && local <= 65_535 ? { local, remote } : undefined;
 }
+
+/** The TCP ports of these instances, also those that only their image names. */
+export function knownPorts(instances: readonly Pick<ActualLrp, 'netInfo'>[]): number[] {
+  const all = instances.flatMap(({ netInfo }) => [
+    ...(netInfo?.ports ?? []),
+    ...(netInfo?.exposed ?? []).filter(({ protocol }) => protocol === 'tcp'),
+  ]);
+  return [...new Set(all.map(({ containerPort }) => containerPort))];
+}
+
+/** What to forward when the user names no port. Only root may listen on a low one. */
+export const offeredPair = (port: number): string => (port < 1_024 ? `${port + 8_000}:${port}` : `${port}`);

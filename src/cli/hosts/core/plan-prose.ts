@@ -47,7 +47,7 @@ export function planLines({ hosts, hasMesh }: AddPlan, facts: PlanFacts): string
       'New hosts also get the Debian packages that Skep uses, such as nftables, HAProxy and restic.',
     fresh.length > 0 && facts.allowsReboot && 'Their settings let `skep host reboot` restart them.',
     keepers.length > 0 &&
-      `The key that signs upgrades is kept on ${names(keepers)}, where only root can read it.`,
+      `The key that signs upgrades goes to ${names(keepers)}, where only root can read it.`,
     repinned.length > 0 &&
       `Warning: ${names(repinned)} had pinned another key for upgrades. The cluster's key replaces it.`,
     hasMesh &&

@@ -59,6 +59,12 @@ test.each([
   expect(parseFacts(`${text}\naddresses=10.0.0.5 10.0.1.5 10.0.2.5`).addresses[0]).toBe(address),
 );
 
+test('only a host that stays alone may have a loopback address', () => {
+  const wishes = { ...usual, addresses: new Map([['root@n0', '127.0.0.1']]) };
+  const refused = (count: number, cluster?: string) => refusalsOf(some(count), cluster, wishes).length;
+  expect([refused(1), refused(2), refused(1, 'c1')]).toEqual([0, 1, 1]);
+});
+
 test('hosts of one image get the names that were typed, and a name in use is refused', () => {
   const twins = some(2).map(({ destination, facts }) => ({
     destination,

@@ -1,6 +1,7 @@
 /** Decides what each host of `skep host add` becomes: its name, role and address. */
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
+import { isLoopback } from '../../../model/address.ts';
 import { isPublicIpv4 } from '../../../model/ip.ts';
 import type { Facts } from './facts.ts';
 
@@ -83,6 +84,12 @@ function refusalOf(host: Seen, all: readonly Seen[], clusterId: string | undefin
   }
   if (facts.cluster === '' && addressOf(host, wishes) === undefined)
     return refuse('it has no IPv4 address', 'give it one, or set it up with install.sh');
+  const wished = wishes.addresses.get(destination);
+  if (wished !== undefined && isLoopback(wished) && (all.length > 1 || clusterId !== undefined))
+    return refuse(
+      `other hosts cannot reach it at ${wished}`,
+      'give --address one of its network, or leave it out',
+    );
   return undefined;
 }
 

@@ -88,9 +88,10 @@ export function sshFailure(destination: string, said: string, hasBegun: boolean)
     return refuse('refusedKey', 'it refuses your key', hint);
   }
   if (/sudo: .*(password is required|incorrect password)|Sorry, try again/.test(said)) {
-    const hint = 'run this at a terminal and type it, log in as root, or give the user NOPASSWD in sudoers';
-    const message = said.includes('is required') ? 'sudo asks for a password' : 'sudo refuses the password';
-    return refuse('sudoPassword', message, hint);
+    const ways = 'log in as root, or give the user NOPASSWD in sudoers';
+    return /incorrect password|Sorry, try again/.test(said)
+      ? refuse('sudoPassword', 'sudo refuses the password', `type that of the user on this host, ${ways}`)
+      : refuse('sudoPassword', 'sudo asks for a password', `run this at a terminal and type it, ${ways}`);
   }
   if (said.includes('sudo')) {
     return refuse(
@@ -99,5 +100,7 @@ export function sshFailure(destination: string, said: string, hasBegun: boolean)
       'log in as root, or let the user run sudo',
     );
   }
-  return new SshError('unreachable', 'Unavailable', last, `check that this works: ssh ${host} true`);
+  // When a jump host fails, its own reason comes before the lines about the closed connection.
+  const reason = /^(ssh: |channel \d+: open failed).*/m.exec(said)?.[0] ?? last;
+  return new SshError('unreachable', 'Unavailable', reason, `check that this works: ssh ${host} true`);
 }

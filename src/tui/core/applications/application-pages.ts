@@ -113,7 +113,11 @@ function listRow(row: ApplicationRow, pages: PageFactories, context: PageContext
       ...headLines(row, context),
       { text: versions.map(({ service, image }) => `${service}=${imageName(image)}`).join('  ') },
     ],
-    keys: { ...applicationKeys(row, pages), enter: opens(() => pages.application(name)) },
+    keys: {
+      ...applicationKeys(row, pages),
+      enter: opens(() => pages.application(name)),
+      forward: `a forward goes to one service: open ${name} with Enter, and choose it`,
+    },
   };
 }
 
@@ -125,7 +129,7 @@ export const applicationsPage = (filter: string, pages: PageFactories): Page =>
       title: 'applications',
       want: poll('apps', 'listApplications', {}, everyMs),
       newIn: 'applications',
-      actions: ['enter', 'editApp', 'drawApp', 'history', 'appDown'],
+      actions: ['enter', 'editApp', 'drawApp', 'history', 'appDown', 'forward'],
       detailRows: 4,
       content: ({ rows }, context) => ({
         columns: listColumns(

@@ -28,6 +28,7 @@ import { isSane, keyInAction } from './action-keys.ts';
 import {
   type ActionSpec,
   type ActionState,
+  type Field,
   type Seen,
   valuesOf,
   type Work,
@@ -90,7 +91,8 @@ function pageOf(spec: ActionSpec, state: ActionState): Page {
   };
 }
 
-const wantsOf = ({ counted = [], needsRoutes }: ActionSpec): readonly Want[] => [
+const wantsOf = ({ counted = [], needsRoutes, fields }: ActionSpec): readonly Want[] => [
+  ...fields.flatMap(({ offer }) => offer?.want ?? []),
   ...counted
     .slice(0, countedMax)
     .map((guid) => poll(guid, 'getLrp', { params: { guid: guid as ProcessGuid } }, countEveryMs)),
@@ -103,12 +105,21 @@ const withRoutes = (state: ActionState, data: Data): ActionState =>
     ? { ...state, seen: { ...state.seen, routes: (data.value as RouteList).rows } }
     : state;
 
+function withOffer(state: ActionState, { id, offer }: Field, data: Data): ActionState {
+  const isUntouched = state.fresh.includes(id) && state.editors[id]?.text === '';
+  if (data.kind !== 'answer' || !isUntouched) return state;
+  return { ...state, editors: { ...state.editors, [id]: lineEditor(offer?.text(data.value)) } };
+}
+
 function turnOf(spec: ActionSpec, before: ActionState, event: PageEvent, context: PageContext): Turn {
   const state = { ...before, seen: { ...before.seen, status: context.status } };
   switch (event.kind) {
-    case 'data':
+    case 'data': {
+      const field = spec.fields.find(({ offer }) => offer?.want.id === event.want);
+      if (field !== undefined) return planned(spec, withOffer(state, field, event.data), context);
       if (event.want === routesWant) return planned(spec, withRoutes(state, event.data), context);
       return planned(spec, counted(state, event.want, event.data, context), context);
+    }
     case 'answer':
     case 'failed':
       return answered(spec, state, event, context);

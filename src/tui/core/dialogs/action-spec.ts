@@ -5,7 +5,7 @@ import type { Plan } from '../../../api/status/plan-shapes.ts';
 import type { Status } from '../../../api/status/status-shapes.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
 import type { Millis } from '../../../model/ids.ts';
-import type { CallEffect, Effect, Page } from '../page.ts';
+import type { CallEffect, Effect, Page, Want } from '../page.ts';
 import type { LineEditor } from '../screen/line-editor.ts';
 import type { Line, PlanParts } from './plan-lines.ts';
 
@@ -15,6 +15,8 @@ export interface Field {
   readonly initial: string;
   /** Typing continues behind the initial text. Absent: the first typed character replaces it. */
   readonly isKept?: true;
+  /** A better initial text, from the answer to `want`. It counts only while the field is empty and untouched. */
+  readonly offer?: { readonly want: Want; text(answer: unknown): string } | undefined;
   /** Why the text is wrong; undefined when it is right. */
   problem(text: string, seen: Seen): string | undefined;
 }

@@ -19,6 +19,19 @@ test.each([
   expect(dialogOf({ subject: web, values }).screen()).toContain(command);
 });
 
+test('the dialog offers the port that the instances know, unless the operator has typed one', () => {
+  const exposed = [{ containerPort: 5_432, hostPort: 20_001, protocol: 'tcp' }];
+  const data = { kind: 'answer', value: { rows: [{ netInfo: { ports: [], exposed } }] } } as const;
+  const screenAfter = (typed: string) => {
+    const dialog = dialogOf({ subject: { kind: 'lrp', guid: 'db' }, values: {} });
+    dialog.type(typed);
+    dialog.send({ kind: 'data', want: 'ports', data });
+    return dialog.screen();
+  };
+  expect(screenAfter('')).toContain('skep forward db 5432');
+  expect(screenAfter('81')).toContain('skep forward db 81');
+});
+
 test('the dialog starts a forward with the typed ports, and none with others', () => {
   const effectsOf = (ports: string) => {
     const dialog = dialogOf({ subject: { kind: 'task', guid: 'night' }, values: {} });

@@ -1,10 +1,12 @@
 /** Starts and lists the forwards of this UI. They end with it. */
-import { parsePortPair, portPairForms } from '../../../client/core/port-pair.ts';
+import type { InstanceView } from '../../../api/endpoints.ts';
+import { knownPorts, offeredPair, parsePortPair, portPairForms } from '../../../client/core/port-pair.ts';
 import type { ActionId } from '../actions.ts';
 import type { Command } from '../app/command-settings.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
+import type { Field } from '../dialogs/action-spec.ts';
 import { say } from '../dialogs/plan-lines.ts';
-import type { Effect, ForwardRequest, Page } from '../page.ts';
+import { type Effect, type ForwardRequest, type Page, poll } from '../page.ts';
 import { asks, copies, opens, type Row, rowsPage } from '../rows-page.ts';
 import { subjectName, type Target } from '../subject.ts';
 import { localColumn } from '../table-local.ts';
@@ -76,9 +78,21 @@ export const forwardsPage = (filter = ''): Page =>
 function portIn({ values }: Target): string {
   const match =
     /:(\d+)$/.exec(String(values['connect'] ?? '')) ?? /→(\d+)/.exec(String(values['ports'] ?? ''));
-  const port = Number(match?.[1]);
-  // Only root may listen on a low port.
-  return match === null ? '' : port < 1_024 ? `${port + 8_000}:${port}` : `${port}`;
+  return match === null ? '' : offeredPair(Number(match[1]));
+}
+
+/** Most rows show no port, but the instances know theirs. */
+function offerFor({ subject }: Target): Field['offer'] {
+  if (subject.kind !== 'lrp' && subject.kind !== 'instance') return undefined;
+  // `:forward web/1` names an instance as if it were an LRP.
+  const [guid] = subject.guid.split('/');
+  return {
+    want: poll('ports', 'listInstances', { query: { guid, limit: 10 } }, 10_000),
+    text(answer) {
+      const [first] = knownPorts((answer as { rows: readonly InstanceView[] }).rows);
+      return first === undefined ? '' : offeredPair(first);
+    },
+  };
 }
 
 function start(to: Pick<ForwardRequest, 'target' | 'task'>, ports: string): Effect {
@@ -96,8 +110,9 @@ function forwardDialog(chosen: Target): Page {
     fields: [
       {
         id: 'ports',
-        label: '[LOCAL:]PORT',
+        label: 'port',
         initial: portIn(chosen),
+        offer: offerFor(chosen),
         problem: (text) => (parsePortPair(text.trim()) === undefined ? portPairForms : undefined),
       },
     ],
