@@ -2,6 +2,7 @@
 import { messageOf } from '../../base/core/errors.ts';
 import type { Follow } from '../../model/follow.ts';
 import type { ApiContext } from '../context.ts';
+import { AskingDesk } from '../images/images.ts';
 import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
 import { pauseMsOf } from './core/decide.ts';
 import { isBusy, rehearsalOf } from './core/view.ts';
@@ -18,7 +19,11 @@ export const follower = leaderLoop({
   isNeeded: ({ follows }) => follows.size > 0,
   wakesOn: ({ follows, applications, definitions, rehearsals }) =>
     follows || applications || definitions || rehearsals,
-  begin: (context, term) => passOf(context, { ...term, call: { ...term.call, actor: 'git' } }),
+  begin(context, term) {
+    // Without it, a plan would pin no image, check no grant for one, and miss the data in its VOLUMEs.
+    const images = context.images ?? new AskingDesk(context);
+    return passOf({ ...context, images }, { ...term, call: { ...term.call, actor: 'git' } });
+  },
 });
 
 function passOf(context: ApiContext, { call, wake }: Term): Pass {

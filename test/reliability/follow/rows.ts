@@ -128,7 +128,6 @@ async function followBoth(scene: Scene): Promise<void> {
   const keys: string[] = [];
   for (const name of ['shop', 'blog']) {
     await scene.type(`secret set ${name}_DB_PASSWORD`, 0, `of-${name}`);
-    await scene.type(`user grant ${name} --image ${testImage}`);
     const said = await scene.type(`app follow ${name} ${url} ${name} --every 5s --host-key ${fingerprint}`);
     keys.push(/^ssh-ed25519 .*/m.exec(said)?.[0] ?? '');
   }
@@ -137,7 +136,14 @@ async function followBoth(scene: Scene): Promise<void> {
     /deploy key/.test(await scene.type('app sync shop', 1)),
   );
   git.allow(keys.join('\n'));
-  await scene.type('app sync shop');
+  notes.holds(
+    'an image that only the hosts have needs a grant',
+    /no grant for the image/.test(await scene.type('app sync shop', 1)),
+  );
+  for (const name of ['shop', 'blog']) {
+    await scene.type(`user grant ${name} --image ${testImage}`);
+    await scene.type(`app sync ${name}`);
+  }
   await scene.until('blog', first, 'applied');
   notes.holds(
     'a container gets the password of the cluster, and the file of the repository',
