@@ -27,7 +27,7 @@ export function actualFault(change: ActualChange): string | undefined {
     const named = after.instanceGuid !== undefined && after.cellId !== undefined;
     if (holds(after) !== named) return `${after.state} with instance guid ${after.instanceGuid ?? 'none'}`;
   }
-  if (before === undefined) return after && createdFault(after, taken);
+  if (before === undefined) return after && createdFault(change, after);
   if (after === undefined) return deletedFault(change, before);
   if (after.epoch !== before.epoch) return replacedFault(change, before, after);
   if (after.modificationIndex !== before.modificationIndex + 1) {
@@ -37,7 +37,11 @@ export function actualFault(change: ActualChange): string | undefined {
 }
 
 /** A new record is UNCLAIMED, or was under the other key until now. */
-function createdFault(after: ActualLrp, taken: readonly ActualLrp[]): string | undefined {
+function createdFault({ taken, isOneShot }: ActualChange, after: ActualLrp): string | undefined {
+  // The suspect of a one-shot service has ended on a cell that is back. A record of an end names no instance.
+  const hasEnded = after.state === 'COMPLETED' || (after.state === 'CRASHED' && after.isFinal === true);
+  if (isOneShot && hasEnded && taken.some((lrp) => lrp.presence === 'SUSPECT' && holds(lrp)))
+    return undefined;
   const moved = taken.some(
     (lrp) => lrp.instanceGuid !== undefined && lrp.instanceGuid === after.instanceGuid,
   );

@@ -195,7 +195,8 @@ export class StoreChecker {
         const from = before?.cellId;
         const isMoved = this.#moving.has(before?.instanceGuid ?? '') || this.#hasTurn(parsed);
         const isLost = from !== undefined && (!this.presences.has(from) || this.drained.has(from) || isMoved);
-        const isOneShot = this.desired.get(`/skep/v1/desired/${before?.guid}`)?.completes === 'must';
+        const isOneShot =
+          this.desired.get(`/skep/v1/desired/${(before ?? after)?.guid}`)?.completes === 'must';
         const fault = actualFault({ before, after, taken, isLost, isOneShot, now: this.#options.now() });
         if (fault !== undefined) fail(`${name}: ${fault}`);
         const greed = this.#policy.changed(key, { before, after });
