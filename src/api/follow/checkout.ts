@@ -17,6 +17,8 @@ export interface CheckoutJob extends CheckoutRequest {
   readonly root: string;
   /** Each link of the commit, and where it leads. */
   readonly links: readonly (readonly [string, string])[];
+  /** Submodules, and files of Git LFS. The checkout lacks their content. */
+  readonly unfetched?: readonly string[];
 }
 
 export const checkoutAnswerSchema = z.object({

@@ -1,7 +1,7 @@
 /** Debian's git and ssh against a real git server, with the real process that reads the files. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { secretFolder } from '../../../src/agent/host/secret-folder.ts';
@@ -95,6 +95,22 @@ test('the reader reaches no other file, not through a link either, and can write
   const { findings } = await git.read(source, request, undefined, signal);
   const no = 'ERR_ACCESS_DENIED';
   expect(findings[0]?.text.split(',')).toEqual([no, no, server.at('private'), 'here/../key', no, no, '0']);
+});
+
+test('refuses a mount that holds a submodule or a file of Git LFS', async () => {
+  const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'a'.repeat(64)}\nsize 9\n`;
+  const mounts = '    volumes: [./theme:/a:ro, ./www:/b:ro, ./www2:/c:ro]\n';
+  const first = server.push({ 'compose.yaml': web(mounts), 'www/logo.png': pointer, 'www2/a': 'b' });
+  mkdirSync(server.at('work/theme'));
+  server.git('update-index', '--add', '--cacheinfo', `160000,${first},theme`);
+  server.push({});
+  const { spec, findings } = await gitWith().read(source, request, undefined, signal);
+  const refused = findings.flatMap(({ severity, text }) => (severity === 'refused' ? text : []));
+  expect([spec, ...refused]).toEqual([
+    undefined,
+    expect.stringContaining('theme is a submodule or in Git LFS'),
+    expect.stringContaining('www/logo.png is a submodule or in Git LFS'),
+  ]);
 });
 
 test('tells a forced push from one of several commits', async () => {

@@ -29,16 +29,29 @@ const outside = 'it leads out of the repository';
 class Checkout {
   readonly #root: string;
   readonly #links: ReadonlyMap<string, string>;
+  readonly #unfetched: readonly string[];
 
-  constructor({ root, links }: CheckoutJob) {
+  constructor({ root, links, unfetched = [] }: CheckoutJob) {
+    this.#unfetched = unfetched;
     this.#root = root;
     this.#links = new Map(links);
+  }
+
+  /** Why the content at this path is not whole. */
+  #lackAt(inside: string): string | undefined {
+    const isBelow = (path: string, top: string): boolean => top === '.' || `${path}/`.startsWith(`${top}/`);
+    const found = this.#unfetched.find((one) => isBelow(one, inside) || isBelow(inside, one));
+    return (
+      found && `${found} is a submodule or in Git LFS, and Skep fetches neither. Commit the files themselves`
+    );
   }
 
   read = (path: string): string | undefined => {
     const inside = pathInCheckout(this.#links, path);
     try {
       if (inside === undefined) throw new Error(outside);
+      const lack = this.#lackAt(inside);
+      if (lack !== undefined) throw new Error(lack);
       return textAt(join(this.#root, inside));
     } catch (cause) {
       throw new Error(`Skep cannot read ${path}: ${messageOf(cause)}`, { cause });
@@ -59,6 +72,8 @@ class Checkout {
   async item(path: string): Promise<DiskItem> {
     const inside = pathInCheckout(this.#links, path);
     if (inside === undefined) return { kind: 'unreadable', why: outside };
+    const lack = this.#lackAt(inside);
+    if (lack !== undefined) return { kind: 'unreadable', why: lack };
     const link = [...this.#links.keys()].find(
       (one) =>
         (inside === '.' || one.startsWith(`${inside}/`)) && pathInCheckout(this.#links, one) === undefined,

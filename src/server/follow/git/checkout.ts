@@ -63,13 +63,19 @@ export async function comesAfter(
 
 const linkMaxBytes = 4_095;
 
+const lfsPointer = /^version https:\/\/git-lfs\S+\noid sha256:/;
+
+/** A pointer has about 130 bytes. */
+const isLfsPointer = async (file: string, bytes: number): Promise<boolean> =>
+  bytes > 100 && bytes < 200 && lfsPointer.test(await readFile(file, 'utf8'));
+
 /** Returns the directory, and all links of the commit. One that leads outside stays a small file. */
 export async function writeFiles(session: Session, commit: string) {
   const { folder, limits } = session;
   const listed = (await session.git(['ls-tree', '-r', '-t', '-l', '-z', commit])).split('\0').slice(0, -1);
   const entries = listed.map((line) => {
     const [, mode, size, path = ''] = /^(\d+) \w+ \w+ +(\S+)\t(.*)$/s.exec(line) ?? [];
-    return { isLink: mode === '120000', bytes: Number(size) || 0, path };
+    return { isLink: mode === '120000', isSubmodule: mode === '160000', bytes: Number(size) || 0, path };
   });
   // A small download can hold a huge tree.
   if (entries.length > limits.files || entries.reduce((sum, { bytes }) => sum + bytes, 0) > limits.bytes)
@@ -82,6 +88,7 @@ export async function writeFiles(session: Session, commit: string) {
   await session.git([`--work-tree=${root}`, 'read-tree', '--reset', '-u', commit]);
   const links = new Map<string, string>();
   // A name that is not UTF-8 cannot be named in a Compose file.
+  const unfetched = entries.flatMap(({ isSubmodule, path }) => (isSubmodule ? path : []));
   for (const { isLink, bytes, path } of entries.filter((one) => !one.path.includes('\ufffd'))) {
     if (isLink) {
       const target = bytes > linkMaxBytes ? '' : await readFile(join(root, path), 'utf8');
@@ -89,11 +96,12 @@ export async function writeFiles(session: Session, commit: string) {
     }
     // The digest of a directory has the time of a large file.
     else if (bytes > secretMaxBytes) await utimes(join(root, path), 0, 0);
+    else if (await isLfsPointer(join(root, path), bytes)) unfetched.push(path);
   }
   for (const [path, target] of links) {
     if (pathInCheckout(links, path) === undefined) continue;
     await rm(join(root, path));
     await symlink(target, join(root, path));
   }
-  return { root, links: [...links] };
+  return { root, links: [...links], unfetched };
 }
