@@ -68,7 +68,10 @@ async function listAll(cli: Cli): Promise<undefined> {
 
 async function showOne(cli: Cli, name: string): Promise<undefined> {
   const view = await findFollow(cli, name);
-  if (isData(cli)) return void (await printData(cli, view));
+  if (isData(cli)) {
+    await printData(cli, view);
+    return;
+  }
   const { paths, envFiles, profiles, everyMs, rehearse, publicKey, login, head } = view;
   const [first, ...news] = followLines(view).map(({ text }) => text);
   const lines = [
