@@ -52,7 +52,10 @@ Only one agent can use a data directory at a time.
 ## All settings`;
 
 export function settingsPage(): string {
-  const fields = fieldsOf(agentConfigSchema, ['src/daemon/core/agent-config.ts']);
+  const fields = fieldsOf(agentConfigSchema, [
+    'src/daemon/core/agent-config.ts',
+    'src/daemon/mesh/core/settings.ts',
+  ]);
   // The command fills it in before the file is checked.
   const shown = fields.map((field) =>
     field.path === 'name' ? { ...field, byDefault: "the host's name" } : field,

@@ -14,12 +14,7 @@ import { BrainMetrics, readBrain } from '../scheduler/brain-metrics.ts';
 import { DecisionTrace, type ExplainSink } from '../scheduler/decision-trace.ts';
 import { createExplainer, createPlanner } from '../scheduler/planner.ts';
 import type { CellEar, RouteWatch } from '../scheduler/ports.ts';
-import {
-  keepQuorum,
-  type QuorumKeeperOptions,
-  type ServerCertificates,
-  type ServerOrders,
-} from '../scheduler/quorum-keeper.ts';
+import { keepQuorum, type QuorumKeeperOptions, type ServerCertificates } from '../scheduler/quorum-keeper.ts';
 import { createSurvivalWatch } from '../scheduler/survival-watch.ts';
 import { nodeSender } from '../server/alerts/channels/node/node-sender.ts';
 import { watchMajority } from '../server/alerts/majority.ts';
@@ -74,9 +69,6 @@ interface ServerContext extends AgentContext {
 /** What a server needs to be a candidate for leader. */
 interface Candidacy {
   readonly store: StoreAccess;
-  readonly replica: Replica;
-  readonly orders: ServerOrders;
-  readonly leaving: ServerCertificates | undefined;
   readonly ear: CellEar & RouteWatch;
   readonly context: ApiContext;
 }
@@ -299,17 +291,7 @@ class Server implements RunningServer {
       tls: certificates && { source: certificates, replica, clock },
     });
     this.#closers.push(() => listening.close());
-    const leaving: ServerCertificates | undefined = isOpen
-      ? undefined
-      : { leaving: (name, how) => leavingOf(common, name, how) };
-    this.#stand({
-      store,
-      replica,
-      orders: serverOrders(options),
-      leaving,
-      ear: dispatcher,
-      context: options,
-    });
+    this.#stand({ store, ear: dispatcher, context: options });
   }
 
   #monitor(options: Omit<MonitorOptions, 'authorityEndsAt'>): Monitor {
@@ -338,8 +320,13 @@ class Server implements RunningServer {
   }
 
   /** Makes this server a candidate for leader. */
-  #stand({ store, replica, orders, leaving, ear, context }: Candidacy): void {
-    const { config, clock, rng, log, metrics, explain } = this.#context;
+  #stand({ store, ear, context }: Candidacy): void {
+    const { config, clock, rng, log, metrics, explain, certificates } = this.#context;
+    const { replica } = context;
+    const orders = serverOrders(context);
+    const leaving: ServerCertificates | undefined = certificates && {
+      leaving: (name, how) => leavingOf(context, name, how),
+    };
     const brain = createBrain({
       bbs: store.bbs,
       replica,

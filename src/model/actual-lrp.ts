@@ -2,7 +2,6 @@
  * One instance of an LRP, and how its state may change. Each function takes the record that was read. It returns the
  * next record, or a refusal that is named as in Diego.
  */
-
 import { z } from 'zod';
 import { type CrashCause, crashCauseSchema, recordedCause } from './crash-cause.ts';
 import { crashHistorySchema, withCrash } from './crash-history.ts';
@@ -29,8 +28,7 @@ export type ActualState = (typeof actualStates)[number];
 
 /**
  * `ORDINARY`: the instance that counts. `SUSPECT`: its cell is lost, and it is kept until its replacement runs.
- * `EVACUATING`: a drain or an update replaces it, and it runs until its replacement runs. The store keeps each under a key of
- * its own.
+ * `EVACUATING`: a drain or an update replaces it, and it runs until its replacement runs. Each has its own key.
  */
 export const presences = ['ORDINARY', 'SUSPECT', 'EVACUATING'] as const;
 export type Presence = (typeof presences)[number];

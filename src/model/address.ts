@@ -14,3 +14,9 @@ export function splitPort(text: string): { readonly host: string; readonly port:
 
 /** Only this machine can reach it. */
 export const isLoopback = (address: string): boolean => address.startsWith('127.') || address === '::1';
+
+/** The address that commands print for the ports of a cell or an instance. */
+export const outerOf = (of: {
+  readonly address: string;
+  readonly outerAddress?: string | undefined;
+}): string => of.outerAddress ?? of.address;

@@ -121,10 +121,6 @@ export const cellPresenceSchema = z.object({
 });
 export type CellPresence = Readonly<z.infer<typeof cellPresenceSchema>>;
 
-/** The address that commands print for the ports of a cell or an instance. */
-export const outerOf = (of: Pick<CellPresence, 'address' | 'outerAddress'>): string =>
-  of.outerAddress ?? of.address;
-
 /** How far a cell is with an image. Undefined: it does not pull it. */
 export function pullOn(
   cells: ReadonlyMap<CellId, { readonly value: CellPresence }>,

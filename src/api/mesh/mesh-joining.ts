@@ -22,7 +22,7 @@ export const wayToMove =
 export const noMesh = (): SkepError =>
   new SkepError('InvalidRequest', 'this cluster has no mesh, and a running cluster cannot get one', {
     field: 'mesh',
-    hint: `go on without --mesh, or ${wayToMove}`,
+    hint: `leave out --mesh, or ${wayToMove}`,
   });
 
 /** Throws when the mesh would take away addresses that the host uses. */

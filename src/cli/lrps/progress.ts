@@ -5,8 +5,7 @@ import type { InstanceView, LrpView } from '../../api/lrps/row-shapes.ts';
 import { plural } from '../../base/core/text.ts';
 import { pullingWords } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { withPort } from '../../model/address.ts';
-import { outerOf } from '../../model/cell.ts';
+import { outerOf, withPort } from '../../model/address.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { escapeText } from '../core/escape.ts';
 

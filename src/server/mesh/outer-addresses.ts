@@ -1,6 +1,6 @@
 /** Where people outside the mesh reach hosts and servers. */
-import { splitPort, withPort } from '../../model/address.ts';
-import { outerOf, type ServerRecord } from '../../model/cell.ts';
+import { outerOf, splitPort, withPort } from '../../model/address.ts';
+import type { ServerRecord } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 

@@ -1,8 +1,8 @@
 /** Adds, lists and removes public addresses. */
 
 import { SkepError } from '../../base/core/errors.ts';
+import { outerOf } from '../../model/address.ts';
 import { capabilities } from '../../model/capabilities.ts';
-import { outerOf } from '../../model/cell.ts';
 import { publicAddressesMax, type WantedAddress } from '../../model/public-address.ts';
 import { defaultServiceRange } from '../../model/service.ts';
 import { edgeHosts } from '../../store/core/edge-hosts.ts';

@@ -4,7 +4,7 @@ import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import type { EdgeView, RouteView, Traffic } from '../../api/routes/edge-routes.ts';
 import type { EdgeGap } from '../../api/routes/edge-shapes.ts';
 import { closes } from '../../api/status/in-force.ts';
-import { outerOf } from '../../model/cell.ts';
+import { outerOf } from '../../model/address.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';

@@ -5,7 +5,8 @@
 
 import type { HostFigures } from '../../api/cells/usage-shapes.ts';
 import type { RowHealth } from '../../api/lrps/row-health.ts';
-import { type CellPresence, outerOf } from '../../model/cell.ts';
+import { outerOf } from '../../model/address.ts';
+import type { CellPresence } from '../../model/cell.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';

@@ -6,8 +6,7 @@
 import { instanceHealth, type RowHealth } from '../../api/lrps/row-health.ts';
 import { explainRefusal } from '../../api/status/why-instance.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { withPort } from '../../model/address.ts';
-import { outerOf } from '../../model/cell.ts';
+import { outerOf, withPort } from '../../model/address.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { RosterMember } from '../../model/roster.ts';
 import { isBound } from '../../model/trouble.ts';

@@ -5,7 +5,7 @@ import { nameProblem } from '../../../api/routes/acme-text.ts';
 import { dnsProviderSchema } from '../../../api/routes/dns-provider.ts';
 import { type CertificateMaker, type KeyPair, validityFrom } from '../../../base/certificates.ts';
 import { messageOf } from '../../../base/core/errors.ts';
-import { outerOf } from '../../../model/cell.ts';
+import { outerOf } from '../../../model/address.ts';
 import { ipAddress } from '../../../model/ip.ts';
 import {
   dayMs,

@@ -2,7 +2,6 @@
  * The commands that may be typed after `:`. The documentation of the commands comes from this table and from
  * actions.ts.
  */
-
 import type { ViewKind } from '../../../api/views/view-shapes.ts';
 import { type ActionId, actionIds, actions } from '../actions.ts';
 import { alertsCommand } from '../alerts/alerts-page.ts';

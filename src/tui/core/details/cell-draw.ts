@@ -3,7 +3,7 @@
 import { stateSeverity, type ViewColumn } from '../../../api/views/view-columns.ts';
 import { formatMb } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
-import { outerOf } from '../../../model/cell.ts';
+import { outerOf } from '../../../model/address.ts';
 import { grouped } from '../columns-format.ts';
 import type { DrawContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';

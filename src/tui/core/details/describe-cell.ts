@@ -5,7 +5,7 @@ import { offerFacts } from '../../../api/lrps/option-facts.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { formatMb } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
-import { outerOf } from '../../../model/cell.ts';
+import { outerOf } from '../../../model/address.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
 import { requiredTagsOf, rootlessText } from '../../../model/rootless.ts';
 import { grouped } from '../columns-format.ts';
