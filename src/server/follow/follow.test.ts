@@ -331,3 +331,12 @@ test('a rollback with the data pauses the following, and its plan says so', asyn
   await world.call('startUndo', { params: web, body: { from, to, snapshots: ['old'] } });
   expect((await view())?.paused?.cause).toBe('rollback');
 });
+
+test('the loop asks the cells about images: one that only hosts have needs a grant', async () => {
+  const { world, push } = await begin();
+  await world.call('changeGrants', { params, body: { remove: { images: ['*'] } } });
+  expect(await push(shop(2))).toMatchObject({
+    state: 'refused',
+    details: [expect.stringContaining('no grant for the image web:2')],
+  });
+});

@@ -232,7 +232,8 @@ export class ApplicationWorld {
     void scheduleRunner.run(this.#context, signal);
     void imageWatcher.run(this.#context, signal);
     void rehearser.run(this.#context, signal);
-    void follower.run(this.#context, signal);
+    // The daemon gives its loops no image desk.
+    void follower.run({ ...this.#context, images: undefined }, signal);
   }
 
   /** Calls a handler as the HTTP server would. */
