@@ -21,7 +21,7 @@ export async function chosenContext(
 ): Promise<NamedContext | undefined> {
   const named = flags.context ?? (io.env['SKEP_CONTEXT'] || undefined);
   const data = io.env[contextVariable];
-  if (data && (named ?? contextVariable) === contextVariable)
+  if (data !== undefined && (named ?? contextVariable) === contextVariable)
     return (await import('./load-context.ts')).contextIn(contextVariable, data);
   const name = named ?? io.contexts.current;
   if (name === undefined) return undefined;

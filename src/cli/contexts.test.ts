@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { chosenContext, contextVariable } from './contexts.ts';
+import type { ContextFiles } from './io.ts';
+
+const contexts = { current: 'runner', read: () => undefined, list: () => [] } as unknown as ContextFiles;
+
+test.each(['', '\n'])(
+  "an empty variable %j is refused, and does not fall back to the runner's context",
+  async (data) => {
+    await expect(chosenContext({}, { env: { [contextVariable]: data }, contexts })).rejects.toMatchObject({
+      code: 'InvalidConfig',
+      message: 'SKEP_CONTEXT_DATA is set, but empty',
+    });
+  },
+);
+
+test('a context that is named counts in spite of an empty variable', async () => {
+  const chosen = chosenContext({ context: 'prod' }, { env: { [contextVariable]: '' }, contexts });
+  await expect(chosen).rejects.toMatchObject({ message: 'there is no context prod' });
+});
