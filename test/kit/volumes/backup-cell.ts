@@ -62,7 +62,8 @@ const container = () => ({
   identity: { instanceGuid: 'i', volumes: [{ volumeId: 'v' }] },
 });
 const runtime = {
-  list: async () => [container()],
+  list: async ({ only = () => true }: { only?: (identity: object) => boolean }) =>
+    [container()].filter(({ identity }) => only(identity)),
   inspect: async () => container(),
   async pause() {
     cell.lastWrite();
