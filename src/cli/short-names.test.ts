@@ -149,7 +149,7 @@ test('forward without a port takes the only one, and lists several', async () =>
 });
 
 test('exec enters a task, and still the sidecar of an LRP named task', async () => {
-  const running = { state: 'RUNNING', cellId: 'c-1', attempt: 'a-1' };
+  const running = { state: 'RUNNING', cellId: 'c-1', attempt: 'a-1' } as const;
   await scene.seed({ tasks: [buildTask({ guid: 'long', ...running })] });
   for (const name of ['long', 'task:long'])
     expect(await execRequest(`exec ${name} id`)).toMatchObject({ instanceGuid: 'a-1', args: ['id'] });

@@ -22,7 +22,7 @@ export interface ActualChange {
 const holds = (lrp: ActualLrp): boolean => lrp.state === 'CLAIMED' || lrp.state === 'RUNNING';
 
 export function actualFault(change: ActualChange): string | undefined {
-  const { before, after, taken } = change;
+  const { before, after } = change;
   if (after !== undefined) {
     const named = after.instanceGuid !== undefined && after.cellId !== undefined;
     if (holds(after) !== named) return `${after.state} with instance guid ${after.instanceGuid ?? 'none'}`;

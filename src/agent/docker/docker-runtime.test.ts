@@ -18,7 +18,6 @@ import { breakSync } from '../../../test/kit/install/broken-sync.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { silentLog } from '../../base/log.ts';
 import type { CellId } from '../../model/ids.ts';
-import { cellIdSchema } from '../../model/ids.ts';
 import type { Runtime } from '../runtime.ts';
 import { CellVolumes } from '../volumes/cell-volumes.ts';
 import { labelsOf } from './container-view.ts';
