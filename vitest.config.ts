@@ -43,6 +43,8 @@ const longest = [
   'sim/seeds-even',
   'attack/fuzz',
   'sim/sim',
+  // It keeps Docker busy for a minute. The next files have engines of their own, so no test waits behind it.
+  'e2e/tasks',
   'e2e/install/release',
   'e2e/applications/parity',
   'e2e/install/upgrade',
@@ -64,7 +66,6 @@ const longest = [
   'e2e/secrets/secret-leaks',
   'e2e/shortage',
   'e2e/auth/tls',
-  'e2e/tasks',
   'e2e/tui',
   'contract/store/restore',
   'e2e/images/images',

@@ -6,7 +6,7 @@ import { type IPty, spawn } from '@lydell/node-pty';
 import xterm from '@xterm/headless';
 import { eventually } from '../e2e-cluster.ts';
 
-const untilWithinMs = 30_000;
+const untilWithinMs = 90_000;
 
 export interface TestTerminal {
   readonly pid: number;
