@@ -83,9 +83,12 @@ test('a request between two looks keeps it awake, and so does a proxy that tells
   expect(await after(60)).toBe(1);
 });
 
-test.each(['stop web -d', 'update web -n 0 -d -y'])('no request wakes it after skep %s', async (line) => {
+test.each([
+  ['stop web -d', 'skep start web'],
+  ['update web -n 0 -d -y', 'skep scale web 1'],
+])('no request wakes it after skep %s', async (line, hint) => {
   const { report, after } = await asleep();
-  expect((await skep(line)).err).toContain('skep scale web 1');
+  expect((await skep(line)).err).toContain(hint);
   report('e1', 5);
   expect(await after(30)).toBe(0);
 });
