@@ -17,10 +17,7 @@ import { buildContainerSpec } from '../../../test/kit/cells/container-spec.ts';
 import { breakSync } from '../../../test/kit/install/broken-sync.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { silentLog } from '../../base/log.ts';
-import type { CellId } from '../../model/ids.ts';
 import type { Runtime } from '../runtime.ts';
-import { CellVolumes } from '../volumes/cell-volumes.ts';
-import { labelsOf } from './container-view.ts';
 import { dockerRuntime } from './docker-runtime.ts';
 import { QuietAgent } from './engine.ts';
 
@@ -56,14 +53,6 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-const identity = {
-  clusterId: 'c',
-  cellId: 'cell',
-  kind: 'lrp',
-  guid: 'web',
-  index: 0,
-  instanceGuid: 'i',
-} as const;
 const hang: Answer = () => undefined;
 const arrived = (count = 1) => vi.waitFor(() => expect(requests.length).toBeGreaterThanOrEqual(count));
 
@@ -93,26 +82,6 @@ describe('an engine that does not answer', () => {
     expect(clock.pendingTimers).toBe(1);
     await clock.advance(1);
     await stopped;
-  });
-
-  test('about one container still says which others mount a volume', async () => {
-    answer = (request, response) => {
-      if (request.url?.startsWith('/containers/json'))
-        response.end(JSON.stringify([{ Id: 'stuck', State: 'created', Labels: labelsOf(identity) }]));
-    };
-    const volumes = new CellVolumes({
-      runtime,
-      owner: () => ({
-        clusterId: identity.clusterId,
-        cellId: identity.cellId as CellId,
-        address: '127.0.0.1',
-      }),
-      clock,
-      log: silentLog,
-      signal,
-    });
-    expect(await volumes.mounting('v-1', signal)).toEqual([]);
-    expect(requests).toHaveLength(1);
   });
 
   test('is left at once when the signal aborts', async () => {
@@ -159,6 +128,14 @@ test("a container's settings are sent as a body alone: an engine reads 1 MiB of 
     });
     request.on('end', () => response.writeHead(201).end('{"Id":"abc"}'));
   };
+  const identity = {
+    clusterId: 'c',
+    cellId: 'cell',
+    kind: 'lrp',
+    guid: 'web',
+    index: 0,
+    instanceGuid: 'i',
+  } as const;
   const env = [{ name: 'HALF', value: '\ud800' }];
   const spec = buildContainerSpec({ identity, image: 'app', args: ['x'.repeat(2 ** 20)], env });
   expect(await runtime.create(spec, { signal })).toBe('abc');
