@@ -249,7 +249,7 @@ misuse() {
 }
 
 # Where everything is. Tests can run beside a real installation: SKEP_INSTALL_ROOT puts a folder before every path,
-# SKEP_INSTALL_PORT_BASE moves the three ports, and SKEP_INSTALL_INIT=none ignores systemd, as another root does.
+# SKEP_INSTALL_PORT_BASE moves the ports, and SKEP_INSTALL_INIT=none ignores systemd, as another root does.
 places() {
   ROOT=${SKEP_INSTALL_ROOT:-}
   PORT_BASE=${SKEP_INSTALL_PORT_BASE:-7400}

@@ -1,4 +1,4 @@
-/** What install.sh refuses about a mesh before it changes anything. Each run has a network of its own. */
+/** What install.sh refuses about a mesh before it changes anything, and what it says about firewalls. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -45,4 +45,43 @@ rootTest('a running cluster cannot get a mesh, and is told how to move', () => {
   const { status, stderr } = check('--mesh --endpoint 203.0.113.5');
   expect(status).toBe(4);
   expect(stderr).toMatch(/cannot get one later\n.*found a new cluster/);
+});
+
+const firewalls = {
+  ufw: 'ufw() { echo "Status: active"; }; have() { [ "$1" = ufw ]; }',
+  firewalld: 'have() { [ "$1" = firewall-cmd ]; }',
+  nft: 'nft() { echo "hook input priority 0; policy drop;"; }; have() { [ "$1" = nft ]; }',
+  none: 'have() { false; }',
+};
+const [plain, open, behindNat] = ['ADDRESS=10.0.0.1', 'MESH=1 ENDPOINT=203.0.113.5', 'MESH=1'];
+const [nftRule, firewalld] = ['nft add rule inet filter input', 'firewall-cmd --permanent'];
+
+test.each([
+  ['ufw', plain, '', 'ufw allow 7400:7402/tcp'],
+  ['ufw', open, '', 'ufw allow 7403/udp && ufw allow 7400/tcp'],
+  ['ufw', '', 'mesh:\n  endpoint: 203.0.113.5\n  port: 51820\n', 'ufw allow 51820/udp && ufw allow 7400/tcp'],
+  ['ufw', behindNat, '', undefined],
+  ['ufw', '', '', undefined],
+  ['firewalld', plain, '', `${firewalld} --add-port=7400-7402/tcp && firewall-cmd --reload`],
+  ['firewalld', behindNat, '', `${firewalld} --zone=trusted --add-interface=skepwg && firewall-cmd --reload`],
+  ['nft', plain, '', `${nftRule} tcp dport 7400-7402 accept`],
+  [
+    'nft',
+    open,
+    '',
+    `${nftRule} udp dport 7403 accept && ${nftRule} tcp dport 7400 accept && ${nftRule} iifname skepwg accept`,
+  ],
+  ['none', open, '', undefined],
+] as const)('%s, with %j and the settings %j, needs: %s', (firewall, choices, settings, commands) => {
+  writeFileSync(join(root, 'agent.yaml'), settings);
+  writeFileSync(join(root, 'firewall-cmd'), '#!/bin/sh\n', { mode: 0o755 });
+  const script = `PATH=$PWD:$PATH CONFIG=agent.yaml PORT_BASE=7400 ROLE=both ADDRESS= MESH= ENDPOINT= UNIT= STATE= ${choices}
+    for part in check choices mesh; do . "$0/$part.sh"; done
+    ${firewalls[firewall]}; note() { printf %s "$1"; }; firewall_note`;
+  const parts = join(installer, '../packaging/install');
+  const { status, stdout, stderr } = spawnSync('sh', ['-euc', script, parts], {
+    cwd: root,
+    encoding: 'utf8',
+  });
+  expect([status, stderr, stdout.split('Other hosts need: ')[1]]).toEqual([0, '', commands]);
 });
