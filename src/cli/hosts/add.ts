@@ -58,7 +58,8 @@ export function hostAddCommand(host: Host): Command {
       'the address at which other hosts reach a host (default: that which ssh reaches)',
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
-    .option('--mesh', 'connect a new cluster by WireGuard')
+    .option('--mesh', 'connect a new cluster by WireGuard (default: if a host has a public address)')
+    .option('--no-mesh', 'use no WireGuard, even between public addresses')
     .option('--via <host>', 'how to log in to a server of the cluster', checkDestination)
     .addHelpText('after', manual)
     .action((hosts: string[], flags: Flags) =>

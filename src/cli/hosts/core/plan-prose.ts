@@ -53,9 +53,13 @@ export function planLines({ hosts, hasMesh }: AddPlan, facts: PlanFacts): string
     hasMesh &&
       fresh.length > 0 &&
       'All traffic between the hosts goes through a WireGuard mesh. Open 7403/udp, and 7400/tcp on servers.',
+    hasMesh &&
+      facts.cluster === undefined &&
+      open.length > 0 &&
+      'If the hosts have a private network or a VPN, you can name it with --address and use no mesh. You cannot change that later.',
     !hasMesh &&
       open.length > 0 &&
-      `Warning: traffic of services goes unencrypted to the public addresses of ${names(open)}. If they have a private network or a VPN, name it with --address.${facts.cluster === undefined ? ' Otherwise add --mesh.' : ''}`,
+      `Warning: traffic of services goes unencrypted to the public addresses of ${names(open)}. If they have a private network or a VPN, name it with --address.${facts.cluster === undefined ? ' Otherwise leave out --no-mesh.' : ''}`,
     fresh.length > 0 &&
       total < 3 &&
       `With ${plural(total, 'host')} the cluster has one server, and does not survive its loss.`,

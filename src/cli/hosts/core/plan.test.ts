@@ -84,26 +84,47 @@ const told = {
   allowsReboot: true,
 };
 
+const privately = new Map(spread.map(({ destination }, at) => [destination, `10.0.0.${at + 1}`]));
+
+test.each([
+  ['public addresses', spread, undefined, usual, true],
+  ['one public host, which cannot get it later', spread.slice(2), undefined, usual, true],
+  ['public addresses and --no-mesh', spread, undefined, { ...usual, mesh: false }, false],
+  ['public hosts with a private network', spread, undefined, { ...usual, addresses: privately }, false],
+  ['private addresses', some(3), undefined, usual, false],
+  ['private addresses and --mesh', some(3), undefined, { ...usual, mesh: true }, true],
+  ['a cluster without one', spread, clusterOf(['a']), usual, false],
+  ['a cluster with one', some(1), { ...clusterOf(['a']), hasMesh: true }, usual, true],
+])('whether there is a mesh: %s', (_, hosts, cluster, wishes, hasMesh) =>
+  expect(planHosts(hosts, cluster, wishes).hasMesh).toBe(hasMesh),
+);
+
 test('a public host founds a mesh', () => {
-  const plan = planHosts(spread, undefined, { ...usual, mesh: true });
+  const plan = planHosts(spread, undefined, usual);
   expect(plan.hosts.map((host) => installWords(host, plan.hasMesh, undefined).slice(2).join(' '))).toEqual([
     'rented --install-docker --mesh --endpoint 93.184.216.1',
     'other --install-docker --mesh --endpoint 94.130.0.1',
     'office --install-docker --mesh',
   ]);
   expect(planLines(plan, told).join('\n')).toContain('Open 7403/udp');
-  expect(planLines(planHosts(spread, undefined, usual), told).join('\n')).toContain('add --mesh');
+  expect(planLines(plan, told).join('\n')).toContain('use no mesh');
 });
 
 test('without the mesh, the plan warns of public addresses and of a key that it replaces', () => {
   const hosts = [...spread, bare('used', '10.0.0.1', { pinned: 'old' })];
-  const text = planLines(planHosts(hosts, undefined, usual), told).join('\n');
+  const text = planLines(planHosts(hosts, undefined, { ...usual, mesh: false }), told).join('\n');
   expect(text).toContain('unencrypted to the public addresses of rented, other');
   expect(text).toContain('used had pinned another key');
 });
 
-test('a host cannot bring the mesh into a cluster', () =>
-  expect(() => planHosts(some(1), clusterOf(['a']), { ...usual, mesh: true })).toThrow('has no mesh'));
+test.each([
+  [false, 'has no mesh'],
+  [true, 'has a mesh'],
+])('a host cannot differ from a cluster with hasMesh %s', (hasMesh, said) =>
+  expect(() => planHosts(some(1), { ...clusterOf(['a']), hasMesh }, { ...usual, mesh: !hasMesh })).toThrow(
+    said,
+  ),
+);
 
 test.each([
   [{ boot: 'n0', hostname: 'n0' }, 'the same machine as root@n0'],

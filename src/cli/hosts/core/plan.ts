@@ -23,7 +23,7 @@ export interface ClusterNow {
 }
 
 export interface Wishes {
-  /** Undefined: as the cluster has it. A new one gets none. */
+  /** Undefined: as the cluster has it. A new one gets it if a host has a public address. */
   readonly mesh: boolean | undefined;
   /** By destination. */
   readonly addresses: ReadonlyMap<string, string>;
@@ -100,10 +100,11 @@ const addressOf = ({ destination, facts }: Seen, { addresses }: Wishes): string 
 export function planHosts(all: readonly Seen[], cluster: ClusterNow | undefined, wishes: Wishes): AddPlan {
   const fresh = all.filter(({ facts }) => facts.cluster === '');
   const isPublic = (host: Seen): boolean => isPublicIpv4(addressOf(host, wishes) ?? '');
-  const hasMesh = cluster?.hasMesh ?? wishes.mesh ?? false;
-  if (wishes.mesh === true && !hasMesh) {
-    throw new SkepError('InvalidRequest', 'this cluster has no mesh, and a host cannot differ', {
-      hint: 'leave out --mesh, or make another cluster with --new',
+  const hasMesh = cluster?.hasMesh ?? wishes.mesh ?? fresh.some(isPublic);
+  if (wishes.mesh === !hasMesh) {
+    const [has, flag] = hasMesh ? ['a', '--no-mesh'] : ['no', '--mesh'];
+    throw new SkepError('InvalidRequest', `this cluster has ${has} mesh, and a host cannot differ`, {
+      hint: `leave out ${flag}, or make another cluster with --new`,
     });
   }
   const first = fresh.find(isPublic) ?? fresh[0];
