@@ -3,7 +3,7 @@
  * and a server in memory, real emulators in the panes. Memory does not grow, and at the end no feed is open and no timer
  * is set.
  */
-import { setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { openShell } from '../kit/tui/tui-shell.ts';
@@ -64,13 +64,15 @@ const openings: readonly (readonly [open: readonly string[], close: readonly str
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
 
-/** After everything that can go has gone. */
+/** After everything that can go has gone. Compiled code does not count, because V8 adds it at its own pace. */
 async function heapBytes(clock: VirtualClock): Promise<number> {
   for (let times = 0; times < 3; times += 1) {
     await clock.settle();
     collect();
   }
-  return process.memoryUsage().heapUsed;
+  return getHeapSpaceStatistics()
+    .filter(({ space_name: name }) => !/code|trusted/.test(name))
+    .reduce((sum, { space_used_size: bytes }) => sum + bytes, 0);
 }
 
 test(`${cycles} times all pages, dialogs and panes: memory does not grow, nothing is left`, async () => {
