@@ -1,5 +1,11 @@
-import { expect, test } from 'vitest';
-import { hasStarted } from './exec-processes.ts';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { SkepError } from '../../base/core/errors.ts';
+import { systemClock } from '../../base/node/system-clock.ts';
+import type { Engine } from './engine.ts';
+import { endLeftExecs, hasStarted } from './exec-processes.ts';
 
 test.each([
   ['Docker, before', { Pid: 0, ExitCode: null, CanRemove: false }, false],
@@ -12,4 +18,25 @@ test.each([
   ['Podman, refused', { Pid: 0, ExitCode: 127, CanRemove: true }, true],
 ])('a process of %s: started is %s', (_, info, isStarted) => {
   expect(hasStarted(info)).toBe(isStarted);
+});
+
+test('a left command is found although the engine learns its number late, and has forgotten another one', async () => {
+  const child = spawn('sleep', ['600'], { env: { PATH: process.env['PATH'], LEFT: 'by-the-last-agent' } });
+  onTestFinished(() => void child.kill());
+  await once(child, 'spawn');
+  await expect.poll(() => readFile(`/proc/${child.pid}/environ`, 'utf8')).toContain('LEFT=');
+  const numbers = [0, 0];
+  const inspect = async (exec: string) => {
+    if (exec === 'gone') throw new SkepError('ResourceNotFound', 'no such exec');
+    return { Running: true, Pid: numbers.pop() ?? child.pid };
+  };
+  const docker = {
+    getContainer: () => ({ inspect: async () => ({ ExecIDs: ['gone', 'late'] }) }),
+    getExec: (exec: string) => ({ inspect: () => inspect(exec) }),
+  };
+  const call = (_: unknown, ask: (through: object) => Promise<unknown>) => ask(docker);
+  const matches = vi.fn(() => false);
+  const options = { variable: 'LEFT', matches, signal: new AbortController().signal };
+  await endLeftExecs({ clock: systemClock, call } as unknown as Engine, 'c', options);
+  expect(matches.mock.calls).toEqual([['by-the-last-agent']]);
 });

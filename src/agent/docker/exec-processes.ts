@@ -236,18 +236,23 @@ export async function endLeftExecs(engine: Engine, id: string, options: Options)
 }
 
 async function execPids(engine: Engine, id: string, signal: AbortSignal): Promise<number[]> {
-  const what = `look for commands in container ${id.slice(0, 12)}`;
-  try {
-    return await engine.call({ what, signal }, async (docker, abortSignal) => {
+  const call = { what: `look for commands in container ${id.slice(0, 12)}`, signal };
+  const execs = await engine
+    .call(call, async (docker, abortSignal) => {
       const info = await docker.getContainer(id).inspect({ abortSignal });
-      const ids = (info as { ExecIDs?: string[] | null }).ExecIDs ?? [];
-      const execs = await Promise.all(ids.map((exec) => docker.getExec(exec).inspect({ abortSignal })));
-      return execs.filter(({ Running, Pid }) => Running && Pid > 0).map(({ Pid }) => Pid);
-    });
-  } catch (error) {
-    if (error instanceof SkepError && error.code === 'ResourceNotFound') return [];
-    throw error;
-  }
+      return ((info as { ExecIDs?: string[] | null }).ExecIDs ?? []).map((exec) => docker.getExec(exec));
+    })
+    .catch(unlessGone);
+  // Docker learns the number of a process a moment after the process has started.
+  const isKnown = ({ Running, Pid }: Docker.ExecInspectInfo): boolean => !Running || Pid > 0;
+  const states = await Promise.all(
+    (execs ?? []).map((exec) => inspectUntil(engine, exec, signal, isKnown).catch(unlessGone)),
+  );
+  return states.flatMap((state) => (state?.Running === true && state.Pid > 0 ? state.Pid : []));
+}
+
+function unlessGone(error: unknown): undefined {
+  if (!(error instanceof SkepError && error.code === 'ResourceNotFound')) throw error;
 }
 
 /**
