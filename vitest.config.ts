@@ -23,6 +23,7 @@ function project(name: string, include: string[], { groupOrder, ...rest }: Extra
       setupFiles: ['test/kit/seed.ts'],
       testTimeout: limitMs,
       hookTimeout: limitMs,
+      expect: { poll: { timeout: limitMs / 3 } },
       // Node runs the sources itself, as in `bin/skep`. Through Vite they take a fifth more CPU time.
       experimental: { viteModuleRunner: false, nodeLoader: false },
       sequence: { groupOrder },

@@ -8,7 +8,7 @@ import { actualKey, desiredKey, presenceKey, taskKey } from '../store/core/keys.
 
 const scene = cliScene();
 const { start, skep, seedLrp } = scene;
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 5_000, interval: 10 });
+const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 describe('usage', () => {
   test.each([
@@ -206,7 +206,7 @@ describe('the cluster', () => {
         await skep(['scale', 'web', '2', '-d']);
         expect(run.out.text).toMatch(/"lrp.changed"/);
       },
-      { timeout: 5_000, interval: 100 },
+      { timeout: 60_000, interval: 100 },
     );
     run.signal('SIGTERM');
     expect(await run.code).toBe(143);

@@ -24,7 +24,7 @@ test('what a server without quorum answers is said to be old, once, on standard 
   } finally {
     scene.api.bbs.setAvailable(true);
   }
-  await expect.poll(async () => (await skep(['ps', 'web'])).err, { timeout: 5_000 }).toBe('');
+  await expect.poll(async () => (await skep(['ps', 'web'])).err).toBe('');
 });
 
 test.each([[['rm', 'web', '--yes']], [['stop', 'web']], [['stop', 'web/0']], [['scale', 'web', '0']]])(
@@ -57,7 +57,7 @@ test('ps -w NAME/INDEX shows that instance only', async () => {
     puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode('actual', other) }],
   });
   const run = runCli(['ps', '-w', 'web/1'], { server: scene.api.socketPath });
-  await expect.poll(() => run.out.text, { timeout: 5_000 }).toContain('web/1');
+  await expect.poll(() => run.out.text).toContain('web/1');
   run.signal('SIGINT');
   expect(await run.code).toBe(130);
   expect(run.out.text).not.toContain('web/0');
@@ -111,11 +111,11 @@ test('of three hundred instances the progress tells how many are how, not each',
 test('a watch says when what it shows may be old, and when it is current again', async () => {
   await seedLrp('web');
   const run = runCli(['ps', '-w', 'web'], { server: scene.api.socketPath });
-  await expect.poll(() => run.out.text, { timeout: 5_000 }).toContain('web/0');
+  await expect.poll(() => run.out.text).toContain('web/0');
   scene.api.bbs.setAvailable(false);
-  await expect.poll(() => run.err.text, { timeout: 5_000 }).toMatch(/may be old/);
+  await expect.poll(() => run.err.text).toMatch(/may be old/);
   scene.api.bbs.setAvailable(true);
-  await expect.poll(() => run.err.text, { timeout: 5_000 }).toMatch(/up to date again/);
+  await expect.poll(() => run.err.text).toMatch(/up to date again/);
   run.signal('SIGINT');
   expect(await run.code).toBe(130);
 });

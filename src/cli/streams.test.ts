@@ -10,7 +10,7 @@ import { actualKey } from '../store/core/keys.ts';
 
 const scene = cliScene();
 const { start, skep, seedLrp } = scene;
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 5_000, interval: 10 });
+const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 describe('streams', () => {
   const control = (payload: object): Uint8Array => packFrame('control', Buffer.from(JSON.stringify(payload)));

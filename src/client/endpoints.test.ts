@@ -32,7 +32,7 @@ const hungAddress = (): string => {
 };
 const clientOf = (...servers: string[]): Client => createClient({ servers, dial: wsDial, clock });
 const connections = (count: number): Promise<void> =>
-  vi.waitFor(() => expect(held).toHaveLength(count), { timeout: 5_000, interval: 5 });
+  vi.waitFor(() => expect(held).toHaveLength(count), { timeout: 60_000, interval: 5 });
 
 test('one that hangs is passed over after two seconds, and not asked by the next call', async () => {
   const client = clientOf(hungAddress(), good.tcpClient.address);

@@ -69,7 +69,7 @@ test('copies and forwards need the right console, and stand in the audit log', a
     return rows.map(({ type, message }) => withoutExecArguments(type, message)).sort();
   };
   await expect
-    .poll(messages, { timeout: 10_000 })
+    .poll(messages)
     .toEqual([
       'asked to copy "/a[1]" from it',
       'asked to copy files to "/srv" in it',

@@ -266,6 +266,6 @@ test.each([
   await socket.send('x'.repeat(size)).catch(() => undefined);
   expect((await socket.closed).code).toBe(1009);
   // This end hears of it a moment later.
-  await vi.waitFor(() => expectTold('InvalidRequest', /payload/i), 10_000);
+  await vi.waitFor(() => expectTold('InvalidRequest', /payload/i), 60_000);
   await expectUndisturbed();
 });

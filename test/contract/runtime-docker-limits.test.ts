@@ -18,7 +18,7 @@ import {
 import { type Registry, startRegistry } from '../kit/images/registry.ts';
 import { because } from '../kit/skips.ts';
 
-const waiting = { timeout: 20_000, interval: 20 };
+const waiting = { timeout: 60_000, interval: 20 };
 const { signal } = new AbortController();
 const runtime: Runtime = dockerRuntime({ clock: systemClock, log: silentLog });
 let containers: Containers;

@@ -79,15 +79,13 @@ async function stored(name: string, second: string, options: ContainerSpec['opti
   await runtime.start(id, { signal });
   const textsOf = async (logs: CellLogs): Promise<string[]> =>
     (await allOf(logs.read(identity.instanceGuid, { signal }))).flatMap(({ entries }) => entries.map(textOf));
-  await withAgent(id, (logs) =>
-    expect.poll(async () => (await textsOf(logs)).join(), { timeout: 30_000 }).toContain('first'),
-  );
+  await withAgent(id, (logs) => expect.poll(async () => (await textsOf(logs)).join()).toContain('first'));
   await docker('exec', '-d', id, 'touch', '/go');
   await docker('wait', id);
   return await withAgent(id, async (logs) => {
     await logs.beforeRemove(id);
     const isEnded = async () => (await logs.list()).find(({ guid }) => guid === name)?.isEnded;
-    await expect.poll(isEnded, { timeout: 30_000 }).toBe(true);
+    await expect.poll(isEnded).toBe(true);
     await runtime.remove(id, { signal });
     return await textsOf(logs);
   });

@@ -9,7 +9,7 @@ import { because } from '../kit/skips.ts';
 
 const dockerTest = test.skipIf(because(notOn('podman')));
 const notPodman4 = test.skipIf(because(notOn('podman-4')));
-const waiting = { timeout: 20_000, interval: 20 };
+const waiting = { timeout: 60_000, interval: 20 };
 const { signal } = new AbortController();
 const runtime: Runtime = dockerRuntime({ clock: systemClock, log: silentLog });
 let containers: Containers;

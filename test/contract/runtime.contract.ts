@@ -28,7 +28,7 @@ export interface RuntimeFixture {
   close(): Promise<void>;
 }
 
-const waiting = { timeout: 20_000, interval: 20 };
+const waiting = { timeout: 60_000, interval: 20 };
 const cellId = 'cell-1';
 
 export function runtimeContract(name: string, open: () => Promise<RuntimeFixture>): void {

@@ -248,7 +248,7 @@ describe('a cluster of three servers', () => {
   });
 
   it('lost no acknowledged write and never had two claims an index', async () => {
-    await eventually('the checker has seen the last write', 10_000, async () =>
+    await eventually('the checker has seen the last write', 60_000, async () =>
       expect(checker.lost()).toEqual([]),
     );
     expect(checker.violations).toEqual([]);

@@ -16,7 +16,7 @@ it('skep dev whose reader has gone leaves no folder and no process', async () =>
   child.stderr.on('data', (data: Buffer) => {
     said += data.toString();
   });
-  await expect.poll(() => said, { timeout: 60_000 }).toContain('Ready');
+  await expect.poll(() => said).toContain('Ready');
   const folder = /data in (\/\S+)/.exec(said)?.[1] ?? '';
   expect(existsSync(folder)).toBe(true);
   child.stderr.destroy();

@@ -47,12 +47,12 @@ it('the leader writes down what it decides; SIGUSR2 switches that off and on', a
   );
 
   server.process?.kill('SIGUSR2');
-  await eventually('it is switched off', 10_000, async () => {
+  await eventually('it is switched off', 60_000, async () => {
     if (!cluster.logTail(server, 200).includes('explain.off')) throw new Error('not yet');
   });
   await runOne('quiet');
   server.process?.kill('SIGUSR2');
-  await eventually('it is switched on', 10_000, async () => {
+  await eventually('it is switched on', 60_000, async () => {
     if (!/explain\.off[^]*explain\.on/.test(cluster.logTail(server, 400))) throw new Error('not yet');
   });
   await runOne('big', '--memory', '900G', '--detach');

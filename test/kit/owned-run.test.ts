@@ -42,6 +42,6 @@ test.each([
   const [line] = (await once(child.stdout, 'data')) as [Buffer];
   const { folder, pids } = JSON.parse(line.toString()) as { folder: string; pids: number[] };
   if (signal !== undefined) child.kill(signal);
-  await expect.poll(() => pids.filter(isAlive), { timeout: 60_000 }).toEqual([]);
-  await expect.poll(() => existsSync(folder), { timeout: 60_000 }).toBe(false);
+  await expect.poll(() => pids.filter(isAlive)).toEqual([]);
+  await expect.poll(() => existsSync(folder)).toBe(false);
 });

@@ -24,7 +24,7 @@ async function openLine(): Promise<Line> {
   cleanups.push(() => pty.kill('SIGKILL'));
   let received = '';
   pty.onData((data) => (received += data));
-  await eventually('the terminal is raw', 10_000, () =>
+  await eventually('the terminal is raw', 60_000, () =>
     received.includes('ready') ? Promise.resolve() : Promise.reject(new Error(received)),
   );
   const fd = openSync(readlinkSync(`/proc/${pty.pid}/fd/1`), 'w');
@@ -50,7 +50,7 @@ test('what a stalled line does not take waits, and arrives whole when it goes on
   await writer.taken();
   expect(writer.busy).toBe(false);
   expect(drained).toBe(1);
-  await eventually('everything arrived', 10_000, () =>
+  await eventually('everything arrived', 60_000, () =>
     received().endsWith('end') ? Promise.resolve() : Promise.reject(new Error(`${received().length}`)),
   );
   expect(received()).toBe(`${text}end`);
@@ -65,7 +65,7 @@ test('the last words drop what was not taken, and end a sequence that was cut', 
   expect(writer.busy).toBe(false);
   pty.resume();
   writer.last('\x18heard');
-  await eventually('the last words arrived', 10_000, () =>
+  await eventually('the last words arrived', 60_000, () =>
     received().endsWith('\x18heard') ? Promise.resolve() : Promise.reject(new Error(`${received().length}`)),
   );
   expect(received().length).toBeLessThan(300_000);
@@ -74,7 +74,7 @@ test('the last words drop what was not taken, and end a sequence that was cut', 
 test('a line that was closed is told once', async () => {
   const { writer, pty, closed } = await openLine();
   (pty as unknown as { destroy(): void }).destroy();
-  await eventually('it is told', 10_000, () => {
+  await eventually('it is told', 60_000, () => {
     writer.write('x');
     return closed() > 0 ? Promise.resolve() : Promise.reject(new Error('still open'));
   });

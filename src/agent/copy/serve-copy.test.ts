@@ -61,7 +61,7 @@ function copy(request: Partial<CopyRequest>, { freeBytes = 2 ** 40, growsBy = 0,
 
 test('the engine is done with a container before a slow client reads', async () => {
   const { engine, received } = copy({ kind: 'copyOut' });
-  await expect.poll(() => engine.hasRead, { timeout: 20_000 }).toBe(true);
+  await expect.poll(() => engine.hasRead).toBe(true);
   expect(readdirSync(spoolDirectory)).toEqual([]);
   expect(await received()).toEqual({
     isWhole: true,

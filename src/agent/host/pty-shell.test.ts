@@ -53,7 +53,7 @@ async function open(): Promise<Opened> {
     type: (line) => shell.write(new TextEncoder().encode(`${line}\n`)),
     says: (pattern) =>
       expect
-        .poll(() => pattern.exec(text)?.[1], { timeout: 10_000 })
+        .poll(() => pattern.exec(text)?.[1])
         .toBeDefined()
         .then(() => pattern.exec(text)?.[1] ?? ''),
   };
@@ -94,7 +94,7 @@ test('what it began on its terminal ends with it, also what heeds no hang-up', a
   expect(isAlive(stubborn)).toBe(true);
   life.abort();
   await over;
-  await expect.poll(() => isAlive(stubborn), { timeout: 10_000 }).toBe(false);
+  await expect.poll(() => isAlive(stubborn)).toBe(false);
 });
 
 test('what holds the terminal in the background does not keep an ended shell open, and is killed', async () => {
@@ -105,7 +105,7 @@ test('what holds the terminal in the background does not keep an ended shell ope
   await over;
   expect(await shell.exitCode).toBe(0);
   await shell.kill('SIGKILL');
-  await expect.poll(() => isAlive(left), { timeout: 10_000 }).toBe(false);
+  await expect.poll(() => isAlive(left)).toBe(false);
 });
 
 test('a lot of output that is read slowly arrives whole', async () => {

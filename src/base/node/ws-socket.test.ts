@@ -70,7 +70,7 @@ test('a reader that does not ask stops the sender, and loses nothing when it goe
         before = sent;
         return stuck;
       },
-      { interval: 100, timeout: 8_000 },
+      { interval: 100 },
     )
     .toBe(true);
   expect(sent).toBeLessThan(total);

@@ -195,11 +195,11 @@ test('SIGTERM ends the children of the build command too', async () => {
   write(withBuilder(`[/bin/sh, -c, '/bin/sleep 77 & echo $$! >../pid; wait', '{image}']`));
   const run = scene.start(['up', '--yes', '-f', at('compose.yml'), 'shop'], { env: { PATH: top } });
   const read = (path: string): string => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '');
-  await expect.poll(() => read(at('pid')), { timeout: 20_000 }).toMatch(/\n/);
+  await expect.poll(() => read(at('pid'))).toMatch(/\n/);
   const command = `/proc/${read(at('pid')).trim()}/cmdline`;
   expect(read(command)).not.toBe('');
   run.signal('SIGTERM');
-  await expect.poll(() => read(command), { timeout: 5_000 }).toBe('');
+  await expect.poll(() => read(command)).toBe('');
   expect(await run.code).toBe(143);
 });
 

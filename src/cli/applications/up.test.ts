@@ -67,7 +67,7 @@ test('after the time is over or Ctrl-C, it says that the cluster goes on', async
   });
   expect((await scene.skep(['apps'])).out).toMatch(/shop +changing .*0 of 1 steps are done/);
   const down = scene.start(['down', 'shop', '--yes']);
-  await expect.poll(() => down.err.text, { timeout: 60_000 }).toContain('waiting');
+  await expect.poll(() => down.err.text).toContain('waiting');
   down.signal('SIGINT');
   expect([await down.code, down.err.text]).toEqual([
     130,
@@ -120,7 +120,7 @@ test('it does not end well when somebody forgets the application meanwhile', asy
   const run = scene.start(['up', '-f', '-', 'shop', '--yes']);
   run.stdin.type(file);
   run.stdin.type(undefined);
-  await expect.poll(() => run.err.text, { timeout: 60_000 }).toContain('waiting');
+  await expect.poll(() => run.err.text).toContain('waiting');
   const { signal } = new AbortController();
   await scene.api.bbs.commit([{ compare: [], puts: [], deletes: [applicationKey('shop')] }], { signal });
   expect([await run.code, run.err.text]).toEqual([

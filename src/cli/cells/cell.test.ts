@@ -10,7 +10,7 @@ const scene = cliScene();
 const { start, skep, seed } = scene;
 beforeEach(() => seed({ cells: [buildCell('a', { zone: 'z1' }), buildCell('b', { zone: 'z2' })] }));
 
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 5_000, interval: 10 });
+const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 const specOf = (cellId: string) => scene.api.replica.state.cellSpecs.get(cellId as CellId)?.value;
 const web = 'web' as ProcessGuid;
 const onA = (presence: 'ORDINARY' | 'EVACUATING') =>

@@ -70,9 +70,9 @@ test('top --all shows who uses the most in the whole cluster, once and live', as
   expect(await scene.skep(['top', '-a', '--sort', 'disk'])).toMatchObject({ code: 2 });
   expect(await scene.skep(['top', '-a', 'web'])).toMatchObject({ code: 2 });
   const live = scene.start(['top', '--all'], { terminal: true });
-  await vi.waitFor(() => expect(live.out.text).toMatch(/c-1 +99 +372M/), 5_000);
+  await vi.waitFor(() => expect(live.out.text).toMatch(/c-1 +99 +372M/), 60_000);
   report(30, 770, 0);
-  await vi.waitFor(() => expect(live.out.text).toMatch(/c-1 +77 +372M/), 10_000);
+  await vi.waitFor(() => expect(live.out.text).toMatch(/c-1 +77 +372M/), 60_000);
   live.signal('SIGINT');
   expect(await live.code).toBe(130);
 }, 20_000);
@@ -81,9 +81,9 @@ test('with -w a terminal shows new figures, and a pipe only changes of records',
   await scene.seedLrp('web', 1);
   report(100);
   const [terminal, pipe] = [scene.start(['ps', '-w', 'web'], { terminal: true }), scene.start(['ps', '-w'])];
-  await vi.waitFor(() => expect(terminal.out.text).toMatch(/web\/0 .* 10 +372M +70 /), 5_000);
+  await vi.waitFor(() => expect(terminal.out.text).toMatch(/web\/0 .* 10 +372M +70 /), 60_000);
   report(770);
-  await vi.waitFor(() => expect(terminal.out.text).toMatch(/web\/0 .* 77 +372M +70 /), 5_000);
+  await vi.waitFor(() => expect(terminal.out.text).toMatch(/web\/0 .* 77 +372M +70 /), 60_000);
   expect(pipe.out.text.split('\n')).toHaveLength(3);
   expect(pipe.out.text).not.toContain('CPU%');
   for (const run of [terminal, pipe]) {

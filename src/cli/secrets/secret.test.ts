@@ -68,7 +68,7 @@ test.each([
 test('on a terminal it asks twice and shows nothing', async () => {
   const run = scene.start(['secret', 'set', 'db'], { terminal: true });
   run.stdin.type('wrong\x15hunterä\x7f2\r');
-  await expect.poll(() => run.err.text, { timeout: 60_000 }).toContain('Once more');
+  await expect.poll(() => run.err.text).toContain('Once more');
   run.stdin.type('hunter2\r');
   expect(await run.code).toBe(0);
   expect(await stored(1)).toBe('hunter2');

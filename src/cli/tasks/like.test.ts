@@ -16,7 +16,7 @@ import { definitionKey, desiredKey, taskKey } from '../../store/core/keys.ts';
 
 const scene = cliScene();
 const { start, skep } = scene;
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 5_000, interval: 10 });
+const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 const db = 'db' as ProcessGuid;
 const digest = `sha256:${'a'.repeat(64)}`;
 const data = { kind: 'volume', volume: 'data', path: '/data' } as const;

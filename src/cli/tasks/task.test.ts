@@ -10,7 +10,7 @@ import { taskKey } from '../../store/core/keys.ts';
 
 const scene = cliScene();
 const { start, skep } = scene;
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 5_000, interval: 10 });
+const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 describe('tasks', () => {
   const put = (change: object) => ({

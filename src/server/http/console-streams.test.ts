@@ -72,7 +72,7 @@ test.each([
     return rows.filter(({ type }) => type === 'console.entered').map(({ message }) => message);
   };
   const message = `asked to run ${JSON.stringify(arg).slice(0, 300)} in it`;
-  await expect.poll(entered, { timeout: 10_000 }).toEqual([message]);
+  await expect.poll(entered).toEqual([message]);
   socket.close();
 });
 

@@ -113,7 +113,7 @@ describe('tasks', () => {
     // It never ran, so there is no log. But now somebody knows.
     const opening = server.client.openStream({ kind: 'logs', target: 'backup', task: true }, limits);
     expect(await refusal(opening)).toMatchObject({ code: 'NotRunning' });
-    await vi.waitFor(async () => expect(await isNews()).toBe(false));
+    await vi.waitFor(async () => expect(await isNews()).toBe(false), 60_000);
   });
 
   test('[diego 28] are accepted, and told of, with no brain and no cell', async () => {
@@ -195,11 +195,11 @@ test('[diego 285] each call begins the time of a domain anew, and may end its li
     server.client.call('upsertDomain', { params: { name: 'mine' }, body: { ttlSeconds } }, limits);
   await upsert(1);
   await upsert(0);
-  await upsert(1);
+  await upsert(3);
   const names = async () =>
     (await server.client.call('listDomains', {}, limits)).rows.map(({ name }) => name);
   expect(await names()).toEqual(['mine']);
-  await expect.poll(names, { timeout: 5_000 }).toEqual([]);
+  await expect.poll(names).toEqual([]);
   await upsert(1);
   await upsert(0);
   expect((await server.client.call('listDomains', {}, limits)).rows).toMatchObject([

@@ -335,11 +335,11 @@ describe('domains', () => {
     const upsert = (name: string, ttlSeconds: number) =>
       server.client.call('upsertDomain', { params: { name }, body: { ttlSeconds } }, limits);
     await upsert('ever', 0);
-    await upsert('while', 1);
+    await upsert('while', 3);
     const names = async () =>
       (await server.client.call('listDomains', {}, limits)).rows.map((row) => row.name);
     expect(await names()).toEqual(['ever', 'while']);
-    await expect.poll(names, { timeout: 5_000 }).toEqual(['ever']);
+    await expect.poll(names).toEqual(['ever']);
   });
 
   test('[diego 284] an empty or malformed name is refused', async () => {

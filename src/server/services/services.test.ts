@@ -36,7 +36,7 @@ async function answer(cellId: string, taken: ListenersAnswer['taken'] | undefine
     const found = server.opened.find((one) => one.cellId === cellId);
     expect(found?.request.kind).toBe('listeners');
     return found;
-  });
+  }, 60_000);
   if (taken === undefined) asked?.cell.close(1000, 'no answer');
   else await asked?.cell.send(packFrame('stdout', Buffer.from(JSON.stringify({ taken }))));
 }

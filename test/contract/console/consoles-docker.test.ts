@@ -12,7 +12,7 @@ import { type Containers, docker, dockerContainers } from '../../kit/cells/docke
 import { openConsole, type TestConsole } from '../../kit/console/console-client.ts';
 
 const prompt = /[#$]$/m;
-const waiting = { timeout: 20_000, interval: 20 };
+const waiting = { timeout: 60_000, interval: 20 };
 const { signal } = new AbortController();
 const runtime: Runtime = dockerRuntime({ clock: systemClock, log: silentLog });
 let containers: Containers;

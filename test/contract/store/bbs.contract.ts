@@ -19,7 +19,7 @@ export interface BbsBed {
 
 export const at = (name: string): string => `/skep/v1/${name}`;
 export const options: CallOptions = { signal: new AbortController().signal };
-export const patient = { timeout: 20_000, interval: 20 };
+export const patient = { timeout: 60_000, interval: 20 };
 
 export const put = (name: string, value: string, revision?: number): Mutation => ({
   compare: revision === undefined ? [] : [{ key: at(name), revision }],

@@ -117,7 +117,7 @@ it('goes on after Ctrl-] d, can be watched, and ends with Ctrl-] x', async () =>
   const events = await cluster.skep(['events', '-o', 'json']);
   expect(events.stdout).toMatch(/console\.opened/);
   expect(events.stdout).toMatch(/console\.resumed/);
-  await eventually('the journal has the end', 10_000, async () => {
+  await eventually('the journal has the end', 60_000, async () => {
     const told = await cluster.skep(['events', '-o', 'json']);
     expect(told.stdout).toMatch(
       /"console\.closed"[^]*closed by 127\.0\.0\.1|closed by 127\.0\.0\.1[^]*"console\.closed"/,

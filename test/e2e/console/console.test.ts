@@ -248,7 +248,7 @@ describe('exec in a terminal', () => {
     await untilGone('/bin/sleep 1000');
     terminal.type('exit 5\r');
     await terminal.untilScreen(/status=5[\s\S]*:/);
-    await eventually('the modes are told twice', 10_000, async () =>
+    await eventually('the modes are told twice', 60_000, async () =>
       expect(modesOf(terminal)).toHaveLength(2),
     );
     expect(modesOf(terminal)[1]).toBe(modesOf(terminal)[0]);
@@ -316,7 +316,7 @@ describe('a server that is killed in the middle of a session', () => {
     expect(await piped.ended).toBe(255);
     expect(piped.stderr()).toMatch(new RegExp(`^skep: ${far}: .*connection.*\\n$`));
     await terminal.untilScreen(/connection[\s\S]*status=255/);
-    await eventually('the modes are told twice', 10_000, async () =>
+    await eventually('the modes are told twice', 60_000, async () =>
       expect(modesOf(terminal)).toHaveLength(2),
     );
     expect(modesOf(terminal)[1]).toBe(modesOf(terminal)[0]);

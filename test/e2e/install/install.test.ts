@@ -252,7 +252,7 @@ async function holdLock(root: string): Promise<() => Promise<unknown>> {
       deadlineMs: 30_000,
     },
   );
-  await expect.poll(() => existsSync(marker), { timeout: 10_000 }).toBe(true);
+  await expect.poll(() => existsSync(marker)).toBe(true);
   return () => {
     rmSync(marker);
     return ended;

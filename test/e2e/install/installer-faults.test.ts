@@ -54,7 +54,7 @@ async function install(file: string, killAt?: number, flags: readonly string[] =
     });
   }
   const [code] = (await once(child, 'close')) as [number | null];
-  await expect.poll(isStarting, { timeout: 30_000 }).toBe(false);
+  await expect.poll(isStarting).toBe(false);
   return { code, said };
 }
 
@@ -138,7 +138,7 @@ function bare(): void {
 /** As bare as at first. */
 async function removed(): Promise<void> {
   if (inUse().agent !== undefined) process.kill(here.agentPid(), 'SIGKILL');
-  await expect.poll(() => here.processes(), { timeout: 10_000 }).toEqual([]);
+  await expect.poll(() => here.processes()).toEqual([]);
   bare();
 }
 

@@ -163,7 +163,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
   it('upgrades one server of three, and N works with N+1; the rest follows, the leader last; containers run on', async () => {
     const alone = await other.install([], second);
     expect(alone.code, alone.stdout + alone.stderr).toBe(0);
-    await expect.poll(hosts, { timeout: 60_000 }).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.2']);
+    await expect.poll(hosts).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.2']);
     expect((await server.skep('scale', 'hello', '7')).code).toBe(0);
     expect((await server.skep('scale', 'hello', '6')).code).toBe(0);
     const before = await containers(6);

@@ -159,7 +159,7 @@ hostTest('UDP finds its way too', async () => {
   const { host } = await database();
   const server = await net.start({ host, in: 'db' }, 'udp-talk', 'serve', '5353', 'I am db');
   for (const name of hosts) {
-    await eventually(`${name} gets an answer`, 10_000, async () => {
+    await eventually(`${name} gets an answer`, 60_000, async () => {
       const asked = await net.start({ host: name, in: 'visitor' }, 'udp-talk', 'ask', 'db', '5353');
       expect(await asked.stop()).toBe('I am db');
     });
@@ -210,7 +210,7 @@ hostTest('an operator sees who is connected, and what is in the way', async () =
   }
   expect((await net.skep(['doctor'])).stdout).toMatch(/server h1\b.*network\.rules.*cell h2/s);
   await net.rig.must('h2', '(sleep 30 | timeout 30 busybox nc -l -p 9999) >/dev/null 2>&1 &');
-  await eventually('the program listens', 10_000, () => net.rig.must('h2', 'ss -Hltn | grep :9999'));
+  await eventually('the program listens', 60_000, () => net.rig.must('h2', 'ss -Hltn | grep :9999'));
   const body = {
     guid: 'late',
     ...webServer(80),

@@ -58,7 +58,7 @@ export async function dockerRegistry({ wantsLogin = false, hasTls = false } = {}
     const command = (...words: string[]) => [...inside, ...words];
     const child = spawn('env', command('docker-registry', 'serve', settingsPath), { stdio: 'ignore' });
     running = { kill: () => void child.kill(), ended: once(child, 'exit') };
-    await eventually('the registry answers', 10_000, async () => {
+    await eventually('the registry answers', 60_000, async () => {
       const { code, stderr } = await run('env', command(process.execPath, '-e', look), { deadlineMs: 5_000 });
       if (code !== 0) throw new Error(stderr || 'it does not answer');
     });

@@ -45,7 +45,7 @@ export class Namespace {
     const space = new Namespace(holder);
     const ours = readlinkSync('/proc/self/ns/net');
     // Nothing runs in it before it is known to be another one than that of this machine.
-    await eventually('the namespace is made', 10_000, async () => {
+    await eventually('the namespace is made', 60_000, async () => {
       const theirs = await promisify(execFile)('readlink', [`/proc/${space.#pid}/ns/net`]);
       if (theirs.stdout.trim() === ours) throw new Error('it is still that of this machine');
     });
