@@ -13,6 +13,11 @@ test.each([
   [broken('EACCES'), 'Unavailable', 'socket /x.sock may not be opened by this user'],
   [broken('ECONNRESET'), 'Unavailable', 'connection to the container engine at /x.sock failed'],
   [broken('ERR_STREAM_PREMATURE_CLOSE'), 'Unavailable', 'failed: connect ERR_STREAM_PREMATURE_CLOSE'],
+  [
+    answer(500, 'OCI runtime create failed: cannot create sandbox: waiting for sandbox to start: EOF'),
+    'Internal',
+    'cannot create sandbox',
+  ],
   [answer(404, 'No such container: abc'), 'ResourceNotFound', 'No such container: abc'],
   [
     answer(404, 'no container with name or ID "abc" found: no such container'),

@@ -142,6 +142,8 @@ const rules: readonly Rule[] = [
     text: /is not running|is paused|is restarting|is stopped|container state improper|not started|can only .* running/i,
     code: 'NotRunning',
   },
+  // gVisor's words end with EOF, as those about a registry do.
+  { text: /(?:cannot create|waiting for) sandbox/, code: 'Internal' },
   {
     text: /dial tcp|lookup \S+|i\/o timeout|tls handshake|connection refused|connection reset|x509|server misbehaving|https client|request canceled|unexpected eof|: eof|pinging container registry|with an error page|deadline exceeded|failed to resolve reference|error from registry: |unexpected (?:HTTP )?status|httpReadSeeker|service unavailable/i,
     code: 'Unavailable',

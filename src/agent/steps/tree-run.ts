@@ -22,7 +22,8 @@ import type { CellParts } from '../cell-parts.ts';
 import type { Container } from '../core/container.ts';
 import { exitReason } from '../core/exit-reason.ts';
 import { restartedText, wasRestarted } from '../core/restarted.ts';
-import { StepError } from './core/step-error.ts';
+import { rightsOf } from '../network-rights.ts';
+import { requestFailure, StepError } from './core/step-error.ts';
 import {
   type Line,
   type Next,
@@ -81,7 +82,7 @@ export async function failureOf(
     const step = (outcome?.step ?? running).slice(0, 200);
     return { reason: `${reason} (out of memory)`, cause: { ...cause, ...(step !== '' && { step }) } };
   }
-  const line = `${reason}${detailOf(work, outcome, reason, cause.line)}`.slice(0, 400);
+  const line = `${causeFirst(reason)}${detailOf(work, outcome, reason, cause.line)}`.slice(0, 400);
   return { reason, cause: { ...cause, code: 'step-failed', said: reason, line } };
 }
 
@@ -125,6 +126,10 @@ function failureText(step: Leaf, why: string): string {
     return `Downloading${step.artifact ? ` ${step.artifact}` : ''} failed: ${why}`;
   return `Failed to upload payload${step.artifact ? ` for ${step.artifact}` : ''}: ${why}`;
 }
+
+/** A narrow list cuts the end of a line. So when one transfer has failed, its reason comes before its name. */
+const causeFirst = (reason: string): string =>
+  reason.replace(/^([^;]+?\)): (?:Downloading|Failed to upload)[^:]*: ([^;]+)$/, '$2; in $1');
 
 const isCommand = (step: Leaf): boolean => step.kind === 'run' && step.path === undefined;
 
@@ -287,7 +292,8 @@ export class TreeRun {
     const { step } = open;
     const place = this.#placeOf(open, AbortSignal.any([this.#signal, cancel.signal]));
     const outcome = await this.#outcomeOf(open, place).catch((error: unknown): Outcome => {
-      const why = cell.secrets.errorHider(container.identity.instanceGuid, work)(messageOf(error));
+      const hide = cell.secrets.errorHider(container.identity.instanceGuid, work);
+      const why = hide(requestFailure(error, rightsOf(work)));
       return { isFailed: true, error: clipReason(failureText(step, why)) };
     });
     this.#ended.push([open, outcome]);
