@@ -8,12 +8,15 @@ import { nextSteps, type Progress, stepEnded } from './core/tree.ts';
 import type { StepTools } from './ports.ts';
 import { failureOf } from './tree-run.ts';
 
+const brief = 'a answered with status 404';
+const failed = `Downloading failed: ${brief}`;
+
 /** All steps that run fail after 5 seconds. */
-async function lineOf(setup: Step, error: string): Promise<string | undefined> {
+async function lineOf(setup: Step): Promise<string | undefined> {
   const work = buildTask({ setup });
   const late = nextSteps(work, nextSteps(work, {}, 0, 0).progress, 5_000, 0);
   const ended = late.open.reduce<Progress>(
-    (progress, open) => stepEnded(progress, open, { isFailed: true, error }),
+    (progress, open) => stepEnded(progress, open, { isFailed: true, error: failed, brief }),
     late.progress,
   );
   const { progress } = nextSteps(work, ended, 5_000, 0);
@@ -22,7 +25,6 @@ async function lineOf(setup: Step, error: string): Promise<string | undefined> {
 }
 
 const download: Step = { kind: 'download', from: 'http://a/b', to: '/app' };
-const failed = 'Downloading failed: a answered with status 404';
 
 test.each<[string, Step, string]>([
   [
@@ -40,4 +42,4 @@ test.each<[string, Step, string]>([
     timeout(3_000, serial(sh('a'), sh('b'))),
     'exceeded 3s timeout: set-up step 1 (run a)',
   ],
-])('%s', async (_what, setup, line) => expect(await lineOf(setup, failed)).toBe(line));
+])('%s', async (_what, setup, line) => expect(await lineOf(setup)).toBe(line));

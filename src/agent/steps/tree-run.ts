@@ -82,7 +82,7 @@ export async function failureOf(
     const step = (outcome?.step ?? running).slice(0, 200);
     return { reason: `${reason} (out of memory)`, cause: { ...cause, ...(step !== '' && { step }) } };
   }
-  const line = `${causeFirst(reason)}${detailOf(work, outcome, reason, cause.line)}`.slice(0, 400);
+  const line = `${outcome?.brief ?? reason}${detailOf(work, outcome, reason, cause.line)}`.slice(0, 400);
   return { reason, cause: { ...cause, code: 'step-failed', said: reason, line } };
 }
 
@@ -126,10 +126,6 @@ function failureText(step: Leaf, why: string): string {
     return `Downloading${step.artifact ? ` ${step.artifact}` : ''} failed: ${why}`;
   return `Failed to upload payload${step.artifact ? ` for ${step.artifact}` : ''}: ${why}`;
 }
-
-/** A narrow list cuts the end of a line. So when one transfer has failed, its reason comes before its name. */
-const causeFirst = (reason: string): string =>
-  reason.replace(/^([^;]+?\)): (?:Downloading|Failed to upload)[^:]*: ([^;]+)$/, '$2; in $1');
 
 const isCommand = (step: Leaf): boolean => step.kind === 'run' && step.path === undefined;
 
@@ -294,7 +290,11 @@ export class TreeRun {
     const outcome = await this.#outcomeOf(open, place).catch((error: unknown): Outcome => {
       const hide = cell.secrets.errorHider(container.identity.instanceGuid, work);
       const why = hide(requestFailure(error, rightsOf(work)));
-      return { isFailed: true, error: clipReason(failureText(step, why)) };
+      return {
+        isFailed: true,
+        error: clipReason(failureText(step, why)),
+        ...(step.kind !== 'run' && { brief: clipReason(why) }),
+      };
     });
     this.#ended.push([open, outcome]);
     this.#rest.end();

@@ -96,6 +96,7 @@ test('a redirect to the loopback of the host does not reach it', async () => {
   });
   const reason = `step 2 (download to /app): Downloading failed: the container cannot connect to ${files.host}: connection refused`;
   expect(task).toMatchObject({ failed: true, failureReason: reason, output: [`! ${reason}`] });
+  expect(task.crashCause?.line).toMatch(/^the container cannot .*; in step 2 \(download to \/app\)$/);
   expect(files.requestsOf('/of-the-host')).toEqual([]);
 });
 
