@@ -12,15 +12,19 @@ import { dataOf } from '../../api/volumes/backup-asks.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { patientIncoming } from '../../base/incoming.ts';
 import type { Socket } from '../../base/socket.ts';
+import type { Owner } from '../core/isolation.ts';
 import { sendControl } from '../links/send.ts';
 import type { ContainerFiles, PathStat } from './ports.ts';
 import { type FreeBytes, Spool } from './spool.ts';
+import { withContainerOwners } from './tar-owners.ts';
 
 export interface Copy {
   readonly files: ContainerFiles;
   readonly socket: Socket;
   readonly spoolDirectory: string;
   readonly free?: FreeBytes;
+  /** With `userns-remap`: who root of a container is on this host. */
+  readonly remappedTo?: Owner | undefined;
   /** Aborts when the client or the agent ends. */
   readonly signal: AbortSignal;
   /** Aborts only when the agent ends. */
@@ -79,10 +83,11 @@ async function copyOut(copy: Copy, typed: string, found: FoundPath, before?: Pat
   let after: PathStat | undefined;
   async function* archive(): AsyncGenerator<Uint8Array> {
     // With `/.` the entries lack the name of the directory.
-    yield* files.read(
+    const tar = files.read(
       typed.endsWith('/.') && found.kind === 'directory' ? `${found.path}/.` : found.path,
       signal,
     );
+    yield* copy.remappedTo === undefined ? tar : withContainerOwners(tar, copy.remappedTo);
     after = await files.stat(found.path, signal);
   }
   const spool = new Spool(copy.spoolDirectory, archive(), copy.free);

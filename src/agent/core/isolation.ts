@@ -104,7 +104,7 @@ export function refuseRemappedGvisor(
 }
 
 /** Docker gives containers this many ids, unless /etc/subuid has more. */
-const remappedIds = 65_536;
+export const remappedIds = 65_536;
 
 /** Whether containers know the owner of a directory. They see all others as `nobody`. */
 export const isRemapped = (owner: Owner, root: Owner): boolean =>
