@@ -7,7 +7,7 @@ import {
   type FoundPath,
   tmpfsHint,
 } from '../../api/cells/copy-forward.ts';
-import { packFrame } from '../../api/cells/stream-frames.ts';
+import { framePacker } from '../../api/cells/stream-frames.ts';
 import { dataOf } from '../../api/volumes/backup-asks.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { patientIncoming } from '../../base/incoming.ts';
@@ -92,7 +92,8 @@ async function copyOut(copy: Copy, typed: string, found: FoundPath, before?: Pat
   }
   const spool = new Spool(copy.spoolDirectory, archive(), copy.free);
   try {
-    for await (const chunk of spool.read(dataFrameBytes)) await socket.send(packFrame('stdout', chunk));
+    const [buffer, pack] = [Buffer.allocUnsafe(dataFrameBytes), framePacker('stdout')];
+    for await (const chunk of spool.read(() => buffer)) await socket.send(pack(chunk));
   } finally {
     await spool.close();
   }
@@ -126,7 +127,8 @@ async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
       await sendControl(socket, { kind: 'notice', code: copyNotices.direct, message });
     }
     // What has come whole is written whole, also when the client leaves now.
-    await files.write(directory, spool.read(writeChunkBytes), copy.agentSignal).catch((error: unknown) => {
+    const tar = spool.read(() => Buffer.allocUnsafe(writeChunkBytes));
+    await files.write(directory, tar, copy.agentSignal).catch((error: unknown) => {
       const code = error instanceof SkepError && error.code !== 'Internal' ? error.code : 'ResourceConflict';
       throw new SkepError(code, messageOf(error), { hint: `${directory} may hold a part of the copy` });
     });
