@@ -1,6 +1,6 @@
 /** The part of `skep host rm` that needs SSH: finds out which host a login leads to, and uninstalls Skep there. */
+import { X509Certificate } from 'node:crypto';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { certificateFacts } from '../../base/node/x509-facts.ts';
 import type { Cli } from '../cli.ts';
 import { type Known, wrongHost } from './core/wrong-host.ts';
 import { loginsOf } from './logins.ts';
@@ -45,7 +45,7 @@ export async function reachHost(cli: Cli, given: string, known: Known): Promise<
   });
   try {
     const [name = '', cluster = '', pem = ''] = (await remote.must(whoIsThis)).split('\n');
-    const serial = pem === '' ? undefined : certificateFacts(pem.replaceAll('\\n', '\n')).serial;
+    const serial = pem === '' ? undefined : new X509Certificate(pem.replaceAll('\\n', '\n')).serialNumber;
     const wrong = wrongHost({ name, cluster, serial }, given, known);
     if (wrong === undefined) return { name, remote };
     throw new SkepError(
