@@ -27,6 +27,7 @@ check_mesh() {
       'leave out --mesh, or found a new cluster with it, and move the applications there: docs/mesh.md'
   elif is_member; then
     check_mesh_range_stays
+    check_endpoint_is_outside
   elif [ -n "$ADDRESS" ]; then
     problem 'a host of a mesh gets its address from the cluster' 'leave out --advertise-addr, or write --endpoint in its place'
   elif [ -n "$JOIN" ]; then
@@ -41,6 +42,12 @@ check_mesh() {
 check_mesh_range_stays() {
   if [ -n "$MESH_RANGE" ] && ! grep -qF "\"$MESH_RANGE\"" "$(data_folder)/pki/mesh.json"; then
     problem 'the range of a mesh cannot change' 'leave out --mesh-range'
+  fi
+}
+
+check_endpoint_is_outside() {
+  if [ -n "$ENDPOINT" ] && ip -4 route show match "${ENDPOINT%:*}" 2>/dev/null | grep -qE ' dev skepwg | metric 7403'; then
+    problem "the endpoint $ENDPOINT is inside the mesh" 'name the address at which other hosts reach this one without the mesh'
   fi
 }
 

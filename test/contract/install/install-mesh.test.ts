@@ -17,7 +17,8 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true }));
 
 function check(words: string): { readonly status: number | null; readonly stderr: string } {
-  const script = 'ip link set lo up; ip route add 10.20.0.0/14 dev lo; exec sh "$@"';
+  const script =
+    'ip link set lo up; ip route add 10.20.0.0/14 dev lo; ip route add unreachable 10.9.0.0/16 metric 7403; exec sh "$@"';
   const command = ['--net', 'sh', '-c', script, 'sh', installer, 'server', '--check', ...words.split(' ')];
   return spawnSync('unshare', command, {
     env: { ...process.env, SKEP_INSTALL_ROOT: root },
@@ -31,6 +32,7 @@ rootTest.each([
   ['--mesh', 4, 'needs an endpoint'],
   ['--endpoint 203.0.113.5', 4, 'add --mesh'],
   ['--mesh --endpoint example.com', 2, 'needs an IP address'],
+  ['--mesh --endpoint 127.0.0.1', 2, 'that other hosts can reach'],
   ['--mesh --advertise-addr 10.0.0.1', 2, 'use --endpoint'],
   ['--mesh --endpoint 203.0.113.5 --mesh-range 10.0.0.0/30', 2, 'from /8 to /24'],
   ['--mesh --endpoint 203.0.113.5 --mesh-range 10.21.0.0/16', 4, 'already has the route 10.20.0.0/14'],
@@ -45,6 +47,16 @@ rootTest('a running cluster cannot get a mesh, and is told how to move', () => {
   const { status, stderr } = check('--mesh --endpoint 203.0.113.5');
   expect(status).toBe(4);
   expect(stderr).toMatch(/cannot get one later\n.*found a new cluster/);
+});
+
+rootTest.each([
+  ['10.9.0.9', 4],
+  ['203.0.113.5:7403', 0],
+])('a host of the mesh 10.9.0.0/16 with the new endpoint %s ends with %i', (endpoint, expected) => {
+  mkdirSync(join(root, 'var/lib/skep/pki'), { recursive: true });
+  for (const file of ['host', 'mesh']) writeFileSync(join(root, `var/lib/skep/pki/${file}.json`), '{}');
+  const { status, stderr } = check(`--mesh --endpoint ${endpoint}`);
+  expect([status, stderr.includes('inside the mesh')]).toEqual([expected, expected === 4]);
 });
 
 const firewalls = {
