@@ -162,6 +162,15 @@ longTest('[diego 166, 167] a timeout ends its step with all children, also of an
   expect(task.output).toEqual(['! exceeded 500ms timeout']);
 });
 
+longTest('a set-up that takes too long is named, for a task and for an instance', async () => {
+  const setup = timeout(3_000, sh('sleep 777'));
+  const lrp = startLrp('slow', { ...command('echo', 'no'), setup });
+  const task = await cell.task('slow-task', { setup });
+  await until(() => lrp().crashCount === 1);
+  for (const { crashCause } of [task, lrp()])
+    expect(crashText(crashCause)).toBe('exceeded 3s timeout: set-up step (run sleep)');
+});
+
 longTest('a missing program, directory or user fails its step with the reason', async () => {
   const reasonOf = async (guid: string, main: Step) => (await cell.task(guid, { main })).crashCause?.line;
   expect(await reasonOf('program', { kind: 'run', path: 'nothing' })).toMatch(
