@@ -126,12 +126,43 @@ describe('every key of a Compose file', () => {
     for (const [name, more] of [
       ['planApplication', {}],
       ['applyApplication', { basis: '' }],
+      ['planRehearsal', {}],
+      ['startRehearsal', {}],
     ] as const) {
       const { text } = await world.ask('ci', name, { params: { name: 'shop' }, body: { spec, ...more } });
       expect(text).toContain(says);
       expect(world.leaks(text, JSON.stringify(spec))).toEqual([]);
     }
     expect(world.revision()).toBe(before);
+  });
+});
+
+describe('rehearsals', () => {
+  const start = (user: 'root' | 'ci' | 'eye', name: string) => {
+    const { spec } = translated('services: {try: {image: "app:1", network_mode: none}}', {
+      folderName: name,
+    });
+    return world.ask(user, 'startRehearsal', { params: { name }, body: { spec } });
+  };
+
+  it('are open to the operator of that application, who sees and ends no other', async () => {
+    const [own, other] = [await start('ci', 'shop'), await start('root', 'zebra')];
+    expect([own.code, other.code], own.text + other.text).toEqual(['ok', 'ok']);
+    const [ownId, otherId] = [own, other].map(({ text }) => JSON.parse(text).name);
+    expect((await start('eye', 'shop')).code).toBe('Unauthorized');
+    expect((await start('ci', 'zebra')).code).toBe('Unauthorized');
+    for (const list of ['listRehearsals', 'listEvents'] as const) {
+      const { text } = await world.ask('ci', list, {});
+      expect(text).toContain(ownId);
+      expect(world.leaks(text, '')).toEqual([]);
+    }
+    for (const route of ['getRehearsal', 'endRehearsal'] as const) {
+      const codeOf = async (name: string, id: string) =>
+        (await world.ask('ci', route, { params: { name, id } })).code;
+      expect(await codeOf('zebra', otherId)).toBe('Unauthorized');
+      expect(await codeOf('shop', otherId)).toBe('ResourceNotFound');
+      expect(await codeOf('shop', ownId)).toBe('ok');
+    }
   });
 });
 
