@@ -80,6 +80,7 @@ function narrowState(state: ClusterState, application: string): ClusterState {
       state.secrets,
       ({ value }) => isOwnSecret(value) || isGranted(grants, { kind: 'secrets', name: value.name }),
     ),
+    secretLrps: new Set([...state.secretLrps].filter((guid) => desired.has(guid))),
     tasks,
     volumes: withParts(state.volumes, {
       all: volumes,

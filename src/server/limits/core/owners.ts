@@ -8,7 +8,8 @@ import type { ClusterState } from '../../../store/core/state.ts';
 /** Its own are those that it has stored, and those named `APPLICATION_…` to which nobody else has a claim. */
 export function ownSecrets(state: ClusterState, application: string): (id: SecretId) => boolean {
   const stored = new Map<string, string>();
-  for (const { value } of state.applications.values())
+  // The copy of `shop_db` stores new values as `shop_db-rehearsal-…`, before any of its LRPs uses them.
+  for (const { value } of [...state.rehearsals.values(), ...state.applications.values()])
     for (const secret of value.secrets) stored.set(secretText(secret), value.name);
   const work = [...state.desired.values(), ...state.tasks.values()].map(({ value }) => value);
   const others = work.filter(({ domain }) => domain !== application);
