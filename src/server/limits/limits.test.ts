@@ -1,6 +1,7 @@
 /** A user for `shop` tries every route, every WebSocket and every key of a Compose file against other applications. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sampleOf } from '../../../test/attack/samples.ts';
+import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { translated } from '../../../test/kit/applications/compose-apps.ts';
 import { attempts, ownKeys } from '../../../test/kit/applications/foreign-keys.ts';
 import { type Neighbours, neighbours, pushedId } from '../../../test/kit/applications/neighbours.ts';
@@ -9,6 +10,9 @@ import { type RouteName, routes } from '../../api/endpoints.ts';
 import { limitOf, socketPaths } from '../../api/paths.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { keyTable } from '../../compose/translate/keys.ts';
+import type { CellId } from '../../model/ids.ts';
+import { encode } from '../../store/core/codec.ts';
+import { keyOf, presenceKey } from '../../store/core/keys.ts';
 
 let world: Neighbours;
 beforeAll(async () => {
@@ -67,6 +71,10 @@ describe('the lists', () => {
   it.each(lists)('%s has the others for an admin, and only its own for the user', async (name) => {
     expect(world.leaks((await world.ask('root', name, {})).text, '')).not.toEqual([]);
     expect((await world.ask('ci', name, {})).text).toContain('shop');
+  });
+
+  it('shows which of its services use a secret', async () => {
+    expect((await world.ask('ci', 'listSecrets', {})).text).toContain('"shop_web"');
   });
 
   it('shows the values of variables to the operator, and not to the viewer', async () => {
@@ -137,7 +145,64 @@ describe('every key of a Compose file', () => {
   });
 });
 
+describe('grants', () => {
+  const params = { name: 'shop' };
+  const grant = (body: object) => world.must('root', 'changeGrants', { params, body });
+  const file = (lines: string) => `services: {web: {image: "web:1", ${lines}}}`;
+
+  it('let the user apply what an admin has granted, and count for a rollback too', async () => {
+    const risky = file('privileged: true, ports: ["9001:80"], volumes: ["/srv/shop/a:/a"]');
+    await world.up('root', risky);
+    await world.up('ci', file('command: plain'));
+    const back = () => world.ask('ci', 'planApplication', { params, body: { to: 2 } });
+    expect((await back()).text).toContain('no grant for');
+    const all = { rights: ['privileged'], ports: ['9000-9099'], hostFolders: ['/srv/shop'] };
+    await grant({ add: all });
+    expect((await back()).code).toBe('ok');
+    await expect(world.up('ci', file('volumes: ["/srv/shop-db:/a"]'))).rejects.toThrow('no grant for');
+    await grant({ remove: all });
+    expect((await back()).code).toBe('Unauthorized');
+  });
+
+  it.each(['nonsense', 'capability', 'capability=net_admin', 'network=bridge', 'tag=', 'x*'])(
+    'refuse the right %s, which nothing asks for',
+    (right) => expect(grant({ add: { rights: [right] } })).rejects.toThrow(`there is no right ${right}`),
+  );
+
+  it('take each right that a refusal names, and patterns', async () => {
+    const named = attempts.flatMap(
+      ({ says }) => /^(?:the right )?([a-z-]+=\S+|privileged|gpu)$/.exec(says)?.[1] ?? [],
+    );
+    expect(named.length).toBeGreaterThan(5);
+    const rights = [...new Set([...named, '*', 'cap*', 'capability=NET_*', 'seccomp=unconfined'])];
+    await grant({ add: { rights } });
+    await grant({ remove: { rights } });
+  });
+
+  it('give no port that somebody has, and the refusal does not say who', async () => {
+    await grant({ add: { ports: ['5432'] } });
+    await expect(world.up('ci', file('ports: ["5432:80"]'))).rejects.toThrow(
+      /^[^z]*clashes with something outside[^z]*$/,
+    );
+    await grant({ remove: { ports: ['5432'] } });
+  });
+
+  it('let a pushed name count only in its application', async () => {
+    const digestOf = async (name: string) => {
+      await world.up('root', 'services: {app: {image: "mine:1"}}', name);
+      return await world.digests(name);
+    };
+    await world.push('mine:1', 'shop');
+    expect(await digestOf('shop')).toEqual({ shop_app: pushedId('mine:1') });
+    expect(await digestOf('yak')).toEqual({});
+    await world.up('ci', 'services: {app: {image: "mine:1", command: again}}');
+  });
+});
+
 describe('rehearsals', () => {
+  // A copy needs a place.
+  beforeAll(() => world.put(presenceKey('a' as CellId), encode('presence', knowingCell('a'))));
+
   const start = (user: 'root' | 'ci' | 'eye', name: string) => {
     const { spec } = translated('services: {try: {image: "app:1", network_mode: none}}', {
       folderName: name,
@@ -164,44 +229,30 @@ describe('rehearsals', () => {
       expect(await codeOf('shop', ownId)).toBe('ok');
     }
   });
-});
 
-describe('grants', () => {
-  const params = { name: 'shop' };
-  const grant = (body: object) => world.must('root', 'changeGrants', { params, body });
-  const file = (lines: string) => `services: {web: {image: "web:1", ${lines}}}`;
+  const withKey = (name: string) =>
+    translated(
+      'services: {try: {image: "app:1", network_mode: none, secrets: [key]}}\nsecrets: {key: {environment: KEY}}',
+      { folderName: name, shell: { KEY: 'the next password' } },
+    ).spec;
 
-  it('let the user apply what an admin has granted, and count for a rollback too', async () => {
-    const risky = file('privileged: true, ports: ["9001:80"], volumes: ["/srv/shop/a:/a"]');
-    await world.up('root', risky);
-    await world.up('ci', file('command: plain'));
-    const back = () => world.ask('ci', 'planApplication', { params, body: { to: 2 } });
-    expect((await back()).text).toContain('no grant for');
-    const all = { rights: ['privileged'], ports: ['9000-9099'], hostFolders: ['/srv/shop'] };
-    await grant({ add: all });
-    expect((await back()).code).toBe('ok');
-    await expect(world.up('ci', file('volumes: ["/srv/shop-db:/a"]'))).rejects.toThrow('no grant for');
-    await grant({ remove: all });
-    expect((await back()).code).toBe('Unauthorized');
+  it('keep the new password of shop_db from shop, although its name begins with shop_', async () => {
+    const body = { spec: withKey('shop_db') };
+    const { secrets } = await world.must('root', 'startRehearsal', { params: { name: 'shop_db' }, body });
+    expect(secrets[0].name).toMatch(/^shop_/);
+    expect(world.leaks((await world.ask('ci', 'listSecrets', {})).text, '')).toEqual([]);
+    const taking = `services: {web: {image: "app:1", secrets: [a]}}\nsecrets: {a: {external: true, name: ${secrets[0].name}}}`;
+    await expect(world.up('ci', taking)).rejects.toThrow('no grant for the secret');
   });
 
-  it('give no port that somebody has, and the refusal does not say who', async () => {
-    await grant({ add: { ports: ['5432'] } });
-    await expect(world.up('ci', file('ports: ["5432:80"]'))).rejects.toThrow(
-      /^[^z]*clashes with something outside[^z]*$/,
-    );
-    await grant({ remove: { ports: ['5432'] } });
-  });
-
-  it('let a pushed name count only in its application', async () => {
-    const digestOf = async (name: string) => {
-      await world.up('root', 'services: {app: {image: "mine:1"}}', name);
-      return await world.digests(name);
-    };
-    await world.push('mine:1', 'shop');
-    expect(await digestOf('shop')).toEqual({ shop_app: pushedId('mine:1') });
-    expect(await digestOf('yak')).toEqual({});
-    await world.up('ci', 'services: {app: {image: "mine:1", command: again}}');
+  it('take a new password of its own, and let it end no drill', async () => {
+    const params = { name: 'shop' };
+    const begun = await world.must('ci', 'startRehearsal', { params, body: { spec: withKey('shop') } });
+    expect(begun).toMatchObject({ phase: 'copying', secrets: [{ name: `${begun.name}_0` }] });
+    await world.put(keyOf('rehearsal', begun), JSON.stringify({ ...begun, purpose: 'drill' }));
+    const end = (user: 'ci' | 'root') =>
+      world.ask(user, 'endRehearsal', { params: { ...params, id: begun.name } });
+    expect([(await end('ci')).code, (await end('root')).code]).toEqual(['Unauthorized', 'ok']);
   });
 });
 
