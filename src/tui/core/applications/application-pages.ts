@@ -79,11 +79,15 @@ const figure = (id: string, title: string) => ({
   givesWay: true as const,
 });
 
-const listColumns = (isWide: boolean, hasCommits: boolean) => [
+/** Wide enough for `a1b2c3d (e4f5a6b waiting)`, if a row has that. */
+const commitWidth = (cells: readonly string[]): number =>
+  Math.min(25, Math.max(7, ...cells.map(({ length }) => length)));
+
+const listColumns = (isWide: boolean, commits: readonly string[]) => [
   localColumn('name', 'APP', 1, [6, 40]),
   localColumn('ready', 'READY', 1, [5, 9], 'count'),
   localColumn('revision', 'REV', 2, [3, 5], 'count'),
-  ...(hasCommits ? [localColumn('commit', 'COMMIT', 1, [7, 28])] : []),
+  ...(commits.length > 0 ? [localColumn('commit', 'COMMIT', 1, [commitWidth(commits), 36])] : []),
   { ...localColumn('addresses', 'ADDRESSES', 1, [9, isWide ? 60 : 22]), givesWay: true as const },
   figure('rate', 'REQ/S'),
   figure('errors', 'ERR/S'),
@@ -134,7 +138,7 @@ export const applicationsPage = (filter: string, pages: PageFactories): Page =>
       content: ({ rows }, context) => ({
         columns: listColumns(
           context.size.columns >= 132,
-          rows.some(({ follow }) => follow !== undefined),
+          rows.flatMap(({ follow }) => (follow ? commitCell(follow) : [])),
         ),
         rows: rows.map((row) => listRow(row, pages, context)).sort(brokenFirst),
         none: 'There is no application. To run a Compose file: skep up -f docker-compose.yml',
