@@ -37,7 +37,8 @@ test('a new password is no change by hand, because no commit takes it back', asy
   const set = (value: string) =>
     world.call('setSecret', { params: { name: 'shop_key' }, query: {}, body: { base64: btoa(value) } });
   await set('one');
-  await push(buildShop([buildService('web', { secrets: [{ name: 'shop_key' }] })]));
+  const secrets = [{ kind: 'secret', name: 'shop_key', external: true } as const];
+  await push(buildShop([buildService('web', { secrets: [{ name: 'shop_key' }] })], { secrets }));
   await set('two');
   await world.until(() => world.lrp('web')?.secrets?.[0]?.version === 2);
   expect((await view())?.byHand).toEqual([]);
