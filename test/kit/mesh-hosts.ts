@@ -76,7 +76,8 @@ function joiner(options: HostClusterOptions, cluster: HostCluster): MeshHosts['j
 
 /** The switch of the rig refuses what it cannot deliver, so only a refusal through the tunnel counts. */
 export async function reachesInMesh(rig: Rig, from: string, address: string): Promise<boolean> {
-  const ask = `ip route get ${address} | grep -q 'dev skepwg' && timeout 5 bash -c ': </dev/tcp/${address}/7454'`;
+  // With a socket as its input, bash would first run root's .bashrc, which can take longer than the time-out.
+  const ask = `ip route get ${address} | grep -q 'dev skepwg' && timeout 5 bash --norc -c ': </dev/tcp/${address}/7454'`;
   return (await rig.shell(from, ask)).stderr.includes('Connection refused');
 }
 
