@@ -43,6 +43,7 @@ interface Flags {
   readonly name?: string;
   readonly address?: readonly string[];
   readonly mesh?: boolean;
+  readonly meshRange?: string;
   readonly via?: string;
 }
 
@@ -60,6 +61,11 @@ export function hostAddCommand(host: Host): Command {
     )
     .option('--mesh', 'connect a new cluster by WireGuard (default: if a host has a public address)')
     .option('--no-mesh', 'use no WireGuard, even between public addresses')
+    .addOption(
+      new Option('--mesh-range <range>', 'the addresses of a new mesh (default: 198.18.0.0/16)').implies({
+        mesh: true,
+      }),
+    )
     .option('--via <host>', 'how to log in to a server of the cluster', checkDestination)
     .addHelpText('after', manual)
     .action((hosts: string[], flags: Flags) =>
@@ -88,6 +94,7 @@ function wishesOf(hosts: readonly string[], flags: Flags): AddWishes {
     destinations,
     addresses: new Map(addresses),
     mesh: flags.mesh,
+    meshRange: flags.meshRange,
     isNew: flags.new === true,
     via: flags.via,
   };
