@@ -46,11 +46,12 @@ count_steps() {
   if [ -n "$DEMO" ]; then STEPS=$((STEPS + 2)); fi
 }
 
-# The host is set up as a cell. With "auto" the cluster may make it a server later.
+# The host is set up as a cell. With "auto" the cluster may make it a server later. A server that the cluster has
+# removed keeps its settings.
 set_as_cell() {
   case $(setting server true) in
     false | auto) return 0 ;;
-    *) return 1 ;;
+    *) grep -qs '"serves":false' "$(data_folder)/serving.json" ;;
   esac
 }
 
