@@ -30,6 +30,14 @@ test('skep apps points to an application that has no commit in force', async () 
   expect(await scene.skep(['apps', '-o', 'name'])).toMatchObject({ out: '', err: '' });
 });
 
+test('the history calls a person what the status does', async () => {
+  const run = scene.start(['up', '-f', '-', 'shop', '--yes', '-d']);
+  run.stdin.type('services: { web: { image: "web:1" } }');
+  run.stdin.type(undefined);
+  expect(await run.code, run.err.text).toBe(0);
+  expect((await scene.skep(['history', '--app', 'shop'])).out).toMatch(/being applied +(root|uid \d+) +\d/);
+});
+
 test('a sync names the commit that is being applied already', async () => {
   await follow(url);
   const head = { commit: 'a'.repeat(40), subject: '', state: 'applying', since: 0 };

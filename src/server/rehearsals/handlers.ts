@@ -2,6 +2,7 @@
 
 import { closedTo } from '../../api/access.ts';
 import { nextRun } from '../../api/schedules/calendar.ts';
+import { personOf } from '../../api/status/event-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
@@ -61,7 +62,7 @@ const endRehearsal: Handler<'endRehearsal'> = async (context, { params }, call) 
     try {
       return await conclude(context, call, rehearsal, {
         outcome: 'cancelled',
-        text: `${call.actor} ended it`,
+        text: `${personOf(call.actor)} ended it`,
       });
     } catch (error) {
       if (call.signal.aborted || !(error instanceof SkepError) || error.code !== 'Cancelled') throw error;
