@@ -5,8 +5,16 @@ import { capabilityNames } from '../../../model/container-options.ts';
 import { guardedUlimits, newPrivileges } from '../../../model/container-rights.ts';
 
 const whole = [
-  ...['privileged', 'gpu', 'priority', 'free-ports', 'jobs-inside', 'router-data'],
-  ...['network=host', 'pid=host', 'seccomp=unconfined', newPrivileges],
+  'privileged',
+  'gpu',
+  'priority',
+  'free-ports',
+  'jobs-inside',
+  'router-data',
+  'network=host',
+  'pid=host',
+  'seccomp=unconfined',
+  newPrivileges,
   ...[...capabilityNames, 'ALL'].map((name) => `capability=${name}`),
   ...guardedUlimits.map((name) => `ulimit=${name}`),
 ];
