@@ -18,7 +18,10 @@ const pieces = Array.from({ length: 12 }, () => randomBytes(300_000));
 const whole = Buffer.concat(pieces);
 const directory: PathStat = { kind: 'directory', size: 0, modifiedAt: '' };
 
-function copy(request: Partial<CopyRequest>, { freeBytes = 2 ** 40, growsBy = 0, inMemory = '/run' } = {}) {
+function copy(
+  request: Partial<CopyRequest>,
+  { freeBytes = 2 ** 40, growsBy = 0, inMemory = '/run', refusal = '' } = {},
+) {
   const engine = { written: [] as Buffer[], hasRead: false };
   const stats: Record<string, PathStat> = {
     '/var': directory,
@@ -36,7 +39,9 @@ function copy(request: Partial<CopyRequest>, { freeBytes = 2 ** 40, growsBy = 0,
       stats['/var/log'] = { kind: 'file', size: whole.length + growsBy, modifiedAt: '' };
       engine.hasRead = true;
     },
-    write: async (_directory, tar) => void engine.written.push(await buffer(tar)),
+    async write(_directory, tar) {
+      if (engine.written.push(await buffer(tar)) > 1 && refusal !== '') throw new Error(refusal);
+    },
   };
   const pair = socketPair({ maxQueued: 2 });
   const { signal } = new AbortController();
@@ -129,4 +134,19 @@ test('a mounted file can be read, and not replaced', async () => {
 test('a missing path is named', async () => {
   await expect(copy({ kind: 'copyOut', path: '/a' }).served).rejects.toThrow('the container has no /a');
   await expect(copy({ path: '/a/b' }).served).rejects.toThrow('the container has no directory /a');
+});
+
+test.each([
+  ['No such container: 00392ec52dc6', 'the container has ended during the copy', 'copy it again'],
+  [
+    'Error processing tar file(exit status 1): unlinkat /var/a b.conf: device or resource busy',
+    '/var/a b.conf is a mounted file, which a copy cannot replace',
+    'may hold a part',
+  ],
+  ['no space left on device', 'no space left on device', 'may hold a part'],
+])('the engine says: %s', async (refusal, message, hint) => {
+  const { pair, served } = copy({}, { refusal });
+  await sendInput(pair.left, Buffer.alloc(1_024));
+  await sendControl(pair.left, { kind: 'endInput' });
+  await expect(served).rejects.toMatchObject({ message, hint: expect.stringContaining(hint) });
 });

@@ -107,6 +107,19 @@ async function* emptyTar(): AsyncGenerator<Uint8Array> {
   yield new Uint8Array(1_024);
 }
 
+/** The engine's words name a container by its id, and a mounted file as a busy device. */
+function notWritten(error: unknown, directory: string): SkepError {
+  const said = messageOf(error);
+  if (/no such container/i.test(said))
+    return new SkepError('ResourceNotFound', 'the container has ended during the copy', {
+      hint: 'copy it again when the instance runs',
+    });
+  const busy = /unlinkat (.+): device or resource busy/.exec(said)?.[1];
+  const code = error instanceof SkepError && error.code !== 'Internal' ? error.code : 'ResourceConflict';
+  const message = busy === undefined ? said : `${busy} is a mounted file, which a copy cannot replace`;
+  return new SkepError(code, message, { hint: `${directory} may hold a part of the copy` });
+}
+
 async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
   const { files, socket, signal } = copy;
   const directory = found.kind === 'directory' ? found.path : posix.dirname(found.path);
@@ -129,8 +142,7 @@ async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
     // What has come whole is written whole, also when the client leaves now.
     const tar = spool.read(() => Buffer.allocUnsafe(writeChunkBytes));
     await files.write(directory, tar, copy.agentSignal).catch((error: unknown) => {
-      const code = error instanceof SkepError && error.code !== 'Internal' ? error.code : 'ResourceConflict';
-      throw new SkepError(code, messageOf(error), { hint: `${directory} may hold a part of the copy` });
+      throw notWritten(error, directory);
     });
   } finally {
     await spool.close();

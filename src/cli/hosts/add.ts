@@ -1,7 +1,7 @@
 /** `skep host add`: makes a cluster of bare hosts, or adds them to the current one. */
 import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
-import { plural, shellWord, someOf } from '../../base/core/text.ts';
+import { plural, shellWord } from '../../base/core/text.ts';
 import { isIpv4 } from '../../model/ip.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { checkContextName } from '../core/context.ts';
@@ -11,7 +11,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 import { type AddPlan, type HostPlan, isNew } from './core/plan.ts';
-import { planLines } from './core/plan-prose.ts';
+import { endText, planLines } from './core/plan-prose.ts';
 import { checkDestination } from './core/ssh-words.ts';
 import { patiently } from './install.ts';
 import { rememberLogins } from './logins.ts';
@@ -136,13 +136,7 @@ async function add(
     return done.length > 0 ? exitCodes.partial : exitCodes.failed;
   }
   if (!isUsable) return exitCodes.partial;
-  const names = escapeText(
-    someOf(
-      done.map(({ name }) => name),
-      5,
-    ),
-  );
-  cli.note(`${names} ${done.length === 1 ? 'is' : 'are'} in the cluster. Next: skep up, or skep status`);
+  cli.note(endText(done));
   return exitCodes.done;
 }
 

@@ -81,3 +81,8 @@ export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: Plan
     ...notes.filter((note) => note !== false).map(escapeText),
   ];
 }
+
+export function endText(done: readonly { readonly name: string }[]): string {
+  const names = done.map(({ name }) => escapeText(name));
+  return `${someOf(names, 5)} ${done.length === 1 ? 'is' : 'are'} in the cluster. Next: skep up, or skep status`;
+}

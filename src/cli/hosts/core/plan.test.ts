@@ -9,7 +9,7 @@ import {
   type Seen,
   type Wishes,
 } from './plan.ts';
-import { planLines } from './plan-prose.ts';
+import { endText, planLines } from './plan-prose.ts';
 
 const bare = (name: string, address: string, more: Partial<Facts> = {}): Seen => ({
   destination: `root@${name}`,
@@ -198,4 +198,14 @@ test.each([
 ])('refuses %j', (facts, reason) => {
   const refusals = refusalsOf([...some(1), bare('x', '10.0.0.9', facts)], 'c1', usual);
   expect(refusals.map(({ error }) => error.message)).toEqual([expect.stringContaining(reason)]);
+});
+
+test('the plan does not say that only the new hosts have the key', () => {
+  const text = planLines(planHosts(some(2), clusterOf(['a']), usual), told).join('\n');
+  expect(text).toContain('The key that signs upgrades goes to n0, n1,');
+});
+
+test('the last line names the hosts, because their number is not that of the cluster', () => {
+  expect(endText([{ name: 'h4' }])).toMatch(/^h4 is in the cluster\./);
+  expect(endText([{ name: 'h4' }, { name: 'h5' }])).toMatch(/^h4, h5 are in the cluster\./);
 });
