@@ -7,6 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { afterAll, expect, test } from 'vitest';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import type { CopyRequest } from '../../api/cells/copy-forward.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import { readStream, sendControl, sendInput } from '../../client/stream.ts';
 import type { ContainerFiles, PathStat } from './ports.ts';
 import { serveCopy } from './serve-copy.ts';
@@ -20,7 +21,7 @@ const directory: PathStat = { kind: 'directory', size: 0, modifiedAt: '' };
 
 function copy(
   request: Partial<CopyRequest>,
-  { freeBytes = 2 ** 40, growsBy = 0, inMemory = '/run', refusal = '' } = {},
+  { freeBytes = 2 ** 40, growsBy = 0, inMemory = '/run', refusal = undefined as Error | undefined } = {},
 ) {
   const engine = { written: [] as Buffer[], hasRead: false };
   const stats: Record<string, PathStat> = {
@@ -40,7 +41,7 @@ function copy(
       engine.hasRead = true;
     },
     async write(_directory, tar) {
-      if (engine.written.push(await buffer(tar)) > 1 && refusal !== '') throw new Error(refusal);
+      if (engine.written.push(await buffer(tar)) > 1 && refusal) throw refusal;
     },
   };
   const pair = socketPair({ maxQueued: 2 });
@@ -137,16 +138,11 @@ test('a missing path is named', async () => {
 });
 
 test.each([
-  ['No such container: 00392ec52dc6', 'the container has ended during the copy', 'copy it again'],
-  [
-    'Error processing tar file(exit status 1): unlinkat /var/a b.conf: device or resource busy',
-    '/var/a b.conf is a mounted file, which a copy cannot replace',
-    'may hold a part',
-  ],
-  ['no space left on device', 'no space left on device', 'may hold a part'],
-])('the engine says: %s', async (refusal, message, hint) => {
-  const { pair, served } = copy({}, { refusal });
+  ['ResourceNotFound', 'the container, or its /var, was removed during the copy', 'copy it again'],
+  ['InsufficientResources', 'refused', '/var may hold a part of the copy'],
+] as const)('the engine refuses the files with %s', async (code, message, hint) => {
+  const { pair, served } = copy({}, { refusal: new SkepError(code, 'refused') });
   await sendInput(pair.left, Buffer.alloc(1_024));
   await sendControl(pair.left, { kind: 'endInput' });
-  await expect(served).rejects.toMatchObject({ message, hint: expect.stringContaining(hint) });
+  await expect(served).rejects.toMatchObject({ code, message, hint });
 });

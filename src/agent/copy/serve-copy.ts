@@ -107,17 +107,13 @@ async function* emptyTar(): AsyncGenerator<Uint8Array> {
   yield new Uint8Array(1_024);
 }
 
-/** The engine's words name a container by its id, and a mounted file as a busy device. */
 function notWritten(error: unknown, directory: string): SkepError {
-  const said = messageOf(error);
-  if (/no such container/i.test(said))
-    return new SkepError('ResourceNotFound', 'the container has ended during the copy', {
-      hint: 'copy it again when the instance runs',
-    });
-  const busy = /unlinkat (.+): device or resource busy/.exec(said)?.[1];
   const code = error instanceof SkepError && error.code !== 'Internal' ? error.code : 'ResourceConflict';
-  const message = busy === undefined ? said : `${busy} is a mounted file, which a copy cannot replace`;
-  return new SkepError(code, message, { hint: `${directory} may hold a part of the copy` });
+  return code === 'ResourceNotFound'
+    ? new SkepError(code, `the container, or its ${directory}, was removed during the copy`, {
+        hint: 'copy it again',
+      })
+    : new SkepError(code, messageOf(error), { hint: `${directory} may hold a part of the copy` });
 }
 
 async function copyIn(copy: Copy, found: FoundPath): Promise<void> {

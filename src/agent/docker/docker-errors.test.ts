@@ -8,6 +8,11 @@ const answer = (statusCode: number, message: string) =>
 const broken = (code: string) => Object.assign(new Error(`connect ${code} /x.sock`), { code });
 
 test.each([
+  [
+    answer(500, 'Error processing tar file(exit status 1): unlinkat /etc/hosts: device or resource busy'),
+    'ResourceConflict',
+    ': /etc/hosts is a mounted file, which a copy cannot replace',
+  ],
   [broken('ENOENT'), 'Unavailable', 'no container engine answers at /x.sock'],
   [broken('ECONNREFUSED'), 'Unavailable', 'no container engine answers at /x.sock'],
   [broken('EACCES'), 'Unavailable', 'socket /x.sock may not be opened by this user'],

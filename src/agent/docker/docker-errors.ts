@@ -81,6 +81,12 @@ const rules: readonly Rule[] = [
     say: (text) => `the address that host ports are bound on is not one of this host: ${text}`,
     hint: "set the cell's address to one that `ip address` shows",
   },
+  {
+    text: /error processing tar file.*unlinkat .*: device or resource busy/i,
+    code: 'ResourceConflict',
+    say: (text) =>
+      text.replace(/.*unlinkat (.*): device.*/s, '$1 is a mounted file, which a copy cannot replace'),
+  },
   { text: /name .* is already in use/i, code: 'ResourceExists' },
   {
     text: /no space left on device|disk quota exceeded/i,
