@@ -5,6 +5,7 @@ import { buildCell, buildDesired, buildTask } from '../../test/kit/builders.ts';
 import { cliScene, runningPut } from '../../test/kit/cli/cli-scene.ts';
 import { inFolder } from '../../test/kit/cli/in-folder.ts';
 import type { ProcessGuid } from '../model/ids.ts';
+import { sidecarsSchema } from '../model/sidecar.ts';
 import { encode } from '../store/core/codec.ts';
 import { applicationKey } from '../store/core/keys.ts';
 import { namePlaces } from './core/short-names.ts';
@@ -158,7 +159,7 @@ test('run with the name of a service asks a person, and only warns a script', as
 });
 
 test('forward to a sidecar does not take the port of the main container', async () => {
-  const sidecars = [{ name: 'cache', image: 'cache:1' }];
+  const sidecars = sidecarsSchema.parse([{ name: 'cache', image: 'cache:1' }]);
   await scene.seed({ desired: [buildDesired({ guid: 'shop_db', domain: 'shop', instances: 1, sidecars })] });
   const run = scene.start(['forward', 'cache']);
   await expect.poll(() => run.err.text + scene.api.opened.length).not.toBe('0');
