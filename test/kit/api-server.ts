@@ -71,7 +71,6 @@ export async function startApiServer({
       | 'alertSender'
       | 'backups'
       | 'doctor'
-      | 'git'
       | 'members'
       | 'memberStatuses'
       | 'dispatcher'

@@ -70,8 +70,7 @@ export function socketPair(options: { readonly maxQueued?: number } = {}): Socke
       if (end !== undefined) {
         throw new SkepError('Unavailable', `the socket has ended: ${end.code} ${end.reason}`);
       }
-      // A copy, because the sender may reuse its memory. The `slice` of a Buffer makes none.
-      theirs.queue.push(typeof data === 'string' ? data : Uint8Array.prototype.slice.call(data));
+      theirs.queue.push(data);
       theirs.bytes += sizeOf(data);
       theirs.wakeReader();
     },

@@ -66,7 +66,6 @@ export class SimDisk {
       hidesChanges: lacking,
       pack: lacking,
       unpack: lacking,
-      shiftOwners: lacking,
     };
     const backupTools = { files, repositories: { open: lacking } };
     return { volumeFolders, hostPaths: fakeHostPaths(), copier, backupTools };

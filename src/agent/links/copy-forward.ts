@@ -39,8 +39,7 @@ export function copyForwardStreams(
     const files = await runtime.files?.(container.id);
     if (files === undefined || spoolDirectory === undefined)
       throw new SkepError('InvalidConfig', `cell ${config.cellId} cannot copy files`);
-    const { remappedTo } = cell.engine.status;
-    await serveCopy({ files, socket, spoolDirectory, remappedTo, signal, agentSignal: cell.signal }, request);
+    await serveCopy({ files, socket, spoolDirectory, signal, agentSignal: cell.signal }, request);
   }
 
   return {

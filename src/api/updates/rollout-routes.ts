@@ -83,11 +83,7 @@ export const rolloutRoutes = {
   steerUpdate: {
     ...paths.steerUpdate,
     params: z.object({ guid: processGuidSchema, order: z.enum(['pause', 'continue', 'abort']) }),
-    response: z.object({
-      revision: z.number(),
-      rollout: rolloutViewSchema,
-      notes: z.array(z.string()).optional(),
-    }),
+    response: z.object({ revision: z.number(), rollout: rolloutViewSchema }),
   },
   /** The last definitions of an LRP, the newest first. */
   listDefinitions: {

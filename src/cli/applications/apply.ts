@@ -87,10 +87,7 @@ export async function planAndApply(
   const { id } = await whileAnswering(cli, `Storing ${name}`, ({ signal }) =>
     cli.client.call('applyApplication', { params, body }, { signal, deadlineMs: applyDeadlineMs }),
   );
-  const reloading = plan.services.flatMap((one) => (one.reloads === undefined ? [] : one.name));
-  return await (id === undefined
-    ? unchanged()
-    : followApply(cli, name, id, { ...waiting, inForce, reloading }));
+  return await (id === undefined ? unchanged() : followApply(cli, name, id, { ...waiting, inForce }));
 }
 
 /** The services that the apply does not leave alone. `only` has all that the named ones depend on. */

@@ -115,7 +115,6 @@ export async function neighbours() {
   await push('zebra-ci:1', 'zebra');
   return {
     must,
-    put,
     up,
     push,
     renew,

@@ -46,12 +46,6 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
       problem('follow.waiting', { ...draft, short: `a commit of ${name} waits`, hint: news.hint ?? hint }),
     );
   if (head?.state === 'refused' || head?.state === 'failed')
-    found.push(
-      problem('follow.failed', {
-        ...draft,
-        short: `a commit of ${name} ${head.state === 'failed' ? 'failed' : 'is refused'}`,
-        hint,
-      }),
-    );
+    found.push(problem('follow.failed', { ...draft, short: `a commit of ${name} failed`, hint }));
   return found;
 }
