@@ -54,8 +54,7 @@ afterEach(async () => {
 });
 
 const hang: Answer = () => undefined;
-const arrived = (count = 1) =>
-  vi.waitFor(() => expect(requests.length).toBeGreaterThanOrEqual(count), 60_000);
+const arrived = (count = 1) => expect.poll(() => requests.length).toBeGreaterThanOrEqual(count);
 
 describe('an engine that does not answer', () => {
   test('is given 30 s, then is unavailable', async () => {

@@ -1,6 +1,7 @@
 /** A user for `shop` tries every route, every WebSocket and every key of a Compose file against other applications. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sampleOf } from '../../../test/attack/samples.ts';
+import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { translated } from '../../../test/kit/applications/compose-apps.ts';
 import { attempts, ownKeys } from '../../../test/kit/applications/foreign-keys.ts';
 import { type Neighbours, neighbours, pushedId } from '../../../test/kit/applications/neighbours.ts';
@@ -9,6 +10,9 @@ import { type RouteName, routes } from '../../api/endpoints.ts';
 import { limitOf, socketPaths } from '../../api/paths.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { keyTable } from '../../compose/translate/keys.ts';
+import type { CellId } from '../../model/ids.ts';
+import { encode } from '../../store/core/codec.ts';
+import { presenceKey } from '../../store/core/keys.ts';
 
 let world: Neighbours;
 beforeAll(async () => {
@@ -171,6 +175,26 @@ describe('grants', () => {
     expect(await digestOf('shop')).toEqual({ shop_app: pushedId('mine:1') });
     expect(await digestOf('yak')).toEqual({});
     await world.up('ci', 'services: {app: {image: "mine:1", command: again}}');
+  });
+});
+
+describe('rehearsals', () => {
+  // A copy needs a place.
+  beforeAll(() => world.put(presenceKey('a' as CellId), encode('presence', knowingCell('a'))));
+
+  const withKey = (name: string) =>
+    translated(
+      'services: {try: {image: "app:1", network_mode: none, secrets: [key]}}\nsecrets: {key: {environment: KEY}}',
+      { folderName: name, shell: { KEY: 'the next password' } },
+    ).spec;
+
+  it('keep the new password of shop_db from shop, although its name begins with shop_', async () => {
+    const body = { spec: withKey('shop_db') };
+    const { secrets } = await world.must('root', 'startRehearsal', { params: { name: 'shop_db' }, body });
+    expect(secrets[0].name).toMatch(/^shop_/);
+    expect(world.leaks((await world.ask('ci', 'listSecrets', {})).text, '')).toEqual([]);
+    const taking = `services: {web: {image: "app:1", secrets: [a]}}\nsecrets: {a: {external: true, name: ${secrets[0].name}}}`;
+    await expect(world.up('ci', taking)).rejects.toThrow('no grant for the secret');
   });
 });
 

@@ -115,6 +115,7 @@ export async function neighbours() {
   await push('zebra-ci:1', 'zebra');
   return {
     must,
+    put,
     up,
     push,
     renew,
