@@ -229,6 +229,7 @@ check_mesh_usage() {
   case $ENDPOINT in
     '' | none) ;;
     *[!]0-9a-fA-F.:[]*) misuse "--endpoint needs an IP address, such as 203.0.113.5, and not a name" ;;
+    0.* | 127.* | 169.254.* | ::1 | '[::1]'*) misuse "--endpoint needs an address that other hosts can reach, and $ENDPOINT is none" ;;
     *:*:*) ;;
     *) is_ipv4 "${ENDPOINT%:*}" || misuse "--endpoint needs an IP address, such as 203.0.113.5 or 203.0.113.5:7403" ;;
   esac
@@ -249,7 +250,7 @@ misuse() {
 }
 
 # Where everything is. Tests can run beside a real installation: SKEP_INSTALL_ROOT puts a folder before every path,
-# SKEP_INSTALL_PORT_BASE moves the three ports, and SKEP_INSTALL_INIT=none ignores systemd, as another root does.
+# SKEP_INSTALL_PORT_BASE moves the ports, and SKEP_INSTALL_INIT=none ignores systemd, as another root does.
 places() {
   ROOT=${SKEP_INSTALL_ROOT:-}
   PORT_BASE=${SKEP_INSTALL_PORT_BASE:-7400}

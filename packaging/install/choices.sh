@@ -46,11 +46,12 @@ count_steps() {
   if [ -n "$DEMO" ]; then STEPS=$((STEPS + 2)); fi
 }
 
-# The host is set up as a cell. With "auto" the cluster may make it a server later.
+# The host is set up as a cell. With "auto" the cluster may make it a server later. A server that the cluster has
+# removed keeps its settings.
 set_as_cell() {
   case $(setting server true) in
     false | auto) return 0 ;;
-    *) return 1 ;;
+    *) grep -qs '"serves":false' "$(data_folder)/serving.json" ;;
   esac
 }
 
@@ -120,18 +121,32 @@ read_token() {
 
 # firewall_note: if a firewall is active, says what to open for other hosts.
 firewall_note() {
-  if has_mesh; then
-    mesh_firewall_note
-    return 0
+  if ! has_mesh; then
+    case ${ADDRESS:-127.0.0.1} in 127.* | ::1) return 0 ;; esac
+    firewall_commands '' "$(port_setting api 0)-$(port_setting etcdPeer 2)/tcp"
+  elif [ -n "$ENDPOINT" ] || grep -qs '^[^#]*endpoint:' "$CONFIG"; then
+    firewall_commands skepwg "$(port_setting port 3)/udp" "$(port_setting api 0)/tcp"
+  else
+    firewall_commands skepwg
   fi
-  case ${ADDRESS:-127.0.0.1} in 127.* | ::1) return 0 ;; esac
-  first=$(port_setting api 0)
-  last=$(port_setting etcdPeer 2)
+}
+
+# firewall_commands INTERFACE PORTS/PROTOCOL...: ufw needs no rule for the interface, because packaging/mesh.sh puts its
+# own before those of ufw.
+firewall_commands() {
+  trusted=$1 commands=
+  shift
   if have ufw && ufw status 2>/dev/null | grep -q '^Status: active'; then
-    note "ufw is active. Other hosts need: ufw allow $first:$last/tcp"
+    found='ufw is active'
+    for opened in "$@"; do commands="$commands && ufw allow $(echo "$opened" | tr - :)"; done
   elif have firewall-cmd && firewall-cmd --state >/dev/null 2>&1; then
-    note "firewalld is active. Other hosts need: firewall-cmd --permanent --add-port=$first-$last/tcp && firewall-cmd --reload"
+    found='firewalld is active'
+    for opened in "$@"; do commands="$commands && firewall-cmd --permanent --add-port=$opened"; done
+    commands="$commands${trusted:+ && firewall-cmd --permanent --zone=trusted --add-interface=$trusted} && firewall-cmd --reload"
   elif have nft && nft list ruleset 2>/dev/null | grep -qE 'hook input.*policy drop'; then
-    note "nftables drops what comes in. Other hosts need: nft add rule inet filter input tcp dport $first-$last accept"
+    found='nftables drops what comes in'
+    for opened in "$@"; do commands="$commands && nft add rule inet filter input ${opened#*/} dport ${opened%/*} accept"; done
+    commands="$commands${trusted:+ && nft add rule inet filter input iifname $trusted accept}"
   fi
+  if [ -n "$commands" ]; then note "$found. Other hosts need: ${commands# && }"; fi
 }

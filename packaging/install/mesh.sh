@@ -27,6 +27,7 @@ check_mesh() {
       'leave out --mesh, or found a new cluster with it, and move the applications there: docs/mesh.md'
   elif is_member; then
     check_mesh_range_stays
+    check_endpoint_is_outside
   elif [ -n "$ADDRESS" ]; then
     problem 'a host of a mesh gets its address from the cluster' 'leave out --advertise-addr, or write --endpoint in its place'
   elif [ -n "$JOIN" ]; then
@@ -44,6 +45,12 @@ check_mesh_range_stays() {
   fi
 }
 
+check_endpoint_is_outside() {
+  if [ -n "$ENDPOINT" ] && ip -4 route show match "${ENDPOINT%:*}" 2>/dev/null | grep -qE ' dev skepwg | metric 7403'; then
+    problem "the endpoint $ENDPOINT is inside the mesh" 'name the address at which other hosts reach this one without the mesh'
+  fi
+}
+
 # The agent asks the same, and a server does for a host that joins. A route shorter than /8 is the default route of a VPN.
 check_mesh_range_is_free() {
   range=${MESH_RANGE:-198.18.0.0/16}
@@ -56,7 +63,8 @@ check_mesh_range_is_free() {
 
 mesh_settings() {
   if [ -z "$MESH" ]; then return 0; fi
-  if [ -z "$ENDPOINT$MESH_RANGE" ]; then echo 'mesh: {}'; else echo 'mesh:'; fi
+  if [ -z "$ENDPOINT$MESH_RANGE" ] && [ "$PORT_BASE" = 7400 ]; then echo 'mesh: {}'; else echo 'mesh:'; fi
+  if [ "$PORT_BASE" != 7400 ]; then printf '  port: %s\n' $((PORT_BASE + 3)); fi
   if [ -n "$ENDPOINT" ]; then printf '  endpoint: "%s"\n' "$ENDPOINT"; fi
   if [ -n "$MESH_RANGE" ]; then printf '  range: %s\n' "$MESH_RANGE"; fi
 }
@@ -122,16 +130,4 @@ remove_mesh() {
   if [ ! -e "$script" ]; then script=$CURRENT/packaging/mesh.sh; fi
   quietly sh "$script" "$(mesh_folder)" remove || note "a part of the mesh stays: $(tail -n 1 "$WORK/step.log")"
   rm -f "$(mesh_folder)/interface"
-}
-
-mesh_firewall_note() {
-  if [ -z "$ENDPOINT" ]; then return 0; fi
-  api=$(port_setting api 0)
-  if have ufw && ufw status 2>/dev/null | grep -q '^Status: active'; then
-    note "ufw is active. Other hosts need: ufw allow 7403/udp && ufw allow $api/tcp"
-  elif have firewall-cmd && firewall-cmd --state >/dev/null 2>&1; then
-    note "firewalld is active. Other hosts need: firewall-cmd --permanent --add-port=7403/udp --add-port=$api/tcp && firewall-cmd --permanent --zone=trusted --add-interface=skepwg && firewall-cmd --reload"
-  elif have nft && nft list ruleset 2>/dev/null | grep -qE 'hook input.*policy drop'; then
-    note "nftables drops what comes in. Other hosts need these rules for input: udp dport 7403 accept; tcp dport $api accept; iifname skepwg accept"
-  fi
 }

@@ -136,7 +136,8 @@ launcher_text() {
   echo '[ -w "$cache" ] || cache=${XDG_CACHE_HOME:-${HOME:-/nonexistent}/.cache}/skep'
   # shellcheck disable=SC2016 # for the launcher to expand
   echo 'export NODE_COMPILE_CACHE="$cache"'
-  printf 'exec %s/node %s/skep.mjs "$@"\n' "$CURRENT" "$CURRENT"
+  # Without the -- Node takes the --env-file of skep for its own.
+  printf 'exec %s/node -- %s/skep.mjs "$@"\n' "$CURRENT" "$CURRENT"
 }
 
 is_our_launcher() { is_blank "$LAUNCHER" || grep -qF '# The command skep, from install.sh.' "$LAUNCHER"; }

@@ -45,6 +45,7 @@ After a host has joined, it remembers all servers, and finds the cluster when th
 | \`backups/\` | [backups](../operating.md#backups) |
 | \`explain.jsonl\`, \`explain.jsonl.1\` | the [decision trace](../placement.md#the-decision-trace), at most 16 MB each |
 | \`cluster.json\`, \`servers.json\`, \`serving.json\` | which cluster, where its servers are, whether this host is one |
+| \`flags.json\` | the flags of the agent's last start, for \`skep doctor\` |
 | \`images.json\` | images that Skep pulled. Only these are removed when the disk is full |
 
 Only one agent can use a data directory at a time.

@@ -69,6 +69,21 @@ test('with userns-remap no container starts on data with the owners of another h
   expect(actual?.crashReason).toContain('belongs to 999:999, which containers see as nobody');
 });
 
+test('with userns-remap a cell refuses gVisor, and says why', async () => {
+  const { servers, runtime, until, restartAgent, stopAgent } = await cellWorld();
+  withInfo(runtime, { remappedTo: root });
+  await restartAgent();
+  const placement = { runtime: 'runsc' };
+  servers.task({ guid: 'job', image: 'app', placement });
+  servers.desire({ guid: 'web', image: 'app', placement });
+  servers.claim('web');
+  await until(() => servers.actual('web').crashCount > 0 && servers.taskOf('job').rejectionCount > 0);
+  for (const reason of [servers.actual('web').crashReason, servers.taskOf('job').rejectionReason])
+    expect(reason).toContain('has userns-remap, where gVisor cannot');
+  expect(runtime.containers.size).toBe(0);
+  await stopAgent();
+});
+
 test('restored data gets a warning when its owners do not fit the host', () => {
   const plain = { uid: 999, gid: 999 };
   expect([ownersWarning(plain, undefined), ownersWarning(root, root)]).toEqual([undefined, undefined]);

@@ -82,9 +82,13 @@ export function authorizeLimited(caller: Caller, right: Right): void {
 }
 
 /** It is the same whatever was asked for, and whether that exists. */
-export function closedTo({ name, roles, application }: Caller): SkepError {
+export function closedTo({
+  name,
+  roles,
+  application,
+}: Pick<Caller, 'name' | 'roles' | 'application'>): SkepError {
   const what = roles.includes('deployer')
-    ? 'plan, apply and roll back this application, push its images, and read its state and its logs'
+    ? 'plan, rehearse, apply and roll back this application, push its images, and read its state and its logs'
     : 'read the state and the logs of this application';
   return new SkepError('Unauthorized', `${name} is a user for ${application}, and may only ${what}`, {
     hint: `\`skep apps ${application}\` shows it. Anything else needs a user without --app`,

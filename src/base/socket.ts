@@ -12,7 +12,7 @@ export interface SocketEnd {
 export interface Socket {
   /**
    * Queues a message, and resolves when the connection has taken it. If you await it, a slow reader slows you down.
-   * Rejects with `Unavailable` when the socket has ended.
+   * You may then reuse its memory. Rejects with `Unavailable` when the socket has ended.
    */
   send(data: string | Uint8Array): Promise<void>;
   /** Bytes that wait to be sent. */

@@ -6,14 +6,14 @@ import type { InstanceView, LrpView } from '../api/endpoints.ts';
 import type { Status } from '../api/status/status-shapes.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { someOf } from '../base/core/text.ts';
-import { nearest } from '../base/core/words.ts';
+import { didYouMean, nearest } from '../base/core/words.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import { lrpNameOf } from '../model/application-names.ts';
 import type { ProcessGuid, TaskGuid } from '../model/ids.ts';
 import { instanceName } from '../model/instance-name.ts';
 import type { Task } from '../model/task.ts';
 import { applicationIfAny } from './applications/find.ts';
-import { applicationHere } from './applications/here.ts';
+import { applicationHere, namesApplication } from './applications/here.ts';
 import type { Cli } from './cli.ts';
 import { escapeText } from './core/escape.ts';
 import { resolveName } from './core/target.ts';
@@ -94,7 +94,7 @@ export async function findContainer(cli: Cli, name: string): Promise<FoundContai
   }
   if (!views.some((view) => view.desired.guid.startsWith(name))) {
     await refuseUnknown(cli, name);
-    await refuseDown(cli, name);
+    await refuseService(cli, name, views);
   }
   const guid = resolveName(
     'LRP',
@@ -139,15 +139,25 @@ async function refuseUnknown(cli: Cli, name: string): Promise<void> {
   );
 }
 
-/** After `skep down` the services of this directory are gone: that is no mistyped name either. */
-async function refuseDown(cli: Cli, name: string): Promise<void> {
+/** The name may be that of a service of this directory: mistyped, gone after `skep down`, or in an unreadable file. */
+async function refuseService(cli: Cli, name: string, views: readonly LrpView[]): Promise<void> {
+  const refusal = (hint: string, why = ''): SkepError =>
+    new SkepError('ResourceNotFound', `${why}there is no LRP "${escapeText(name)}"`, { field: 'name', hint });
   const here = await applicationHere(cli);
   const view = here === undefined ? undefined : await applicationIfAny(cli, here).catch(() => undefined);
-  if (view?.state !== 'down') return;
-  throw new SkepError('ResourceNotFound', `${here} is down, so there is no LRP "${escapeText(name)}"`, {
-    field: 'name',
-    hint: 'to run it again: skep up',
-  });
+  if (view?.state === 'down') throw refusal('to run it again: skep up', `${here} is down, so `);
+  const guids = views.map(({ desired }) => desired.guid);
+  if (nearest(name, guids) !== undefined || !namesApplication(cli)) return;
+  if (here === undefined)
+    throw refusal('a short name needs a Compose file that Skep can read; skep up --check says what is wrong');
+  const prefix = lrpNameOf(here, '');
+  const meant = didYouMean(
+    name,
+    guids
+      .flatMap((guid) => (guid.startsWith(prefix) ? guid.slice(prefix.length) : []))
+      .filter((one) => one !== name),
+  );
+  if (meant !== undefined) throw refusal(meant);
 }
 
 /** Throws `ResourceNotFound`, or `InvalidRequest` when several names fit. */

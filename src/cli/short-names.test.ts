@@ -5,6 +5,7 @@ import { buildCell, buildDesired, buildTask } from '../../test/kit/builders.ts';
 import { cliScene, runningPut } from '../../test/kit/cli/cli-scene.ts';
 import { inFolder } from '../../test/kit/cli/in-folder.ts';
 import type { ProcessGuid } from '../model/ids.ts';
+import { sidecarsSchema } from '../model/sidecar.ts';
 import { encode } from '../store/core/codec.ts';
 import { applicationKey } from '../store/core/keys.ts';
 import { namePlaces } from './core/short-names.ts';
@@ -128,6 +129,43 @@ test('an unknown name says that the application is down', async () => {
     code: 3,
     err: expect.stringMatching(/shop is down.*skep up/s),
   });
+});
+
+test('an unknown name is answered with the nearest service, or with the file that cannot be read', async () => {
+  expect(await skep('exec wbe id')).toMatchObject({ code: 3, err: expect.stringContaining('mean "web"?') });
+  expect((await skep('-f gone.yml exec db id')).err).toContain('skep up --check');
+  inFolder({ 'compose.yml': 'name: [' });
+  expect(await skep('exec db id')).toMatchObject({
+    code: 3,
+    err: expect.stringContaining('skep up --check'),
+  });
+  expect((await skep('ps alnoe')).err).toMatch(/did you mean "?alone/);
+  inFolder({ '.env': 'A=1' });
+  expect((await skep('exec db id')).err).not.toContain('skep up --check');
+});
+
+test('run with the name of a service asks a person, and only warns a script', async () => {
+  const run = scene.start('run web migrate -d'.split(' '), { terminal: true });
+  await expect.poll(() => run.err.text).toMatch(/task run --like web.*image migrate.*\[y\/N\]/s);
+  run.signal('SIGINT');
+  await run.code;
+  expect(lrp('web')).toBeUndefined();
+  expect(await skep('run web web:2 -d')).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('task run --like web'),
+  });
+  expect(lrp('web')?.image).toBe('web:2');
+  expect((await skep('run other web:2 -d')).err).not.toContain('--like');
+});
+
+test('forward to a sidecar does not take the port of the main container', async () => {
+  const sidecars = sidecarsSchema.parse([{ name: 'cache', image: 'cache:1' }]);
+  await scene.seed({ desired: [buildDesired({ guid: 'shop_db', domain: 'shop', instances: 1, sidecars })] });
+  const run = scene.start(['forward', 'cache']);
+  await expect.poll(() => run.err.text + scene.api.opened.length).not.toBe('0');
+  expect(scene.api.opened).toEqual([]);
+  expect(await run.code).toBe(2);
+  expect(run.err.text).toContain('which port belongs to the sidecar cache');
 });
 
 test('forward without a port takes the only one, and lists several', async () => {
@@ -274,6 +312,13 @@ test.each([
   ['cp db:/etc/hosts', 'TARGET is missing: a path'],
   ['forward db:5432', 'skep forward shop_db 5432'],
   ['forward db 1500:1 1500:2', 'local port 1500 twice'],
+  ['cp -r src db:/srv', 'a directory needs no flag'],
+  ['exec -d db sleep 9', 'skep console'],
+  ['logs -p shop', 'skep -p NAME logs'],
+  ['exec db nginx -t', 'skep exec db -- nginx'],
+  ['up --pull always --yes', '--pull takes no value'],
+  ['up -f ../compose.yml --pull missing --yes', '--pull takes no value'],
+  ['up --pull=always', '--pull takes no value'],
   ['down -v', 'skep volume rm'],
   ['run --rm web migrate', 'skep task run --like'],
   ['pull', 'skep up --pull'],

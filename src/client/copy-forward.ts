@@ -1,9 +1,9 @@
 /** The client's end of a stream of `skep cp` or `skep forward`. api/cells/copy-forward.ts describes it. */
-import type { Control } from '../api/cells/stream-frames.ts';
+import { type Control, framePacker } from '../api/cells/stream-frames.ts';
 import { LostStream } from '../api/volumes/backup-asks.ts';
 import { errorFromBody, SkepError } from '../base/core/errors.ts';
 import type { Client } from './client.ts';
-import { readStream, sendControl, sendInput } from './stream.ts';
+import { readStream, sendControl } from './stream.ts';
 import type { StreamOptions } from './urls.ts';
 
 export type Notice = Extract<Control, { kind: 'notice' }>;
@@ -65,7 +65,8 @@ export async function openDataStream(
 
   async function send(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const isSent = (sent: Promise<void>) => sent.then(() => true).catch(() => false);
-    for await (const chunk of chunks) if (!(await isSent(sendInput(socket, chunk)))) return;
+    const pack = framePacker('stdin');
+    for await (const chunk of chunks) if (!(await isSent(socket.send(pack(chunk))))) return;
     await isSent(sendControl(socket, { kind: 'endInput' }));
   }
 

@@ -1,9 +1,12 @@
 /** Reads an agent's YAML file and puts the flags over it. An error names the file, the line and the field. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { join } from 'node:path';
 import { type Document, isMap, isNode, LineCounter, parseDocument } from 'yaml';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { writeDurablySync } from '../base/durable.ts';
+import type { Log } from '../base/log.ts';
 import { readText } from '../base/read-text.ts';
 import { pastedIn, reasonOf } from '../compose/read/yaml-words.ts';
 import { type AgentConfig, type ConfigProblem, checkAgentConfig } from './core/agent-config.ts';
@@ -62,6 +65,31 @@ export function readAgentConfig(path: string | undefined, flags: ConfigOverrides
 /** The settings, with what the cluster has told this host since. */
 export const loadAgentConfig = (path: string | undefined, flags: ConfigOverrides): AgentConfig =>
   inMesh(asTold(readAgentConfig(path, flags)));
+
+/** The same with the flags of the agent's last start. A user who is not root often has no file at all. */
+export function loadStartedConfig(path: string | undefined): AgentConfig {
+  const written = loadAgentConfig(path, {});
+  try {
+    return loadAgentConfig(
+      path,
+      JSON.parse(readFileSync(flagsPath(written.dataDir), 'utf8')) as ConfigOverrides,
+    );
+  } catch {
+    // No agent has written the file, or this user may not read it.
+    return written;
+  }
+}
+
+const flagsPath = (dataDir: string): string => join(dataDir, 'flags.json');
+
+/** Only `skep doctor` needs the file, so the agent also starts on a full disk. */
+export function keepStartFlags(dataDir: string, flags: ConfigOverrides, log: Log): void {
+  try {
+    writeDurablySync(flagsPath(dataDir), `${JSON.stringify(flags)}\n`);
+  } catch (error) {
+    log.warn('agent.flags_not_kept', { reason: messageOf(error) });
+  }
+}
 
 function defaultName(): string {
   return hostname().replace(/[^a-zA-Z0-9._-]/g, '-') || 'host';

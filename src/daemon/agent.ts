@@ -19,7 +19,7 @@ import { systemRng } from '../base/node/system-rng.ts';
 import { version } from '../base/node/version.ts';
 import { splitPort } from '../model/address.ts';
 import type { ExplainSink } from '../scheduler/decision-trace.ts';
-import { type ConfigOverrides, readAgentConfig } from './agent-config-file.ts';
+import { type ConfigOverrides, keepStartFlags, readAgentConfig } from './agent-config-file.ts';
 import { runCell } from './cell.ts';
 import { preparePki } from './certificates.ts';
 import type { BaseContext } from './context.ts';
@@ -67,7 +67,7 @@ export async function runAgent(configPath: string | undefined, flags: ConfigOver
       log,
     });
     try {
-      await run({ ...context, metrics, lacks }, settings, restart, stop.signal);
+      await run({ ...context, metrics, lacks }, flags, settings, restart, stop.signal);
     } finally {
       await explain.close();
     }
@@ -122,6 +122,7 @@ function fail(error: unknown, log: Log | undefined): number {
 
 async function run(
   base: BaseContext & { readonly lacks: HostWatch; readonly explain: ExplainSink },
+  flags: ConfigOverrides,
   settings: LiveSettings,
   restart: RestartNotice,
   signal: AbortSignal,
@@ -131,6 +132,7 @@ async function run(
   paceCollections();
   openDataFolder(config.dataDir, log);
   const lock = await lockDataFolder(config.dataDir);
+  keepStartFlags(config.dataDir, flags, log);
   mkdirSync(dirname(config.socket), { recursive: true });
   mkdirSync(join(config.dataDir, 'etcd'), { recursive: true, mode: 0o700 });
   log.info('agent.starting', { version: base.version, server: config.server, address: config.address });

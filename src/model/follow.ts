@@ -39,7 +39,12 @@ export const followSettingsShape = {
     .max(64)
     .default([]),
   /** How often the leader asks the repository. */
-  everyMs: z.number().int().min(5_000).max(86_400_000).default(60_000),
+  everyMs: z
+    .number()
+    .int()
+    .min(5_000, 'must be 5 s or more')
+    .max(86_400_000, 'must be a day or less')
+    .default(60_000),
   /** `true`: a commit that starts or changes a service must pass a rehearsal first. */
   rehearse: z.boolean().default(false),
 };

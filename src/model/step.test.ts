@@ -27,7 +27,10 @@ test.each([
     serial(sh('true'), download('https://a/b', { checksum: 'crc32:0a0b0c0d' })),
     'actions.1.checksum: must be md5, sha1',
   ],
-  [download('https://a/b', { checksum: 'sha256:0a' }), 'checksum: must be'],
+  [
+    download('https://a/b', { checksum: 'sha256:0a' }),
+    'checksum: must be md5, sha1, sha256 or sha512 with the whole sum',
+  ],
   [download('file:///etc/shadow'), 'from: must begin with http'],
   [download('https://a/b', { to: 'app' }), 'to: must be an absolute path'],
   [download('https://a/b', { sum: '1' }), 'sum'],

@@ -21,7 +21,7 @@ const checksum = z
   .string()
   .regex(
     /^(md5:[\da-f]{32}|sha1:[\da-f]{40}|sha256:[\da-f]{64}|sha512:[\da-f]{128})$/i,
-    'must be md5, sha1, sha256 or sha512, a colon, and the whole sum in hexadecimal digits',
+    'must be md5, sha1, sha256 or sha512 with the whole sum in hexadecimal digits: sha256:SUM in a file, and ,sha256=SUM after --download',
   );
 
 const variable = z.strictObject({

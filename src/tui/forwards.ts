@@ -1,8 +1,9 @@
 /** The forwards of the terminal UI. They use its server, and end when it leaves the cluster. */
 import type { Clock } from '../base/clock.ts';
 import { type Forward, forwardHost, startForward } from '../client/forward.ts';
+import type { DesiredLrp } from '../model/desired-lrp.ts';
 import type { ClusterConnection } from './connection.ts';
-import type { ShownForward } from './core/forwards/forward-pages.ts';
+import { type ShownForward, wholeTarget } from './core/forwards/forward-pages.ts';
 import type { ForwardRequest } from './core/page.ts';
 
 interface Running extends ForwardRequest {
@@ -19,10 +20,23 @@ export interface Forwards {
   list(): readonly ShownForward[];
 }
 
+async function allLrps({ client }: ClusterConnection, signal: AbortSignal): Promise<DesiredLrp[]> {
+  const lrps: DesiredLrp[] = [];
+  let after: string | undefined;
+  do {
+    const { rows, next } = await client.call('listLrps', { query: { after } }, { signal });
+    lrps.push(...rows.map(({ desired }) => desired));
+    after = next;
+  } while (after !== undefined);
+  return lrps;
+}
+
 export function createForwards(connection: ClusterConnection, clock: Clock, ends: AbortSignal): Forwards {
   const running = new Map<number, Running>();
   return {
-    async start(request) {
+    async start(typed) {
+      const target = typed.task ? typed.target : wholeTarget(typed.target, await allLrps(connection, ends));
+      const request = { ...typed, target };
       const stop = new AbortController();
       const state = { trouble: '' };
       const forward = await startForward({

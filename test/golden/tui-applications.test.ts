@@ -95,6 +95,23 @@ describe.each([small, { columns: 200, rows: 50 }])('at $columns by $rows', (size
   });
 });
 
+test('80 columns have room for the commit that waits, beside the one in force', () => {
+  const follow = {
+    name: 'shop',
+    url: 'https://git.test/shop',
+    branch: 'main',
+    byHand: [],
+    current: { commit: 'a'.repeat(40), subject: '' },
+    head: { commit: 'b'.repeat(40), state: 'waiting' },
+  };
+  const data: typeof applicationData = (want) =>
+    applicationData(want).map((one) => {
+      const { rows } = (one as { value: { rows?: object[] } }).value;
+      return rows ? { kind: 'answer', value: { rows: rows.map((row) => ({ ...row, follow })) } } : one;
+    });
+  expect(open('apps', { data }).screen()).toContain('aaaaaaa (bbbbbbb waiting)');
+});
+
 test('a cluster without applications begins with the LRPs, and so does an operator who has typed already', () => {
   const start = () =>
     driveTui({ size: small, now: clusterNow, rows: () => [], home: (pages) => pages.list({ kind: 'lrps' }) });

@@ -71,6 +71,7 @@ export async function startApiServer({
       | 'alertSender'
       | 'backups'
       | 'doctor'
+      | 'git'
       | 'members'
       | 'memberStatuses'
       | 'dispatcher'

@@ -49,6 +49,7 @@ export async function meshHosts(
   const options = { rig, hosts, servers: 1, program, meshEndpoints: endpoints };
   const all = Array.from({ length: count }, (_, index) => `h${index + 1}`);
   await rig.run(['up', String(count), ...(internet ? ['--internet'] : [])]);
+  await rig.run(['weigh', String(count * 4)]);
   for (const root of all.map((host) => rig.rootOf(host) ?? '')) {
     cpSync(dirname(bundle), join(root, 'opt/skep'), { recursive: true });
     writeFileSync(join(root, 'usr/local/sbin/etcd'), hastyEtcd, { mode: 0o755 });
@@ -73,15 +74,19 @@ function joiner(options: HostClusterOptions, cluster: HostCluster): MeshHosts['j
   };
 }
 
+/** The switch of the rig refuses what it cannot deliver, so only a refusal through the tunnel counts. */
+export async function reachesInMesh(rig: Rig, from: string, address: string): Promise<boolean> {
+  // With a socket as its input, bash would first run root's .bashrc, which can take longer than the time-out.
+  const ask = `ip route get ${address} | grep -q 'dev skepwg' && timeout 5 bash --norc -c ': </dev/tcp/${address}/7454'`;
+  return (await rig.shell(from, ask)).stderr.includes('Connection refused');
+}
+
 function looksAt(rig: Rig, all: readonly string[]) {
   const addressOf = async (host: string): Promise<string> =>
     (JSON.parse(await rig.must(host, 'cat /var/lib/skep/pki/mesh.json')) as { address: string }).address;
   const keyOf = async (host: string): Promise<string> =>
     (await rig.shell(host, 'wg show skepwg public-key')).stdout.trim();
-  const reaches = async (from: string, address: string): Promise<boolean> => {
-    const { stderr } = await rig.shell(from, `timeout 2 bash -c ': </dev/tcp/${address}/7454'`);
-    return stderr.includes('Connection refused');
-  };
+  const reaches = (from: string, address: string) => reachesInMesh(rig, from, address);
   return {
     addressOf,
     keyOf,

@@ -70,7 +70,8 @@ export function socketPair(options: { readonly maxQueued?: number } = {}): Socke
       if (end !== undefined) {
         throw new SkepError('Unavailable', `the socket has ended: ${end.code} ${end.reason}`);
       }
-      theirs.queue.push(data);
+      // A copy, because the sender may reuse its memory. The `slice` of a Buffer makes none.
+      theirs.queue.push(typeof data === 'string' ? data : Uint8Array.prototype.slice.call(data));
       theirs.bytes += sizeOf(data);
       theirs.wakeReader();
     },

@@ -66,6 +66,7 @@ export class SimDisk {
       hidesChanges: lacking,
       pack: lacking,
       unpack: lacking,
+      shiftOwners: lacking,
     };
     const backupTools = { files, repositories: { open: lacking } };
     return { volumeFolders, hostPaths: fakeHostPaths(), copier, backupTools };

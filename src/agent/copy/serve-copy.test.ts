@@ -7,6 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { afterAll, expect, test } from 'vitest';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import type { CopyRequest } from '../../api/cells/copy-forward.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import { readStream, sendControl, sendInput } from '../../client/stream.ts';
 import type { ContainerFiles, PathStat } from './ports.ts';
 import { serveCopy } from './serve-copy.ts';
@@ -18,7 +19,10 @@ const pieces = Array.from({ length: 12 }, () => randomBytes(300_000));
 const whole = Buffer.concat(pieces);
 const directory: PathStat = { kind: 'directory', size: 0, modifiedAt: '' };
 
-function copy(request: Partial<CopyRequest>, { freeBytes = 2 ** 40, growsBy = 0, inMemory = '/run' } = {}) {
+function copy(
+  request: Partial<CopyRequest>,
+  { freeBytes = 2 ** 40, growsBy = 0, inMemory = '/run', refusal = undefined as Error | undefined } = {},
+) {
   const engine = { written: [] as Buffer[], hasRead: false };
   const stats: Record<string, PathStat> = {
     '/var': directory,
@@ -36,7 +40,9 @@ function copy(request: Partial<CopyRequest>, { freeBytes = 2 ** 40, growsBy = 0,
       stats['/var/log'] = { kind: 'file', size: whole.length + growsBy, modifiedAt: '' };
       engine.hasRead = true;
     },
-    write: async (_directory, tar) => void engine.written.push(await buffer(tar)),
+    async write(_directory, tar) {
+      if (engine.written.push(await buffer(tar)) > 1 && refusal) throw refusal;
+    },
   };
   const pair = socketPair({ maxQueued: 2 });
   const { signal } = new AbortController();
@@ -129,4 +135,14 @@ test('a mounted file can be read, and not replaced', async () => {
 test('a missing path is named', async () => {
   await expect(copy({ kind: 'copyOut', path: '/a' }).served).rejects.toThrow('the container has no /a');
   await expect(copy({ path: '/a/b' }).served).rejects.toThrow('the container has no directory /a');
+});
+
+test.each([
+  ['ResourceNotFound', 'the container, or its /var, was removed during the copy', 'copy it again'],
+  ['InsufficientResources', 'refused', '/var may hold a part of the copy'],
+] as const)('the engine refuses the files with %s', async (code, message, hint) => {
+  const { pair, served } = copy({}, { refusal: new SkepError(code, 'refused') });
+  await sendInput(pair.left, Buffer.alloc(1_024));
+  await sendControl(pair.left, { kind: 'endInput' });
+  await expect(served).rejects.toMatchObject({ code, message, hint });
 });

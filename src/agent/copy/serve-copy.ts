@@ -7,20 +7,24 @@ import {
   type FoundPath,
   tmpfsHint,
 } from '../../api/cells/copy-forward.ts';
-import { packFrame } from '../../api/cells/stream-frames.ts';
+import { framePacker } from '../../api/cells/stream-frames.ts';
 import { dataOf } from '../../api/volumes/backup-asks.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { patientIncoming } from '../../base/incoming.ts';
 import type { Socket } from '../../base/socket.ts';
+import type { Owner } from '../core/isolation.ts';
 import { sendControl } from '../links/send.ts';
 import type { ContainerFiles, PathStat } from './ports.ts';
 import { type FreeBytes, Spool } from './spool.ts';
+import { withContainerOwners } from './tar-owners.ts';
 
 export interface Copy {
   readonly files: ContainerFiles;
   readonly socket: Socket;
   readonly spoolDirectory: string;
   readonly free?: FreeBytes;
+  /** With `userns-remap`: who root of a container is on this host. */
+  readonly remappedTo?: Owner | undefined;
   /** Aborts when the client or the agent ends. */
   readonly signal: AbortSignal;
   /** Aborts only when the agent ends. */
@@ -79,15 +83,17 @@ async function copyOut(copy: Copy, typed: string, found: FoundPath, before?: Pat
   let after: PathStat | undefined;
   async function* archive(): AsyncGenerator<Uint8Array> {
     // With `/.` the entries lack the name of the directory.
-    yield* files.read(
+    const tar = files.read(
       typed.endsWith('/.') && found.kind === 'directory' ? `${found.path}/.` : found.path,
       signal,
     );
+    yield* copy.remappedTo === undefined ? tar : withContainerOwners(tar, copy.remappedTo);
     after = await files.stat(found.path, signal);
   }
   const spool = new Spool(copy.spoolDirectory, archive(), copy.free);
   try {
-    for await (const chunk of spool.read(dataFrameBytes)) await socket.send(packFrame('stdout', chunk));
+    const [buffer, pack] = [Buffer.allocUnsafe(dataFrameBytes), framePacker('stdout')];
+    for await (const chunk of spool.read(() => buffer)) await socket.send(pack(chunk));
   } finally {
     await spool.close();
   }
@@ -99,6 +105,15 @@ async function copyOut(copy: Copy, typed: string, found: FoundPath, before?: Pat
 
 async function* emptyTar(): AsyncGenerator<Uint8Array> {
   yield new Uint8Array(1_024);
+}
+
+function notWritten(error: unknown, directory: string): SkepError {
+  const code = error instanceof SkepError && error.code !== 'Internal' ? error.code : 'ResourceConflict';
+  return code === 'ResourceNotFound'
+    ? new SkepError(code, `the container, or its ${directory}, was removed during the copy`, {
+        hint: 'copy it again',
+      })
+    : new SkepError(code, messageOf(error), { hint: `${directory} may hold a part of the copy` });
 }
 
 async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
@@ -121,9 +136,9 @@ async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
       await sendControl(socket, { kind: 'notice', code: copyNotices.direct, message });
     }
     // What has come whole is written whole, also when the client leaves now.
-    await files.write(directory, spool.read(writeChunkBytes), copy.agentSignal).catch((error: unknown) => {
-      const code = error instanceof SkepError && error.code !== 'Internal' ? error.code : 'ResourceConflict';
-      throw new SkepError(code, messageOf(error), { hint: `${directory} may hold a part of the copy` });
+    const tar = spool.read(() => Buffer.allocUnsafe(writeChunkBytes));
+    await files.write(directory, tar, copy.agentSignal).catch((error: unknown) => {
+      throw notWritten(error, directory);
     });
   } finally {
     await spool.close();

@@ -43,14 +43,17 @@ export class Spool {
     this.filled.catch(() => undefined);
   }
 
-  /** All bytes of the source, for one reader, which need not wait for `filled`. */
-  async *read(chunkBytes: number): AsyncGenerator<Uint8Array> {
+  /**
+   * All bytes of the source, for one reader, which need not wait for `filled`.
+   * @param nextBuffer gives the memory for a chunk
+   */
+  async *read(nextBuffer: () => Uint8Array): AsyncGenerator<Uint8Array> {
     for (let at = 0; this.#isFilling || at < this.#written; ) {
       if (this.#file === undefined || at === this.#written) {
         await new Promise<void>((resolve) => (this.#wake = resolve));
         continue;
       }
-      const chunk = Buffer.allocUnsafe(Math.min(chunkBytes, this.#written - at));
+      const chunk = nextBuffer().subarray(0, this.#written - at);
       const { bytesRead } = await this.#file.read(chunk, 0, chunk.length, at);
       if (bytesRead === 0) throw new Error(`a file in ${this.#directory} has lost its end`);
       at += bytesRead;

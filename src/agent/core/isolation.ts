@@ -87,8 +87,24 @@ export function refuseRootNeeds(
   );
 }
 
+/** Only its name tells what a runtime is. */
+export const isGvisor = (runtime = ''): boolean => /runsc|gvisor/i.test(runtime);
+
+/** gVisor opens mounts as the remapped root. The directories above them hold secrets, so they stay closed to it. */
+export function refuseRemappedGvisor(
+  cellId: string,
+  root: Owner | undefined,
+  runtime: string | undefined,
+): void {
+  if (root === undefined || !isGvisor(runtime)) return;
+  throw new SkepError(
+    'InvalidRequest',
+    `cell ${cellId} has userns-remap, where gVisor cannot open the files that Skep mounts. Choose another cell with --constraint, or another runtime`,
+  );
+}
+
 /** Docker gives containers this many ids, unless /etc/subuid has more. */
-const remappedIds = 65_536;
+export const remappedIds = 65_536;
 
 /** Whether containers know the owner of a directory. They see all others as `nobody`. */
 export const isRemapped = (owner: Owner, root: Owner): boolean =>

@@ -33,6 +33,8 @@ export interface TaskView {
   readonly launched: boolean;
   /** The engine was asked to start the container. From then on the task may have run. */
   readonly started: boolean;
+  /** What the engine said when it did not confirm the start. */
+  readonly startError?: string | undefined;
   readonly outcome: TaskOutcome | undefined;
   /** Why it failed before its process started. Another cell may try it. */
   readonly rejection: string | undefined;
@@ -94,7 +96,8 @@ export function nextTaskStep(seen: TaskView, now: Millis): TaskStep {
   switch (container.state) {
     case 'created':
       if (!seen.own) return { kind: 'fail', reason: 'agent restarted before the task started' };
-      return seen.started ? { kind: 'fail', reason: 'failed to run container' } : unstarted;
+      if (!seen.started) return unstarted;
+      return { kind: 'fail', reason: startFailure('run', seen.startError ?? 'no reason is known') };
     case 'running':
       if (seen.followed !== undefined && wasRestarted(seen.followed, container))
         return { kind: 'stop', containerId: container.id, graceMs: leftGraceMs, because: restartedText };

@@ -5,6 +5,7 @@ import type Docker from 'dockerode';
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ContainerFiles } from '../copy/ports.ts';
+import { isGvisor } from '../core/isolation.ts';
 import { engineStatus } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
 
@@ -36,7 +37,7 @@ export function containerFiles(engine: Engine, id: string, lock: () => () => voi
       const pathsOf = (isTmpfs: boolean) =>
         Mounts.filter(({ Type }) => (Type === 'tmpfs') === isTmpfs).map(({ Destination }) => Destination);
       // gVisor keeps changes of the root to itself, so the engine would copy the files of the image.
-      const root = /runsc|gvisor/i.test(HostConfig.Runtime ?? '') ? ['/'] : [];
+      const root = isGvisor(HostConfig.Runtime) ? ['/'] : [];
       const tmpfs = [...root, ...Object.keys(HostConfig.Tmpfs ?? {}), ...pathsOf(true)];
       return { tmpfs, others: pathsOf(false) };
     },

@@ -8,11 +8,21 @@ const answer = (statusCode: number, message: string) =>
 const broken = (code: string) => Object.assign(new Error(`connect ${code} /x.sock`), { code });
 
 test.each([
+  [
+    answer(500, 'Error processing tar file(exit status 1): unlinkat /etc/hosts: device or resource busy'),
+    'ResourceConflict',
+    ': /etc/hosts is a mounted file, which a copy cannot replace',
+  ],
   [broken('ENOENT'), 'Unavailable', 'no container engine answers at /x.sock'],
   [broken('ECONNREFUSED'), 'Unavailable', 'no container engine answers at /x.sock'],
   [broken('EACCES'), 'Unavailable', 'socket /x.sock may not be opened by this user'],
   [broken('ECONNRESET'), 'Unavailable', 'connection to the container engine at /x.sock failed'],
   [broken('ERR_STREAM_PREMATURE_CLOSE'), 'Unavailable', 'failed: connect ERR_STREAM_PREMATURE_CLOSE'],
+  [
+    answer(500, 'OCI runtime create failed: cannot create sandbox: waiting for sandbox to start: EOF'),
+    'Internal',
+    'cannot create sandbox',
+  ],
   [answer(404, 'No such container: abc'), 'ResourceNotFound', 'No such container: abc'],
   [
     answer(404, 'no container with name or ID "abc" found: no such container'),

@@ -81,6 +81,12 @@ const rules: readonly Rule[] = [
     say: (text) => `the address that host ports are bound on is not one of this host: ${text}`,
     hint: "set the cell's address to one that `ip address` shows",
   },
+  {
+    text: /error processing tar file.*unlinkat .*: device or resource busy/i,
+    code: 'ResourceConflict',
+    say: (text) =>
+      text.replace(/.*unlinkat (.*): device.*/s, '$1 is a mounted file, which a copy cannot replace'),
+  },
   { text: /name .* is already in use/i, code: 'ResourceExists' },
   {
     text: /no space left on device|disk quota exceeded/i,
@@ -142,6 +148,8 @@ const rules: readonly Rule[] = [
     text: /is not running|is paused|is restarting|is stopped|container state improper|not started|can only .* running/i,
     code: 'NotRunning',
   },
+  // gVisor's words end with EOF, as those about a registry do.
+  { text: /(?:cannot create|waiting for) sandbox/, code: 'Internal' },
   {
     text: /dial tcp|lookup \S+|i\/o timeout|tls handshake|connection refused|connection reset|x509|server misbehaving|https client|request canceled|unexpected eof|: eof|pinging container registry|with an error page|deadline exceeded|failed to resolve reference|error from registry: |unexpected (?:HTTP )?status|httpReadSeeker|service unavailable/i,
     code: 'Unavailable',

@@ -1,6 +1,6 @@
 /** The cell's part of `skep forward`: one TCP connection. */
 import type { ForwardRequest } from '../../api/cells/copy-forward.ts';
-import { packFrame } from '../../api/cells/stream-frames.ts';
+import { framePacker } from '../../api/cells/stream-frames.ts';
 import { dataOf } from '../../api/volumes/backup-asks.ts';
 import { untilAborted } from '../../base/clock.ts';
 import { patientIncoming } from '../../base/incoming.ts';
@@ -28,7 +28,8 @@ export async function serveForward(
   }
   const pipe = await connectTo(ways, container, port, signal);
   const toClient = async (): Promise<void> => {
-    for await (const chunk of pipe.output) await socket.send(packFrame('stdout', chunk));
+    const pack = framePacker('stdout');
+    for await (const chunk of pipe.output) await socket.send(pack(chunk));
     await sendControl(socket, { kind: 'endInput' });
   };
   const toContainer = async (): Promise<void> => {

@@ -13,6 +13,7 @@ import {
 } from '../volumes/core/copy-survey.ts';
 import { programFailure, tarFlags } from '../volumes/core/tar-text.ts';
 import { copyOnHost, rsyncCopier } from './rsync-copier.ts';
+import { shiftOwners } from './shift-owners.ts';
 import { unpack } from './tar-import.ts';
 
 type Run = (command: readonly string[], options: Omit<ProgramOptions, 'clock'>) => Promise<void>;
@@ -65,6 +66,7 @@ export function volumeFiles(clock: Clock): VolumeFiles {
         signal,
       }),
     unpack: (folder, archive, signal) => unpack(folder, archive, { clock, signal }),
+    shiftOwners,
   };
 }
 

@@ -39,7 +39,8 @@ export function copyForwardStreams(
     const files = await runtime.files?.(container.id);
     if (files === undefined || spoolDirectory === undefined)
       throw new SkepError('InvalidConfig', `cell ${config.cellId} cannot copy files`);
-    await serveCopy({ files, socket, spoolDirectory, signal, agentSignal: cell.signal }, request);
+    const { remappedTo } = cell.engine.status;
+    await serveCopy({ files, socket, spoolDirectory, remappedTo, signal, agentSignal: cell.signal }, request);
   }
 
   return {

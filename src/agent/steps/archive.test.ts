@@ -108,8 +108,17 @@ test('what hides its size is refused too', async () => {
 
 test('a page of HTML and a compressed text are no archives', async () => {
   await expect(unpacked(Buffer.from('<html>'))).rejects.toThrow('no tar, tgz or zip');
-  await expect(unpacked(gzipSync('text'.repeat(200)))).rejects.toThrow('the archive is damaged');
+  for (const times of [1, 200])
+    await expect(unpacked(gzipSync('text'.repeat(times)))).rejects.toThrow('gzip, but holds no tar');
 });
+
+test.each([
+  ['xz', 'fd377a585a00'],
+  ['bzip2', '425a6839'],
+  ['zstd', '28b52ffd'],
+])('an archive of %s is named as such', (name, head) =>
+  expect(unpacked(Buffer.from(head, 'hex'))).rejects.toThrow(`compressed with ${name}`),
+);
 
 test.each([0xff, 0x39])('a directory with a damaged size is refused: %d', async (byte) => {
   const tar = await tarOf([{ name: 'a', type: 'directory' }, { name: 'a/b' }]);

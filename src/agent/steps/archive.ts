@@ -29,7 +29,7 @@ const linkMaxBytes = 4_096;
 
 async function* tarEntries(file: string, isCompressed: boolean): AsyncGenerator<Found> {
   let allowed = headerMaxBytes;
-  let read = 0;
+  let [read, hasEntry] = [0, false];
   async function* bounded(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of source) {
       read += chunk.length;
@@ -46,6 +46,7 @@ async function* tarEntries(file: string, isCompressed: boolean): AsyncGenerator<
     for await (const entry of tar) {
       const { name, type, size = 0, mode = 0o644, linkname, mtime, pax } = entry.header as TarHeader;
       allowed = read + size + headerMaxBytes;
+      hasEntry = true;
       // tar-stream has no name for the type that GNU tar gives a sparse file.
       const isSparse = type === null || Object.keys(pax ?? {}).some((key) => key.startsWith('GNU.sparse.'));
       const kind = isSparse ? 'sparse' : type === 'contiguous-file' ? 'file' : `${type}`;
@@ -54,6 +55,11 @@ async function* tarEntries(file: string, isCompressed: boolean): AsyncGenerator<
         throw new Error('an entry has an impossible size');
       yield { name, type: kind, size, mode, target: linkname ?? undefined, mtime, content: entry };
     }
+  } catch (error) {
+    // Only the errors of gzip have a code.
+    if (!isCompressed || hasEntry || (error as NodeJS.ErrnoException).code !== undefined || read > allowed)
+      throw error;
+    throw new StepError('it is compressed with gzip, but holds no tar');
   } finally {
     for (const stream of [checked, source, plain]) stream.destroy();
   }
@@ -113,6 +119,8 @@ async function* zipEntries(file: string): AsyncGenerator<Found> {
   }
 }
 
+const otherCompressions = { xz: '\xfd7zXZ', bzip2: 'BZh', zstd: '\x28\xb5\x2f\xfd' };
+
 /** The first bytes decide, because a URL need not end with a name. */
 async function entriesOf(file: string): Promise<AsyncGenerator<Found>> {
   await using handle = await open(file);
@@ -120,6 +128,11 @@ async function entriesOf(file: string): Promise<AsyncGenerator<Found>> {
   if (head.startsWith('\x1f\x8b')) return tarEntries(file, true);
   if (head.startsWith('ustar', 257)) return tarEntries(file, false);
   if (head.startsWith('PK')) return zipEntries(file);
+  for (const [name, magic] of Object.entries(otherCompressions))
+    if (head.startsWith(magic))
+      throw new StepError(
+        `it is compressed with ${name}, which Skep cannot unpack. Pack it with gzip: tar -czf`,
+      );
   throw new StepError('it is no tar, tgz or zip archive');
 }
 

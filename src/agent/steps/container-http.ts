@@ -9,7 +9,7 @@ import { connect, createSecureContext, getCACertificates, type SecureContext } f
 import { goDuration } from '../../api/lrps/steps-text.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ProcessStream } from '../runtime.ts';
-import { HttpError, StepError } from './core/step-error.ts';
+import { ConnectError, HttpError, StepError } from './core/step-error.ts';
 import type { HttpRequest, SendHttp } from './ports.ts';
 import type { Runner } from './runner.ts';
 
@@ -42,7 +42,7 @@ async function connected(frames: Frames, { host }: URL): Promise<Uint8Array> {
     said = (said + Buffer.from(data).toString()).slice(0, 200);
   }
   const why = /bad address/.test(said) ? 'no such host' : said.split(': ').at(-1)?.trim().toLowerCase();
-  throw new HttpError('unsent', `the container cannot connect to ${host}: ${why || 'no reason is known'}`);
+  throw new ConnectError(host, why || 'no reason is known');
 }
 
 function socketOf(process: ProcessStream, frames: Frames, onBytes: () => void): Duplex {
@@ -76,7 +76,10 @@ function secured(plain: Duplex, url: URL): Promise<Duplex> {
     const socket = connect({ socket: plain, host, ...name, secureContext: trusted() }, () => resolve(socket));
     socket.on('error', (error: Error) => {
       const why = codeOf(error) ?? 'no reason is known';
-      reject(new HttpError('unsent', `TLS with ${url.host} failed: ${why}`));
+      const text = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(why)
+        ? `${url.host} answers without TLS. Check the port, or use http://`
+        : `TLS with ${url.host} failed: ${why}`;
+      reject(new HttpError('unsent', text));
     });
   });
 }

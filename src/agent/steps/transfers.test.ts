@@ -13,6 +13,7 @@ import { systemClock as clock } from '../../base/node/system-clock.ts';
 import type { DownloadStep } from '../../model/step-tree.ts';
 import type { ProcessStream } from '../runtime.ts';
 import { containerHttp } from './container-http.ts';
+import { requestFailure } from './core/step-error.ts';
 import type { StepPlace } from './ports.ts';
 import type { Call } from './runner.ts';
 import { Transfers, transferLimits } from './transfers.ts';
@@ -236,4 +237,21 @@ test('an upload is repeated after a status of 500, and not when nobody knows whe
 test('an answer whose lines end without CR counts, as for curl', async () => {
   const url = files.serve('/cgi', (response) => response.socket?.end('HTTP/1.1 200 OK\r\n\n'));
   expect(await cell().upload(url)).toBe(6);
+});
+
+test('HTTPS to a port without TLS says so', async () => {
+  const url = files.serve('/a', await archive('one')).replace('http:', 'https:');
+  await expect(cell().download(url)).rejects.toThrow(`${files.host} answers without TLS`);
+});
+
+test('only a failed connection of a container with egress rules points at them', async () => {
+  const { download } = cell();
+  const url = files.serve('/a', (response) => response.writeHead(403).end());
+  const [blocked, refused] = await Promise.all(
+    ['walled', 'c'].map((containerId) => download(url, { containerId }).catch((error: unknown) => error)),
+  );
+  const limited = { egress: [] };
+  expect(requestFailure(blocked, limited)).toMatch('timed out (its egress rules may forbid that)');
+  expect(requestFailure(blocked, {})).toMatch(/timed out$/);
+  expect(requestFailure(refused, limited)).toMatch(/status 403$/);
 });

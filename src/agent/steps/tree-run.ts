@@ -22,7 +22,8 @@ import type { CellParts } from '../cell-parts.ts';
 import type { Container } from '../core/container.ts';
 import { exitReason } from '../core/exit-reason.ts';
 import { restartedText, wasRestarted } from '../core/restarted.ts';
-import { StepError } from './core/step-error.ts';
+import { rightsOf } from '../network-rights.ts';
+import { requestFailure, StepError } from './core/step-error.ts';
 import {
   type Line,
   type Next,
@@ -81,7 +82,7 @@ export async function failureOf(
     const step = (outcome?.step ?? running).slice(0, 200);
     return { reason: `${reason} (out of memory)`, cause: { ...cause, ...(step !== '' && { step }) } };
   }
-  const line = `${reason}${detailOf(work, outcome, reason, cause.line)}`.slice(0, 400);
+  const line = `${outcome?.brief ?? reason}${detailOf(work, outcome, reason, cause.line)}`.slice(0, 400);
   return { reason, cause: { ...cause, code: 'step-failed', said: reason, line } };
 }
 
@@ -287,8 +288,13 @@ export class TreeRun {
     const { step } = open;
     const place = this.#placeOf(open, AbortSignal.any([this.#signal, cancel.signal]));
     const outcome = await this.#outcomeOf(open, place).catch((error: unknown): Outcome => {
-      const why = cell.secrets.errorHider(container.identity.instanceGuid, work)(messageOf(error));
-      return { isFailed: true, error: clipReason(failureText(step, why)) };
+      const hide = cell.secrets.errorHider(container.identity.instanceGuid, work);
+      const why = hide(requestFailure(error, rightsOf(work)));
+      return {
+        isFailed: true,
+        error: clipReason(failureText(step, why)),
+        ...(step.kind !== 'run' && { brief: clipReason(why) }),
+      };
     });
     this.#ended.push([open, outcome]);
     this.#rest.end();

@@ -25,6 +25,7 @@ import { withLastLines } from '../core/exit-reason.ts';
 import { type Health, lastOutput, startHealth } from '../core/health.ts';
 import { withHealthcheck } from '../core/healthcheck.ts';
 import type { Deed } from '../core/instance-doing.ts';
+import { refuseRemappedGvisor } from '../core/isolation.ts';
 import { type PartStep } from '../core/sidecar-step.ts';
 import { containersIn, lrpOfPart, networkOwner, startOrder, withSharedNetwork } from '../core/sidecars.ts';
 import { hiddenError, type StartError } from '../core/start-error.ts';
@@ -89,6 +90,7 @@ export class InstanceActions {
     const unwanted = AbortSignal.any([cell.signal, instance.launch.signal]);
     try {
       requireRights(cell, desired);
+      refuseRemappedGvisor(cell.config.cellId, cell.engine.status.remappedTo, desired.placement.runtime);
       await cell.secrets.ensure(instance.key, desired, unwanted);
       // Nothing starts while an image is missing.
       for (const name of isFirst ? order : []) {

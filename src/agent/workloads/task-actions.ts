@@ -1,6 +1,6 @@
 /** Carries out the steps for an attempt at a task: creates, starts, finishes, stops and removes its container. */
 
-import { messageOf } from '../../base/core/errors.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import { rootNeedsOf } from '../../model/rootless.ts';
 import { startFailure } from '../../model/start-failure.ts';
@@ -10,7 +10,7 @@ import type { Container } from '../core/container.ts';
 import { taskSpec } from '../core/container-spec.ts';
 import { withDockerRights } from '../core/docker-rights.ts';
 import { exitReason } from '../core/exit-reason.ts';
-import { refuseRootNeeds, rootlessOf } from '../core/isolation.ts';
+import { isGvisor, refuseRemappedGvisor, refuseRootNeeds, rootlessOf } from '../core/isolation.ts';
 import { hiddenError } from '../core/start-error.ts';
 import { hasLostClient, leftReason, type TaskStep, type TaskView } from '../core/task-step.ts';
 import { isNoAnswer } from '../engine.ts';
@@ -64,11 +64,12 @@ export function sawTaskContainer(attempt: TaskAttempt, container: Container | un
   attempt.looked = true;
 }
 
-/** The first words are Diego's. gVisor keeps changes outside of mounts to itself, so the engine finds no such file. */
-function unreadReason({ definition }: TaskAttempt): string {
-  return /runsc|gvisor/i.test(definition?.placement.runtime ?? '')
-    ? 'failed to fetch result: gVisor hides files outside a volume from the host. Write the result into a volume, or use --upload'
-    : 'failed to fetch result';
+/** gVisor keeps changes outside of mounts to itself, so the engine finds no such file. */
+function whyUnread(error: unknown, path: string, runtime: string | undefined): string {
+  if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') return messageOf(error);
+  return isGvisor(runtime)
+    ? 'gVisor hides files outside a volume from the host. Write the result into a volume, or use --upload'
+    : `${path} does not exist`;
 }
 
 export class TaskActions {
@@ -98,8 +99,9 @@ export class TaskActions {
         await (attempt.client?.attach(runtime, id, signal, start) ?? start());
       });
     } catch (error) {
-      if (unwanted.aborted || (await engine.isAwayAfter(error))) return;
       const hidden = hiddenError(error, this.#cell.secrets.errorHider(attempt.key, task));
+      attempt.startError = hidden.message;
+      if (unwanted.aborted || (await engine.isAwayAfter(error))) return;
       if (isNoAnswer(hidden)) throw hidden;
       const { message: reason, crashCause } = hidden;
       attempt.outcome = { failed: true, failureReason: startFailure('run', reason), crashCause };
@@ -130,14 +132,9 @@ export class TaskActions {
   /** The process has ended. Its exit status decides. If the result cannot be read, the task has failed too. */
   async finish(attempt: TaskAttempt, container: Container): Promise<void> {
     if (hasLostClient(attempt)) return await this.fail(attempt, leftReason);
-    const path = attempt.definition?.resultFile;
-    // The result may hold a secret. After a restart of the host, the cell must ask what to hide.
-    if (path !== undefined)
-      await this.#cell.secrets.ensure(attempt.key, attempt.definition ?? {}, this.#cell.signal);
-    const result = path === undefined ? undefined : await this.#readResult(container, path);
-    const unread = path !== undefined && result === undefined;
+    const { result, unread } = await this.#readResult(attempt, container);
     const hasFailed = container.exitCode !== 0 || container.oomKilled;
-    const failureReason = hasFailed ? exitReason(container) : unread ? unreadReason(attempt) : undefined;
+    const failureReason = hasFailed ? exitReason(container) : unread;
     const failed = failureReason !== undefined;
     const lines = hasFailed ? await readLastLines(this.#cell, container, attempt.definition) : undefined;
     const crashCause = lines && (await endCause(this.#cell, attempt.definition?.image, container, lines));
@@ -174,6 +171,7 @@ export class TaskActions {
     try {
       requireRights(this.#cell, task);
       refuseRootNeeds(config.cellId, rootlessOf(config, engine.status), rootNeedsOf(task));
+      refuseRemappedGvisor(config.cellId, engine.status.remappedTo, task.placement.runtime);
       await this.#cell.secrets.ensure(attempt.key, task, unwanted);
       await images.ensure(task.image, { signal: unwanted, pull: task.pull });
       await attempt.client?.arrival(this.#cell.clock, unwanted);
@@ -218,17 +216,26 @@ export class TaskActions {
     );
   }
 
-  /** Undefined when there is no result, or it is too large. */
-  async #readResult(container: Container, path: string): Promise<string | undefined> {
-    const { runtime, signal, engine, log } = this.#cell;
+  async #readResult(
+    { key, definition: task }: TaskAttempt,
+    container: Container,
+  ): Promise<{ readonly result?: string; readonly unread?: string }> {
+    if (task?.resultFile === undefined) return {};
+    const { runtime, secrets, signal, engine, log } = this.#cell;
+    // The result may hold a secret. After a restart of the host, the cell must ask what to hide.
+    await secrets.ensure(key, task, signal);
+    const hide = secrets.hider(container.identity.instanceGuid);
     try {
       const maxBytes = defaults.taskResultMaxBytes;
-      const content = await runtime.readFile(container.id, path, { maxBytes, signal });
-      return this.#cell.secrets.hider(container.identity.instanceGuid)(new TextDecoder().decode(content));
+      const content = await runtime.readFile(container.id, task.resultFile, { maxBytes, signal });
+      return { result: hide(new TextDecoder().decode(content)) };
     } catch (error) {
       if (await engine.isAwayAfter(error)) throw error;
-      log.warn('task.result_unread', { task: container.identity.guid, reason: messageOf(error) });
-      return undefined;
+      log.warn('task.result_unread', { task: task.guid, reason: messageOf(error) });
+      // The first words are Diego's.
+      return {
+        unread: `failed to fetch result: ${hide(whyUnread(error, task.resultFile, task.placement.runtime))}`,
+      };
     }
   }
 }

@@ -43,13 +43,18 @@ test('[diego 182] a task’s environment has no ports', async () => {
   await world.stopAgent();
 });
 
-test('[diego 15] a result that cannot be read fails a task that succeeded', async () => {
+test.each([
+  ['/out', '/out has more than 51200 bytes'],
+  ['/none', '/none does not exist'],
+  ['/tmp', 'cannot read /tmp: it is no file but a directory'],
+])('[diego 15] a result that cannot be read fails a task that succeeded: %s', async (resultFile, why) => {
   const world = await cellWorld({ images: { big: { ...job, files: { '/out': 'x'.repeat(51_201) } } } });
-  world.servers.task({ guid: 'job', image: 'big', resultFile: '/out' });
+  if (resultFile === '/tmp') world.runtime.failNext('readFile', new SkepError('InvalidRequest', why));
+  world.servers.task({ guid: 'job', image: 'big', resultFile });
   await completed(world);
   expect(world.servers.taskOf('job')).toMatchObject({
     failed: true,
-    failureReason: 'failed to fetch result',
+    failureReason: `failed to fetch result: ${why}`,
   });
   await world.stopAgent();
 });
@@ -142,6 +147,16 @@ test('[diego 53] a start that failed is not tried again', async () => {
   });
   await world.clock.advance(300_000);
   expect(world.runtime.containers.size).toBe(0);
+  await world.stopAgent();
+});
+
+test('a start that the engine calls unavailable fails with the words of the engine', async () => {
+  const world = await cellWorld({
+    images: { job: { startError: new SkepError('Unavailable', 'no sandbox') } },
+  });
+  world.servers.task({ guid: 'job', image: 'job' });
+  await completed(world);
+  expect(world.servers.taskOf('job').failureReason).toBe('failed to run container: no sandbox');
   await world.stopAgent();
 });
 
@@ -293,7 +308,7 @@ test('an engine that goes away in the middle of a start: the task is failed, not
   expect(world.servers.taskOf('job').state).toBe('RUNNING');
   world.runtime.fault('none');
   await completed(world);
-  expect(world.servers.taskOf('job').failureReason).toBe('failed to run container');
+  expect(world.servers.taskOf('job').failureReason).toMatch(/^failed to run container: ./);
   await world.stopAgent();
   expect(starts(world)).toBe(0);
 });

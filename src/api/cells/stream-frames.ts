@@ -86,6 +86,21 @@ export function packFrame(channel: ChannelName, payload: Uint8Array): Uint8Array
   return frame;
 }
 
+/**
+ * Like `packFrame`, but each frame lasts only until the next. For gigabytes: V8 collects its whole heap after every
+ * 50 MB or so of new buffers.
+ */
+export function framePacker(channel: ChannelName): (payload: Uint8Array) => Uint8Array {
+  let frame: Uint8Array = new Uint8Array();
+  return (payload) => {
+    if (payload.length >= frame.length) return (frame = packFrame(channel, payload));
+    // The socket may have masked the last frame in place.
+    frame[0] = channels[channel];
+    frame.set(payload, 1);
+    return frame.subarray(0, payload.length + 1);
+  };
+}
+
 /** Undefined for an empty frame or an unknown channel. */
 export function unpackFrame(frame: Uint8Array): { channel: ChannelName; payload: Uint8Array } | undefined {
   const name = (Object.keys(channels) as ChannelName[]).find((channel) => channels[channel] === frame[0]);

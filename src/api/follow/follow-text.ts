@@ -43,7 +43,11 @@ export function headNews({ name, head }: Pick<Standing, 'name' | 'head'>): Follo
   const sentence = `commit ${shortCommit(head.commit)} ${words}${text ? `: ${text}` : ''}`;
   if (state === 'waiting') return { word: state, text: sentence, hint: `skep app approve ${name}` };
   if (state !== 'refused' && state !== 'failed') return { word: state, text: sentence };
-  return { word: state, text: sentence, hint: `push a fix, or try it again: skep app sync ${name}` };
+  return {
+    word: state,
+    text: sentence,
+    hint: `push a fix, or remove the cause and type: skep app sync ${name}`,
+  };
 }
 
 /** What matters most comes first. */
@@ -61,16 +65,23 @@ export function followNews(view: Standing): FollowNews[] {
   };
   const first = pause ?? trouble;
   if (first === undefined) return [headNews(view)];
-  return view.head === undefined ? [first] : [first, headNews(view)];
+  if (view.head === undefined) return [first];
+  const { word, text } = headNews(view);
+  // Neither a push nor a command for the commit does anything in a pause.
+  return [first, pause ? { word, text } : headNews(view)];
+}
+
+/** It stands beside the commit in force, so it names the commit that it is about. */
+function troubleOf({ paused, failure, head }: Standing): string[] {
+  if (paused !== undefined) return ['paused'];
+  if (failure !== undefined) return ['git fails'];
+  if (head === undefined) return ['new'];
+  return head.state === 'applied' ? [] : [`${shortCommit(head.commit)} ${head.state}`];
 }
 
 /** `a1b2c3d`, with what keeps it from being the whole truth. */
 export function commitCell(view: FollowView): string {
-  const [news] = followNews(view);
-  const notes = [
-    news?.word === 'applied' ? [] : (news?.word ?? []),
-    view.byHand.length > 0 ? 'edited' : [],
-  ].flat();
+  const notes = [...troubleOf(view), ...(view.byHand.length > 0 ? ['edited'] : [])];
   const commit = view.current === undefined ? '-' : shortCommit(view.current.commit);
   return notes.length === 0 ? commit : `${commit} (${notes.join(', ')})`;
 }

@@ -30,10 +30,15 @@ test('the address of a removed host is given again only when no other is left', 
 test.each<[Partial<MeshWish>, string]>([
   [{ publicKey: 'old' }, 'b has the same WireGuard key as a'],
   [{ endpoint: '192.0.2.1:7403' }, 'b has the same endpoint 192.0.2.1:7403 as a'],
+  [{ endpoint: '10.9.0.9:7403' }, 'the endpoint 10.9.0.9 of b is inside the mesh'],
   [{ routes: ['10.0.0.0/8'] }, 'b already routes 10.0.0.0/8'],
   [{ routes: ['192.168.0.0/24', '10.9.0.200'] }, 'b already routes 10.9.0.200'],
 ])('refuses %j', (more, message) => {
   expect(() => admit(more)).toThrow(message);
+});
+
+test('an endpoint may be IPv6', () => {
+  expect(admit({ endpoint: '[2001:db8::1]:7403' }).endpoint).toBe('[2001:db8::1]:7403');
 });
 
 test('the default route of a VPN is no obstacle', () => {

@@ -1,6 +1,7 @@
 /** Who gets into the mesh, and the refusals. Both sides of a join use them. */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
+import { splitPort } from '../../model/address.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type MeshHost, meshEndpointSchema, meshKeySchema } from '../../model/mesh.ts';
 import { isHostAddress, nextAddress, routeInto } from '../../model/mesh-range.ts';
@@ -53,6 +54,13 @@ export function checkClaim(host: MeshHost, all: readonly MeshHost[]): void {
   );
   refuse('endpoint', `endpoint ${host.endpoint}`, 'give each host its own address or port with --endpoint');
   refuse('address', `address ${host.address}`, `let ${host.name} join again`);
+  const outer = splitPort(host.endpoint ?? '')?.host ?? '';
+  if (routeInto(host.range, [outer]) !== undefined) {
+    throw new SkepError('InvalidRequest', `the endpoint ${outer} of ${host.name} is inside the mesh`, {
+      field: 'mesh.endpoint',
+      hint: 'give --endpoint the address at which other hosts reach it without the mesh',
+    });
+  }
   if (isHostAddress(host.range, host.address)) return;
   throw new SkepError('InvalidRequest', `${host.address} is not an address for a host in ${host.range}`, {
     field: 'address',

@@ -271,7 +271,7 @@ const kinds = {
   },
   'follow.failed': {
     subject: 'application',
-    warning: 'commits have failed',
+    warning: 'commits are refused or have failed',
     means: 'the newest commit of its repository was refused, or its rehearsal or its apply has failed',
   },
   'follow.waiting': {

@@ -83,7 +83,11 @@ export const rolloutRoutes = {
   steerUpdate: {
     ...paths.steerUpdate,
     params: z.object({ guid: processGuidSchema, order: z.enum(['pause', 'continue', 'abort']) }),
-    response: z.object({ revision: z.number(), rollout: rolloutViewSchema }),
+    response: z.object({
+      revision: z.number(),
+      rollout: rolloutViewSchema,
+      notes: z.array(z.string()).optional(),
+    }),
   },
   /** The last definitions of an LRP, the newest first. */
   listDefinitions: {

@@ -12,8 +12,8 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { collect } from '../lrps/spec-flags.ts';
-import { confirm, readPassword } from '../prompt.ts';
+import { collect, inFlags } from '../lrps/spec-flags.ts';
+import { confirm, mayAsk, readPassword } from '../prompt.ts';
 import { followsOf, untilSettled, type WatchFlags } from './status.ts';
 
 interface Flags extends WatchFlags {
@@ -41,6 +41,17 @@ Examples:
   $ skep app follow shop https://git.example.com/ops/shop.git --token-stdin < token.txt`;
 
 const serverDeadlineMs = 60_000;
+
+const fieldFlags = {
+  name: 'NAME',
+  paths: 'PATH',
+  branch: '--branch',
+  everyMs: '--every',
+  envFiles: '--env-file',
+  profiles: '--profile',
+  'token.user': '--user',
+  'token.value': 'the token',
+};
 
 export function followCommand(host: Host): Command {
   const command = new Command('follow')
@@ -99,6 +110,11 @@ async function trustedKeys(cli: Cli, url: string, wanted: readonly string[] | un
   if (wanted === undefined) {
     cli.warn(`The git server ${host} shows these keys. Compare them with those that its owner publishes:`);
     for (const { key, fingerprint } of keys) cli.warn(escapeText(`  ${fingerprint} (${key.split(' ')[0]})`));
+    if (cli.flags.yes !== true && !mayAsk(cli))
+      throw new SkepError('InvalidRequest', 'there is no terminal, so nobody can trust them', {
+        field: '--host-key',
+        hint: 'name the key that its owner publishes: --host-key SHA256:…',
+      });
     await confirm(cli, 'Trust them?');
     return keys.map(({ key }) => key);
   }
@@ -141,7 +157,10 @@ async function setUp(
     hostKeys: flags.hostKey || (isSsh && !isKnown) ? await trustedKeys(cli, url, flags.hostKey) : undefined,
   };
   const limits = { signal: cli.signal, deadlineMs: serverDeadlineMs };
-  const { follow } = await cli.client.call('setFollow', { params: { name }, body }, limits);
+  const { follow } = await inFlags(
+    cli.client.call('setFollow', { params: { name }, body }, limits),
+    fieldFlags,
+  );
   cli.note(escapeText(`${name} follows ${sourceText(follow)}.`));
   if (key !== undefined || follow.publicKey === undefined || follow.publicKey === before?.publicKey)
     return await untilSettled(cli, follow, flags);

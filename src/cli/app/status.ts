@@ -86,8 +86,10 @@ async function showOne(cli: Cli, name: string): Promise<undefined> {
   for (const line of lines) cli.print(escapeText(line));
 }
 
-const isSettled = ({ isDue, head, paused, failure }: FollowView): boolean =>
-  (paused ?? failure) !== undefined || (!isDue && head?.state !== 'applying' && head?.state !== 'rehearsing');
+const isGoing = ({ head }: FollowView): boolean => head?.state === 'applying' || head?.state === 'rehearsing';
+
+const isSettled = (view: FollowView): boolean =>
+  (view.paused ?? view.failure) !== undefined || (!view.isDue && !isGoing(view));
 
 /** Waits until the newest commit has a result. Returns the exit status. */
 export async function untilSettled(cli: Cli, begun: FollowView, flags: WatchFlags): Promise<number> {
@@ -107,7 +109,7 @@ export async function untilSettled(cli: Cli, begun: FollowView, flags: WatchFlag
     isDone: isSettled,
     news: whenChanged((now) => {
       if (isSettled(now)) return '';
-      if (!now.isDue || now.head?.state === 'rehearsing') return escapeText(`${name}: ${headNews(now).text}`);
+      if (!now.isDue || isGoing(now)) return escapeText(`${name}: ${headNews(now).text}`);
       return now.isBusy ? `${name}: another change must end first` : `${name}: Skep asks the repository`;
     }),
   });

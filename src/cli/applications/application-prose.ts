@@ -27,12 +27,23 @@ export function applicationPlanLines(plan: ApplicationPlan, paint: Paint): strin
 export const warningLines = ({ warnings }: ApplicationPlan, paint: Paint): string[] =>
   warnings.map((text) => paint('yellow', `Warning: ${escapeText(text)}`));
 
-/** One line for each step, in their order. */
-export function stepLines(steps: readonly Step[], maxWidth?: number): string[] {
+/**
+ * One line for each step, in their order.
+ * @param reloading the services that keep their instances and get a new file. Only the plan knows them
+ */
+export function stepLines(
+  steps: readonly Step[],
+  reloading: readonly string[] = [],
+  maxWidth?: number,
+): string[] {
+  const wordOf = (step: Step): string =>
+    step.action === 'keep' && step.state === 'done' && reloading.includes(step.name)
+      ? 'reloads'
+      : stepWord(step);
   const columns = [
     { title: '', cell: ({ kind, name }: Step) => (kind === 'route' ? `route ${name}` : name) },
     // As wide as the longest word, so that a line stays the same when another one changes.
-    { title: '', cell: (step: Step) => stepWord(step).padEnd('running again'.length) },
+    { title: '', cell: (step: Step) => wordOf(step).padEnd('running again'.length) },
     { title: '', cell: ({ text }: Step) => text || ' ' },
   ];
   return renderTable(columns, steps, { headers: false, wide: false, maxWidth });

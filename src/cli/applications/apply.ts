@@ -87,7 +87,10 @@ export async function planAndApply(
   const { id } = await whileAnswering(cli, `Storing ${name}`, ({ signal }) =>
     cli.client.call('applyApplication', { params, body }, { signal, deadlineMs: applyDeadlineMs }),
   );
-  return await (id === undefined ? unchanged() : followApply(cli, name, id, { ...waiting, inForce }));
+  const reloading = plan.services.flatMap((one) => (one.reloads === undefined ? [] : one.name));
+  return await (id === undefined
+    ? unchanged()
+    : followApply(cli, name, id, { ...waiting, inForce, reloading }));
 }
 
 /** The services that the apply does not leave alone. `only` has all that the named ones depend on. */

@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import type { ApplicationRow, ApplicationServiceView } from '../../api/applications/application-shapes.ts';
 import { commitCell, followLines } from '../../api/follow/follow-text.ts';
 import { sidecarCounts } from '../../api/lrps/sidecar-text.ts';
+import { someOf } from '../../base/core/text.ts';
 import { type ProcessGuid } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
@@ -79,6 +80,13 @@ async function listAll(cli: Cli): Promise<undefined> {
     nameOf: ({ name }) => name,
     none,
   });
+  if (cli.format !== 'table' && cli.format !== 'wide') return undefined;
+  // An older server does not know the question.
+  const follows = await cli.client.call('listFollows', {}, cli).catch(() => undefined);
+  const waiting =
+    follows?.rows.flatMap(({ name }) => (rows.some((row) => row.name === name) ? [] : name)) ?? [];
+  if (waiting.length > 0)
+    cli.note(`No commit runs yet for ${someOf(waiting, 5)}. To see why: skep app status`);
   return undefined;
 }
 

@@ -18,14 +18,16 @@ const applyOf = (name: string): Change => ({
 });
 
 /** The line of each step that has changed. */
-function stepNews(): (view: ApplicationView | undefined) => string[] {
+function stepNews({ reloading }: FollowFlags): (view: ApplicationView | undefined) => string[] {
   let told: readonly string[] | undefined;
   return (view) => {
     if (view === undefined || view.apply.endedAt !== undefined) return [];
     const { steps } = view.apply;
     const last = told;
     // Most steps have begun by the second look.
-    told = stepLines(steps).map((line, place) => (!last && steps[place]?.state === 'waiting' ? '' : line));
+    told = stepLines(steps, reloading).map((line, place) =>
+      !last && steps[place]?.state === 'waiting' ? '' : line,
+    );
     return told.filter((line, place) => line !== '' && line !== last?.[place]);
   };
 }
@@ -36,6 +38,7 @@ const removedMeanwhile = (name: string): SkepError =>
 interface FollowFlags extends WaitFlags {
   /** Only `skep down` expects that the application may be gone at the end. */
   readonly isDown?: boolean;
+  readonly reloading?: readonly string[];
   /** The last check before the application counts as up. Returns the exit status. */
   readonly inForce?: () => Promise<number>;
 }
@@ -67,8 +70,8 @@ export async function followApply(cli: Cli, name: string, id: string, flags: Fol
         },
       );
     },
-    lines: (now) => stepLines(now?.apply.steps ?? [], (cli.io.stderr.columns ?? 80) - 1),
-    news: stepNews(),
+    lines: (now) => stepLines(now?.apply.steps ?? [], flags.reloading, (cli.io.stderr.columns ?? 80) - 1),
+    news: stepNews(flags),
   });
   if (view !== undefined) return await tellEnd(cli, view, flags);
   if (flags.isDown !== true) throw removedMeanwhile(name);
@@ -76,11 +79,15 @@ export async function followApply(cli: Cli, name: string, id: string, flags: Fol
   return exitCodes.done;
 }
 
-async function tellEnd(cli: Cli, view: ApplicationView, { inForce }: FollowFlags): Promise<number> {
+async function tellEnd(
+  cli: Cli,
+  view: ApplicationView,
+  { inForce, reloading }: FollowFlags,
+): Promise<number> {
   const { name, apply, revision, addresses, services, history } = view;
   if (isData(cli)) await printData(cli, view);
   else if (cli.format === 'name') cli.print(name);
-  else for (const line of stepLines(apply.steps)) cli.print(line);
+  else for (const line of stepLines(apply.steps, reloading)) cli.print(line);
   const failed = apply.steps.find(({ state }) => state === 'failed');
   if (failed === undefined) {
     const code = (await inForce?.()) ?? exitCodes.done;

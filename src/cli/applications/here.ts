@@ -11,12 +11,14 @@ import { applicationIfAny, findApplication, ifAny, type KindFlags, meantApplicat
 
 type Place = Pick<Host, 'io' | 'project'>;
 
-/** A quick look, so that commands in other directories load no reader of YAML. */
-export const mayHaveApplication = ({ io, project }: Place): boolean =>
+/** Flags, variables or the directory name an application. Its files may still be unreadable. */
+export const namesApplication = ({ io, project }: Place): boolean =>
   project !== undefined ||
   Boolean(io.env['COMPOSE_FILE'] || io.env['COMPOSE_PROJECT_NAME']) ||
-  existsSync('.env') ||
   directoriesUp().some((directory) => usualNames.some((name) => existsSync(`${directory}${name}`)));
+
+/** A quick look, so that commands in other directories load no reader of YAML. */
+export const mayHaveApplication = (place: Place): boolean => namesApplication(place) || existsSync('.env');
 
 /** The name that `skep up` would give it. Undefined: there is no Compose file, or it cannot be read. */
 export async function applicationHere(place: Place): Promise<string | undefined> {

@@ -2,6 +2,7 @@
 
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import { followLines } from '../../api/follow/follow-text.ts';
+import { personOf } from '../../api/status/event-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { RevisionFacts } from '../../model/application-record.ts';
 import { type Cli, printListing } from '../cli.ts';
@@ -24,7 +25,7 @@ export async function printRevisions(
     columns: [
       { title: 'REVISION', align: 'right', cell: ({ number }) => String(number) },
       { title: 'STATE', cell: stateOf },
-      { title: 'BY', cell: ({ by }) => by },
+      { title: 'BY', cell: ({ by }) => personOf(by) },
       { title: 'AGE', align: 'right', cell: ({ at }) => formatAge(at, now) },
       { title: 'MESSAGE', cell: ({ message }) => message },
       {

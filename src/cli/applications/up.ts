@@ -3,12 +3,14 @@
 import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { pullAlone } from '../core/compose-words.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect } from '../lrps/spec-flags.ts';
 import type { UpFlags } from './bring-up.ts';
 import { printCheck } from './check.ts';
+import { applicationIfAny } from './find.ts';
 import { withFollowFlags } from './follow-flags.ts';
 import { type FileOptions, loadApplication, withFileOptions } from './load.ts';
 
@@ -117,8 +119,16 @@ function refuseMix({ rehearse, keep, pauseLimit, takeOver, adopt, refill, check 
     );
 }
 
+/** Compose's `--pull always` would start a second application, with the name `always`. */
+async function refusePullPolicy(cli: Cli, { pull, check, name = '', projectName }: Flags): Promise<void> {
+  if (!pull || check || projectName !== undefined || !['always', 'missing', 'never'].includes(name)) return;
+  if (await applicationIfAny(cli, name)) return;
+  throw new SkepError('InvalidRequest', `there is no application "${name}"`, { hint: pullAlone });
+}
+
 async function up(cli: Cli, flags: Flags): Promise<number> {
   refuseMix(flags);
+  await refusePullPolicy(cli, flags);
   // The global flag --no-input has this name too.
   const loaded = await loadApplication(cli, { ...flags, input: undefined });
   if (flags.check === true) return await printCheck(cli, loaded);

@@ -1,10 +1,12 @@
 /** `skep user grant`: what the users of one application may use beyond its own things. */
 import { Command, Option } from 'commander';
 import { grantFlags, grantKinds } from '../../api/auth/grant-flags.ts';
+import { didYouMean } from '../../base/core/words.ts';
 import type { GrantLists } from '../../model/grants.ts';
-import { printListing, runCli } from '../cli.ts';
+import { type Cli, printListing, runCli } from '../cli.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { inFlags } from '../lrps/spec-flags.ts';
 
 const manual = `
 Grants count for all users of the application. Each flag may be repeated, and a name may end
@@ -19,6 +21,21 @@ const optionOf = (kind: keyof GrantLists): Option => {
   const { flag, value, help } = grantFlags[kind];
   return new Option(`--${flag} <${value}>`, help).argParser((text, all?: string[]) => [...(all ?? []), text]);
 };
+
+/** Grants may come before the application, so a name that nothing has yet is no error. */
+async function warnOfUnknown(cli: Cli, name: string): Promise<void> {
+  // The grant is stored by now. And a cluster without TLS refuses to list users.
+  const lists = await Promise.allSettled([
+    cli.client.call('listApplications', {}, cli).then(({ rows }) => rows.map((one) => one.name)),
+    cli.client.call('listFollows', {}, cli).then(({ rows }) => rows.map((one) => one.name)),
+    cli.client.call('listUsers', {}, cli).then(({ rows }) => rows.flatMap((one) => one.application ?? [])),
+  ]);
+  const known = lists.flatMap((list) => (list.status === 'fulfilled' ? list.value : []));
+  if (known.includes(name)) return;
+  cli.warn(`skep: there is no application ${name} yet, and no user for it. The grants wait for that name`);
+  const hint = didYouMean(name, known);
+  if (hint !== undefined) cli.warn(`  hint: ${hint}`);
+}
 
 export function grantCommand(host: Host): Command {
   const command = new Command('grant')
@@ -35,10 +52,14 @@ export function grantCommand(host: Host): Command {
         return names === undefined ? [] : [[kind, names] as const];
       });
       const params = { name };
-      const body = { [flags['remove'] ? 'remove' : 'add']: Object.fromEntries(given) };
+      const verb = flags['remove'] ? 'remove' : 'add';
+      const body = { [verb]: Object.fromEntries(given) };
+      const names = Object.fromEntries(
+        given.map(([kind]) => [`${verb}.${kind}`, `--${grantFlags[kind].flag}`]),
+      );
       const { grants } = await (given.length === 0
         ? client.call('getGrants', { params }, { signal })
-        : client.call('changeGrants', { params, body }, { signal }));
+        : inFlags(client.call('changeGrants', { params, body }, { signal }), names));
       await printListing(cli, {
         columns: [
           { title: 'GRANT', cell: (row) => row.grant },
@@ -50,6 +71,7 @@ export function grantCommand(host: Host): Command {
         nameOf: (row) => row.name,
         none: `The users of ${name} may use only its own things.`,
       });
+      if (given.length > 0 && verb === 'add') await warnOfUnknown(cli, name);
       return undefined;
     }),
   );

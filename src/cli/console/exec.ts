@@ -100,7 +100,9 @@ export function execCommand(host: Host): Command {
     .addHelpText('after', manual)
     .action(async (name: string, args: string[], flags: Flags): Promise<void> => {
       if (flags.isShortName === true && flags.taken.length > 0)
-        throw new SkepError('InvalidRequest', 'nothing ran, because the command would lose a flag');
+        throw new SkepError('InvalidRequest', 'nothing ran, because the command would lose a flag', {
+          hint: escapeText(`skep exec ${command.args[0]} -- ${args[0]} …`),
+        });
       if (flags.taken.some(isHelp)) return command.outputHelp();
       await runCli(host, command, (cli) => exec(cli, name, args, flags), { forwardsInterrupt: true });
     });

@@ -89,6 +89,14 @@ async function onlyPort(cli: Cli, target: string, isTask: boolean): Promise<Port
 async function forward(cli: Cli, name: string, typed: readonly PortPair[]): Promise<undefined> {
   const picked = await pickAnyContainer(cli, name);
   const target = name.includes('/') ? picked.target : picked.target.replace(/\/\d+$/, '');
+  if (typed.length === 0 && picked.sidecar !== undefined)
+    throw new SkepError(
+      'InvalidRequest',
+      `PORT is missing: Skep does not know which port belongs to the sidecar ${picked.sidecar}`,
+      {
+        hint: `skep forward ${target} PORT`,
+      },
+    );
   const pairs = typed.length > 0 ? typed : [await onlyPort(cli, target, picked.task === true)];
   const over = new AbortController();
   const signal = AbortSignal.any([cli.signal, over.signal]);

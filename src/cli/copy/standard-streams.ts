@@ -2,7 +2,6 @@
 import { once } from 'node:events';
 import { PassThrough, pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
 import { inputOf, written } from '../pipes.ts';
@@ -70,6 +69,6 @@ async function* unzipped(input: PassThrough): AsyncGenerator<Uint8Array> {
   try {
     yield* (isZipped ? pipeline(input, createGunzip(), () => undefined) : input) as AsyncIterable<Uint8Array>;
   } catch (error) {
-    throw errnoOf(error)?.startsWith('Z_') === true ? brokenInput(messageOf(error)) : error;
+    throw String((error as { code?: unknown }).code).startsWith('Z_') ? brokenInput(messageOf(error)) : error;
   }
 }

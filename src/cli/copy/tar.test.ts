@@ -206,3 +206,10 @@ test('the progress has a share only for a single file', () => {
   expect(progressLine(tally, 1_500)).toBe('3M in 2 files, 2M/s');
   expect(progressLine(Object.assign(tally, { total: 4 << 20 }), 1_500)).toContain('(75%)');
 });
+
+test('a directory that takes no files is named, and not the hidden one in it', async () => {
+  const directory = at('outside/precious');
+  await expect(unpack(chunksOf(await tarOf(top)), { directory })).rejects.toMatchObject({
+    message: `cannot write to ${directory}: not a directory`,
+  });
+});

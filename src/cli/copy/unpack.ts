@@ -20,6 +20,7 @@ import {
   writeFile,
 } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { getSystemErrorMessage } from 'node:util';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type Placement, partsOf } from './core/paths.ts';
@@ -44,7 +45,14 @@ const refused = (name: string, why: string, hint?: string): SkepError =>
 
 /** When it throws, the target is as it was, unless the error says otherwise. */
 export async function unpackTar(source: AsyncIterable<Uint8Array>, unpacking: Unpacking): Promise<void> {
-  const hidden = await mkdtemp(join(unpacking.directory, '.skep-incomplete-'));
+  const hidden = await mkdtemp(join(unpacking.directory, '.skep-incomplete-')).catch(
+    ({ errno = -1 }: NodeJS.ErrnoException) => {
+      throw new SkepError(
+        'ResourceConflict',
+        `cannot write to ${unpacking.directory}: ${getSystemErrorMessage(errno)}`,
+      );
+    },
+  );
   try {
     const stage = new Stage(join(hidden, 'copy'), unpacking);
     if (unpacking.isNameless) await stage.makeTop();

@@ -47,22 +47,29 @@ const deleteVolumes = 'skep down deletes no data. Afterwards, delete each volume
 const likeService = 'to run a command like a service, once: skep task run --like SERVICE -- COMMAND';
 const recreate = 'skep restart replaces the containers: all of the application, or those of one SERVICE';
 const oneInstance = 'write NAME/INDEX, such as web/1; Skep counts from 0';
+export const pullAlone =
+  '--pull takes no value. It asks the registries for newer images; without it, Skep pulls only what is missing';
 const grace =
   'the time to stop belongs to the service: stop_grace_period in its file, or --stop-grace of skep update';
 
 /** By the command and the flag. */
 const flags: Readonly<Record<string, string>> = {
   'cp --index': oneInstance,
+  'cp --all': 'copy to each instance, as NAME/INDEX:PATH',
+  'cp -r': 'a directory needs no flag',
   'down -t': grace,
   'down -v': deleteVolumes,
   'down --volumes': deleteVolumes,
   'down --rmi': 'cells remove unused images by themselves; for a pushed one: skep image rm IMAGE',
   'down -f': 'put it before the command: skep -f FILE down',
   'down -p': 'name the application: skep down NAME',
+  'exec -d':
+    'skep console NAME -- COMMAND runs on for ten minutes after you leave. For longer: skep task run --like NAME -d',
   'exec --index': oneInstance,
   'logs --index': oneInstance,
   'logs --no-log-prefix': 'use --no-prefix',
   'logs --no-color': 'use --color never',
+  'logs -p': 'put it before the command: skep -p NAME logs',
   'ps -a': 'skep ps lists stopped services too',
   'ps --all': 'skep ps lists stopped services too',
   'ps --services': 'use skep ps . -o name',
@@ -76,6 +83,7 @@ const flags: Readonly<Record<string, string>> = {
   'up --no-build': 'Skep builds only what has changed. To build nothing, name an image in place of build',
   'up --no-deps': 'Skep leaves a dependency alone unless its lines have changed; --plan shows that',
   'up --no-recreate': 'Skep replaces only services whose lines have changed; --plan shows them',
+  'up --pull': pullAlone,
   'up --scale': 'set scale in the file, or type skep scale SERVICE N afterwards',
   'up --wait-timeout': 'use --timeout, such as --timeout 90s',
 };

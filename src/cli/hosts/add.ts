@@ -1,7 +1,7 @@
 /** `skep host add`: makes a cluster of bare hosts, or adds them to the current one. */
 import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
-import { plural, shellWord, someOf } from '../../base/core/text.ts';
+import { plural, shellWord } from '../../base/core/text.ts';
 import { isIpv4 } from '../../model/ip.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { checkContextName } from '../core/context.ts';
@@ -10,8 +10,8 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
-import { isNew } from './core/plan.ts';
-import { planLines } from './core/plan-prose.ts';
+import { type AddPlan, type HostPlan, isNew } from './core/plan.ts';
+import { endText, planLines } from './core/plan-prose.ts';
 import { checkDestination } from './core/ssh-words.ts';
 import { patiently } from './install.ts';
 import { rememberLogins } from './logins.ts';
@@ -39,10 +39,12 @@ Examples:
   $ skep host add --new --name lab lab-1 --address lab-1=10.0.0.21`;
 
 interface Flags {
+  readonly plan?: boolean;
   readonly new?: boolean;
   readonly name?: string;
   readonly address?: readonly string[];
   readonly mesh?: boolean;
+  readonly meshRange?: string;
   readonly via?: string;
 }
 
@@ -51,6 +53,7 @@ export function hostAddCommand(host: Host): Command {
     .summary('make a cluster of bare hosts, or add them to this one')
     .description('Installs Skep on hosts over SSH. They make a cluster, or join the current one.')
     .argument('<hosts...>', 'USER@HOST, ssh://USER@HOST:PORT, or a name from ~/.ssh/config')
+    .option('--plan', 'show what would happen, and change nothing')
     .addOption(new Option('--new', 'make a new cluster, although there is a current one').conflicts('via'))
     .option('--name <name>', 'your name for the context (default: default)', checkContextName)
     .option(
@@ -58,12 +61,18 @@ export function hostAddCommand(host: Host): Command {
       'the address at which other hosts reach a host (default: that which ssh reaches)',
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
-    .option('--mesh', 'connect a new cluster by WireGuard')
+    .option('--mesh', 'connect a new cluster by WireGuard (default: if a host has a public address)')
+    .option('--no-mesh', 'use no WireGuard, even between public addresses')
+    .addOption(
+      new Option('--mesh-range <range>', 'the addresses of a new mesh (default: 198.18.0.0/16)').implies({
+        mesh: true,
+      }),
+    )
     .option('--via <host>', 'how to log in to a server of the cluster', checkDestination)
     .addHelpText('after', manual)
     .action((hosts: string[], flags: Flags) =>
       runCli(host, command, (cli) =>
-        withVisits(cli, (visits) => add(cli, visits, wishesOf(hosts, flags), flags.name)),
+        withVisits(cli, (visits) => add(cli, visits, wishesOf(hosts, flags), flags)),
       ),
     );
   return withGlobals(command);
@@ -87,6 +96,7 @@ function wishesOf(hosts: readonly string[], flags: Flags): AddWishes {
     destinations,
     addresses: new Map(addresses),
     mesh: flags.mesh,
+    meshRange: flags.meshRange,
     isNew: flags.new === true,
     via: flags.via,
   };
@@ -96,12 +106,16 @@ async function add(
   cli: Cli,
   visits: Visits,
   wishes: AddWishes,
-  contextName: string | undefined,
+  { name: contextName, plan: isOnlyPlan }: Flags,
 ): Promise<number> {
   const found = await survey(cli, visits, wishes);
   const { plan, cluster } = found;
   refuseTakenName(cli, contextName, cluster?.id);
   showPlan(cli, found);
+  if (isOnlyPlan === true) {
+    await printHosts(cli, plan, (host) => !isNew(host));
+    return exitCodes.done;
+  }
   const changed = plan.hosts.filter(({ action }) => action !== 'keep');
   if (changed.length > 0) await confirm(cli, `Set up ${plural(changed.length, 'host')}?`);
   const { server, failures, notes } = await setUp(cli, visits, found).catch((error: unknown) => {
@@ -115,27 +129,23 @@ async function add(
     !failures.some((one) => one.destination === destination);
   const done = plan.hosts.filter(isIn);
   const isUsable = server !== undefined && (await finish(cli, server, done, contextName));
-  if (isData(cli)) {
-    const rows = plan.hosts.map((host) => {
-      const { destination, name, role, address } = host;
-      return { destination, name, role, address, isInCluster: isIn(host) };
-    });
-    await printData(cli, rows);
-  }
+  await printHosts(cli, plan, isIn);
   if (failures.length > 0) {
     cli.warn(`skep: ${failures.length} of ${plural(plan.hosts.length, 'host')} could not be added`);
     cli.warn('  hint: fix the cause, then run the same command again: it continues where it stopped');
     return done.length > 0 ? exitCodes.partial : exitCodes.failed;
   }
   if (!isUsable) return exitCodes.partial;
-  const names = escapeText(
-    someOf(
-      done.map(({ name }) => name),
-      5,
-    ),
-  );
-  cli.note(`${names} ${done.length === 1 ? 'is' : 'are'} in the cluster. Next: skep up, or skep status`);
+  cli.note(endText(done));
   return exitCodes.done;
+}
+
+async function printHosts(cli: Cli, { hosts }: AddPlan, isIn: (host: HostPlan) => boolean): Promise<void> {
+  const rows = hosts.map((host) => {
+    const { destination, name, role, address } = host;
+    return { destination, name, role, address, isInCluster: isIn(host) };
+  });
+  if (isData(cli)) await printData(cli, rows);
 }
 
 function showPlan(cli: Cli, { plan, cluster, program }: Survey): void {
@@ -159,7 +169,7 @@ function showPlan(cli: Cli, { plan, cluster, program }: Survey): void {
 async function finish(
   cli: Cli,
   server: Remote,
-  done: Survey['plan']['hosts'],
+  done: readonly HostPlan[],
   contextName: string | undefined,
 ): Promise<boolean> {
   const status = await patiently(cli, cli.note, () => statusOf(server));

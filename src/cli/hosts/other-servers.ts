@@ -4,12 +4,12 @@ import { SkepError } from '../../base/core/errors.ts';
 import { createClient } from '../../client/client.ts';
 import type { Cli } from '../cli.ts';
 import { loadContext } from '../load-context.ts';
-import { doorOf } from './core/facts.ts';
+import { doorOf, doorsOf } from './core/facts.ts';
 
 /** The addresses without those of the host. If it was among them, those of the other servers take its place. */
 function without(addresses: readonly string[], servers: Status['servers'], own: readonly string[]): string[] {
   if (!addresses.some((address) => own.includes(address))) return [...addresses];
-  const all = [...addresses, ...servers.map(doorOf)];
+  const all = [...addresses, ...doorsOf(servers)];
   return [...new Set(all)].filter((address) => !own.includes(address));
 }
 

@@ -63,6 +63,7 @@ export const installerOf = ({ files }: Program): string => textOf(files, 'instal
 /** A checkout builds it. */
 export async function ownProgram(cli: Cli): Promise<Program> {
   if (isBuilt) return programOf(await filesIn(import.meta.dirname));
+  cli.note('Building Skep from this checkout…');
   return await inScratch(async (scratch) => {
     const out = join(scratch, 'dist');
     await runTool(cli, process.execPath, [join(top, 'scripts/build.ts'), '--out', out], top);

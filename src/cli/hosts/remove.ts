@@ -13,6 +13,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { allPages } from '../lookup.ts';
 import { confirm } from '../prompt.ts';
+import type { Known } from './core/wrong-host.ts';
 import { handOverKey } from './hand-over.ts';
 import { addressesOf, dropFromContext, viaOthers } from './other-servers.ts';
 import {
@@ -54,7 +55,10 @@ export function hostRmCommand(host: Host): Command {
     .description('Moves everything off a host, takes it out of the cluster, and uninstalls Skep there.')
     .argument('<host>', 'its name, as `skep cells` shows it, or a login for ssh')
     .option('--plan', 'show what would happen, and change nothing')
-    .option('--force', 'remove a server even if the cluster then survives fewer losses')
+    .option(
+      '--force',
+      'accept that the cluster survives fewer losses, and leave volumes of every-cell LRPs behind',
+    )
     .option('--no-uninstall', 'use no ssh: for a host that is dead or out of reach')
     .addOption(timeoutOption())
     .addHelpText('after', manual)
@@ -66,9 +70,14 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
   const { client, signal } = cli;
   const status = await client.call('status', {}, { signal });
 
-  const names = await hostNames(cli, status);
+  // This also refuses a viewer, before ssh asks anything.
+  const { rows } = await client.call('listCertificates', {}, { signal });
+  const trusted = rows.filter(
+    ({ roles, revokedAt }) => (roles.includes('cell') || roles.includes('server')) && revokedAt === undefined,
+  );
+  const names = await hostNames(cli, status, trusted);
   const reached = flags.uninstall
-    ? await reachHost(cli, given, status.clusterId, names).catch((error: unknown) => {
+    ? await reachHost(cli, given, { clusterId: status.clusterId, names, trusted }).catch((error: unknown) => {
         throw names.includes(given) || didYouMean(given, names) === undefined || given.includes('@')
           ? error
           : noSuchHost(given, names);
@@ -93,12 +102,11 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
   }
 }
 
-async function hostNames({ client, signal }: Cli, { servers }: Status): Promise<string[]> {
-  // This also refuses a viewer, before ssh asks anything.
-  const { rows } = await client.call('listCertificates', {}, { signal });
-  const trusted = rows.filter(
-    ({ roles, revokedAt }) => (roles.includes('cell') || roles.includes('server')) && revokedAt === undefined,
-  );
+async function hostNames(
+  { client, signal }: Cli,
+  { servers }: Status,
+  trusted: Known['trusted'],
+): Promise<string[]> {
   const cells = await allPages((after) =>
     client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
   );

@@ -6,7 +6,7 @@ import type { Cli } from '../cli.ts';
 import { tlsOf } from '../contexts.ts';
 import { type NamedContext, parseContext } from '../core/context.ts';
 import { loadContext } from '../load-context.ts';
-import { type ClusterStatus, doorOf } from './core/facts.ts';
+import { type ClusterStatus, doorsOf } from './core/facts.ts';
 import { userScript } from './core/scripts.ts';
 import type { Remote } from './ssh.ts';
 
@@ -46,7 +46,7 @@ export async function saveContext(
   const name =
     known?.name ?? wished ?? (contexts.read('default') === undefined ? 'default' : status.clusterId);
   const before = known?.context ?? parseContext(await addUser(cli, server), 'the answer of the server');
-  const context = { ...before, servers: [...new Set([...before.servers, ...status.servers.map(doorOf)])] };
+  const context = { ...before, servers: [...new Set([...before.servers, ...doorsOf(status.servers)])] };
   contexts.write(name, `${JSON.stringify(context, null, 2)}\n`);
   if (cli.context?.name !== name) {
     contexts.use(name);

@@ -50,7 +50,7 @@ export async function setUp(cli: Cli, visits: Visits, survey: Survey): Promise<O
       return host.action === 'keep' ? [] : await install(cli, remote, { release, words: [] }, tell);
     await upload(cli, remote, release, tell);
     const words = (join?: string): string[] => [
-      ...installWords(host, plan.hasMesh, join),
+      ...installWords(host, plan, join),
       ...(allowsReboot(program) ? ['--allow-reboot'] : []),
     ];
     if (host === founder) {

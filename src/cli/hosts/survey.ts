@@ -5,7 +5,7 @@ import { plural } from '../../base/core/text.ts';
 import { isLoopback, splitPort } from '../../model/address.ts';
 import type { Cli } from '../cli.ts';
 import { escapeLines, escapeText } from '../core/escape.ts';
-import { doorOf, votes } from './core/facts.ts';
+import { doorsOf, votes } from './core/facts.ts';
 import {
   type AddPlan,
   type ClusterNow,
@@ -125,7 +125,7 @@ export async function survey(cli: Cli, visits: Visits, wishes: AddWishes): Promi
     : programOfHost(cluster.server.remote, cluster.server.facts.release));
   const unfit = await forHosts(cli, fresh, async (host) => {
     const { remote } = await visits.visit(host.destination);
-    const script = checkScript(installWords(host, plan.hasMesh, cluster?.join));
+    const script = checkScript(installWords(host, plan, cluster?.join));
     const { code, stderr } = await remote.run(script, { input: installerOf(program) });
     if (code !== 0)
       throw new SkepError(
@@ -170,16 +170,16 @@ async function existing(
   const ask = async (server: Visited): Promise<Existing> => {
     const [{ servers }, cells] = await Promise.all([statusOf(server.remote), cellsOf(server.remote)]);
     const voters = servers.filter(votes);
-    const own = voters.find((one) => one.server === server.facts.name) ?? voters[0];
-    if (own === undefined) throw new Error('no server leads');
+    const [join] = doorsOf([...voters.filter((one) => one.server === server.facts.name), ...voters]);
+    if (join === undefined) throw new Error('no server leads');
     const names = servers.map((one) => one.server);
     return {
       id: clusterId,
       servers: names,
       hosts: [...new Set([...names, ...cells.present, ...cells.away])],
       hasMesh: server.facts.hasMesh,
-      door: splitPort(doorOf(own))?.host ?? '',
-      join: doorOf(own),
+      door: splitPort(join)?.host ?? '',
+      join,
       server,
       key: await pinnedKeyOn(server),
     };

@@ -1,6 +1,8 @@
 /** The part of `skep host rm` that needs SSH: finds out which host a login leads to, and uninstalls Skep there. */
+import { X509Certificate } from 'node:crypto';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
+import { type Known, wrongHost } from './core/wrong-host.ts';
 import { loginsOf } from './logins.ts';
 import { openRemote, type Remote } from './ssh.ts';
 
@@ -13,7 +15,8 @@ setting() { sed -n "s/^$1:[[:space:]]*[\\"']\\{0,1\\}\\([^\\"'#[:space:]]*\\).*/
 data=$(setting dataDir)
 data=\${data:-$root/var/lib/skep}
 echo "$(setting name)"
-sed -n 's/.*"clusterId": *"\\([^"]*\\)".*/\\1/p' "$data/cluster.json" "$data/pki/host.json" 2>/dev/null | head -n 1`;
+echo "$(sed -n 's/.*"clusterId": *"\\([^"]*\\)".*/\\1/p' "$data/cluster.json" "$data/pki/host.json" 2>/dev/null | head -n 1)"
+sed -n 's/.*"cluster":{[^}]*"certificate":"\\([^"]*\\)".*/\\1/p' "$data/pki/host.json" 2>/dev/null || true`;
 
 /** The key that signs upgrades must not stay on a host that has left. */
 const uninstall = `
@@ -31,17 +34,9 @@ export interface Reached {
   readonly remote: Remote;
 }
 
-/**
- * Throws unless the login leads to a host of this cluster, and to the one that was meant.
- * @param names of the cluster's hosts
- */
-export async function reachHost(
-  cli: Cli,
-  given: string,
-  clusterId: string,
-  names: readonly string[],
-): Promise<Reached> {
-  const destination = loginsOf(cli.io, clusterId).get(given) ?? given;
+/** Throws unless the login leads to a host of this cluster, and to the one that was meant. */
+export async function reachHost(cli: Cli, given: string, known: Known): Promise<Reached> {
+  const destination = loginsOf(cli.io, known.clusterId).get(given) ?? given;
   const remote = await openRemote(cli, destination).catch((error: unknown) => {
     if (!(error instanceof SkepError) || cli.signal.aborted) throw error;
     const other = `Name another login with skep host rm USER@ADDRESS. If the host is gone for good: skep host rm NAME --no-uninstall`;
@@ -49,8 +44,9 @@ export async function reachHost(
     throw new SkepError(error.code, `ssh ${destination}: ${error.message}; nothing was changed`, { hint });
   });
   try {
-    const [name = '', cluster = ''] = (await remote.must(whoIsThis)).split('\n');
-    const wrong = wrongHost({ name, cluster }, names.includes(given) ? given : name, clusterId);
+    const [name = '', cluster = '', pem = ''] = (await remote.must(whoIsThis)).split('\n');
+    const serial = pem === '' ? undefined : new X509Certificate(pem.replaceAll('\\n', '\n')).serialNumber;
+    const wrong = wrongHost({ name, cluster, serial }, given, known);
     if (wrong === undefined) return { name, remote };
     throw new SkepError(
       'InvalidStateTransition',
@@ -63,16 +59,6 @@ export async function reachHost(
     remote.close();
     throw error;
   }
-}
-
-function wrongHost(
-  found: { name: string; cluster: string },
-  meant: string,
-  clusterId: string,
-): string | undefined {
-  if (found.name === '' || found.cluster === '') return 'a host that is in no cluster';
-  if (found.cluster !== clusterId) return `${found.name} of another cluster`;
-  return found.name === meant ? undefined : `${found.name}, and not ${meant}`;
 }
 
 export async function uninstallFrom({ name, remote }: Reached): Promise<void> {

@@ -237,7 +237,7 @@ function tellLines(cli: Cli, lines: readonly string[]): void {
 const notReady = (seen: Seen): string[] =>
   seen.instances
     .filter((lrp) => lrp.state !== 'RUNNING' || !lrp.routable || lrp.index >= seen.wanted)
-    .map(describe);
+    .map((lrp) => describe(lrp, seen.wanted));
 
 interface Progress {
   show(seen: Seen): void;

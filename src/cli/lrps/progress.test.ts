@@ -100,3 +100,8 @@ test('only what changed is told, and what went', () => {
 test('instances must stay up for half as long as they took to start, from one to five seconds', () => {
   expect([0, 1_500, 6_000, 60_000].map(steadyMs)).toEqual([1_000, 1_000, 3_000, 5_000]);
 });
+
+test('an instance that is no longer wanted is stopping, and not on its way to be ready', () => {
+  const instances = [running(0, { routable: false })];
+  expect(new ChangeTeller().lines({ wanted: 0, instances })).toEqual(['web/0 is stopping on c-1']);
+});

@@ -72,10 +72,12 @@ export function isUnplaced(lrp: ActualLrp): boolean {
 }
 
 /** One line about an instance: its state, its cell, and what it waits for. */
-export function describe(lrp: InstanceView): string {
+export function describe(lrp: InstanceView, wanted = Infinity): string {
   const name = instanceName(lrp.guid, lrp.index);
   const cell = lrp.cellId ?? 'a cell';
   if (lrp.retire !== undefined) return `${name} is stopping on ${cell}: ${escapeText(lrp.retire.reason)}`;
+  if (lrp.index >= wanted && lrp.state === 'RUNNING' && !lrp.routable)
+    return `${name} is stopping on ${cell}`;
   switch (lrp.state) {
     case 'UNCLAIMED':
       return describeUnclaimed(lrp, name);
@@ -164,7 +166,7 @@ export class ChangeTeller {
     const keys = new Set<string>();
     for (const lrp of seen.instances) {
       const key = `${lrp.index}/${lrp.presence}`;
-      const text = describe(lrp);
+      const text = describe(lrp, seen.wanted);
       keys.add(key);
       if (this.#told.get(key)?.text === text) continue;
       this.#told.set(key, { name: instanceName(lrp.guid, lrp.index), text });

@@ -3,14 +3,19 @@
 import { Command } from 'commander';
 import { noRouteNote } from '../../api/lrps/autoscale-text.ts';
 import { joinedText, unkeptText } from '../../api/volumes/kept-data.ts';
+import { lrpNameOf } from '../../model/application-names.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { maxInstances } from '../../model/instance-name.ts';
 import { tcpPortsOf } from '../../model/service.ts';
+import { applicationHere } from '../applications/here.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { listLrps } from '../lookup.ts';
+import { confirm, mayAsk } from '../prompt.ts';
 import {
   addRoutes,
   checkRoutes,
@@ -118,12 +123,25 @@ async function ensureApplication({ client, signal }: Cli, name: string): Promise
   await inFlags(client.call('upsertDomain', { params: { name }, body: { ttlSeconds: 0 } }, { signal }));
 }
 
+/** Compose's `run web migrate` would fetch an image `migrate` and run it for ever. A script keeps that meaning. */
+async function askIfService(cli: Cli, { name, image }: Input): Promise<void> {
+  const here = await applicationHere(cli);
+  if (here === undefined) return;
+  const lrps = await listLrps(cli, here).catch(() => []);
+  if (!lrps.some(({ desired }) => desired.guid === lrpNameOf(here, name))) return;
+  cli.warn(
+    `${name} is a service of ${here}. To run a command like it, once: skep task run --like ${name} -- COMMAND`,
+  );
+  if (mayAsk(cli)) await confirm(cli, `Start a new LRP ${name} from the image ${escapeText(image)} instead?`);
+}
+
 async function run(cli: Cli, input: Input): Promise<number> {
   const { client, signal } = cli;
   const { name, image, args, flags } = input;
   const { instances, everyCell, app } = flags;
   const fields = lrpFieldsOf(cli, flags, args);
   const autoscale = autoscaleOf(flags);
+  await askIfService(cli, input);
   const routes = await checkRoutes(cli, name, flags);
   const declared = tcpPortsOf(fields);
   const port =

@@ -178,14 +178,14 @@ function flagOf(field: string): string {
 }
 
 /** Waits for a call. If the server refuses a field, the error names the flag instead. */
-export async function inFlags<T>(call: Promise<T>): Promise<T> {
+export async function inFlags<T>(call: Promise<T>, flags: Readonly<Record<string, string>> = {}): Promise<T> {
   try {
     return await call;
   } catch (error) {
     if (!(error instanceof SkepError) || error.violations === undefined) throw error;
     const inFlag = error.violations.map((each) => ({
       ...each,
-      field: flagOf(each.field),
+      field: flags[each.field.replace(/\.\d+$/, '')] ?? flagOf(each.field),
     }));
     const message = violationsText(inFlag);
     throw new SkepError(error.code, message, { field: error.field, hint: error.hint, cause: error });

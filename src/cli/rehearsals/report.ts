@@ -72,6 +72,8 @@ export function progressLines(rehearsal: Rehearsal): string[] {
 
 export function reportLines(rehearsal: Rehearsal): string[] {
   const { name, services, notes, result } = rehearsal;
+  // The result quotes the log too, for those who see only that.
+  const failed = services.flatMap((one) => (one.state === 'failed' ? `${one.name}: ${one.text}` : []));
   const what = `The ${rehearsalNoun(rehearsal)} ${name}`;
   return [
     ...progressLines(rehearsal),
@@ -81,6 +83,6 @@ export function reportLines(rehearsal: Rehearsal): string[] {
     ...notes.map((note) => `Note: ${note}.`),
     result === undefined
       ? `${what} is in progress.`
-      : `${what} ${outcomeWords[result.outcome]}: ${result.text}`,
+      : `${what} ${outcomeWords[result.outcome]}: ${failed.join('; ') || result.text}`,
   ];
 }

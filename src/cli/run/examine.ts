@@ -15,7 +15,7 @@ import { tcpProblem } from '../../base/node/tcp-probe.ts';
 import { certificateFacts } from '../../base/node/x509-facts.ts';
 import { askCellDoctors } from '../../client/cell-doctors.ts';
 import { type Client, createClient } from '../../client/client.ts';
-import { loadAgentConfig } from '../../daemon/agent-config-file.ts';
+import { loadStartedConfig } from '../../daemon/agent-config-file.ts';
 import { cellOnlyField } from '../../daemon/cell-notice.ts';
 import type { AgentConfig } from '../../daemon/core/agent-config.ts';
 import { contextChecks } from '../../daemon/core/doctor-certificate.ts';
@@ -25,7 +25,7 @@ import { hostCertificates } from '../../daemon/host-certificates.ts';
 import { networkDoctor } from '../../daemon/router.ts';
 import { memberChecks, probeThisHost } from '../../daemon/server-doctor.ts';
 import { alertChecks } from '../alerts/doctor.ts';
-import { type Address, anotherServer, type Cli } from '../cli.ts';
+import { type Address, anotherServer, type Cli, defaultSocket } from '../cli.ts';
 import { isMesh, pathChecks } from '../mesh/paths.ts';
 
 export interface CheckGroup {
@@ -47,8 +47,9 @@ const doctorDeadlineMs = 20_000;
 const statusDeadlineMs = 5_000;
 
 /** @param configPath settings of this host's agent; undefined: the usual file */
-export async function examine(cli: Cli, configPath: string | undefined): Promise<Examination> {
+export async function examine(given: Cli, configPath: string | undefined): Promise<Examination> {
   const { config, problem } = configOf(configPath);
+  const cli = toOwnAgent(given, config);
   const { status, cells, offsetMs, errorMs, failure, isCellOnly } = await askCluster(cli);
   const groups: CheckGroup[] = [];
   const offsets: { server: string; offsetMs: number; errorMs: number }[] = [];
@@ -93,10 +94,24 @@ export async function examine(cli: Cli, configPath: string | undefined): Promise
 
 function configOf(path: string | undefined): { config?: AgentConfig; problem: string } {
   try {
-    return { config: loadAgentConfig(path, {}), problem: '' };
+    return { config: loadStartedConfig(path), problem: '' };
   } catch (error) {
     return { problem: messageOf(error) };
   }
+}
+
+/** An agent that is not root has its socket elsewhere. A server or a context that the user names comes first. */
+function toOwnAgent(cli: Cli, config: AgentConfig | undefined): Cli {
+  const { flags, context, io } = cli;
+  const isNamed = Boolean(flags.server ?? context ?? io.env['SKEP_SERVER']);
+  if (isNamed || config === undefined || config.socket === defaultSocket || !io.exists(config.socket))
+    return cli;
+  const address = { socketPath: config.socket };
+  return {
+    ...cli,
+    address,
+    client: createClient({ ...address, dial: io.dial, clock: io.clock, prove: io.prove }),
+  };
 }
 
 /** The certificate of this command; none on the local socket. */

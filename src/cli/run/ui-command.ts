@@ -84,6 +84,7 @@ async function open(cli: Cli, flags: Flags): Promise<number> {
 
 async function plain(cli: Cli, { plain: view, watch }: Flags): Promise<number> {
   const { parse, stringify } = await import('../yaml.ts');
+  (await import('./ui-access.ts')).refuseLimited(cli.context);
   const { runPlain } = await import('./ui-plain.ts');
   return await runPlain({
     cli,

@@ -51,7 +51,7 @@ export const programs =
     const own = Object.entries(io.env).filter((pair): pair is [string, string] => pair[1] !== undefined);
     const command = {
       file: process.execPath,
-      args: [...process.execArgv, process.argv[1] ?? '', ...args],
+      args: [...process.execArgv, '--', process.argv[1] ?? '', ...args],
       env: { ...Object.fromEntries(own), ...env, TERM: 'xterm-256color' },
       folder: process.cwd(),
     };

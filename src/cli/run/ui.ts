@@ -25,6 +25,7 @@ import { escapeText } from '../core/escape.ts';
 import { loadContext } from '../load-context.ts';
 import { serverPass } from '../server-pass.ts';
 import { holdWarnings } from './held-warnings.ts';
+import { refuseLimited } from './ui-access.ts';
 import { UiClients } from './ui-clients.ts';
 import { clusterEnv, programs, shellLanguage } from './ui-shell.ts';
 
@@ -43,6 +44,7 @@ export interface UiOptions {
 export async function runUi(options: UiOptions): Promise<number> {
   const { cli, files, keymap, yaml } = options;
   const { io } = cli;
+  refuseLimited(cli.context);
   const kept = await files.load();
   const terminal = openOperatorTerminal({ clock: io.clock, env: io.env });
   const { theme = 'dark', times = 'age', wide = false, ...more } = kept.settings;
@@ -113,6 +115,7 @@ function otherContexts(cli: Cli, clients: UiClients, began: ClusterPlace): TuiOp
     open(name) {
       if (name === began.context) return began;
       const named = loadContext(contexts, name);
+      refuseLimited(named);
       const tls = tlsOf(named.context);
       return {
         context: name,

@@ -4,6 +4,8 @@ import { Command } from 'commander';
 import { type RouteOutput } from '../../api/endpoints.ts';
 import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { neverRan } from '../../model/crash-cause.ts';
+import { lastCrash } from '../../model/old-reason.ts';
 import type { Task } from '../../model/task.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -246,9 +248,9 @@ export async function awaitTask(
   }
 }
 
-/** A task without its image gets a cell, but no container and no log. */
-const hasRun = ({ cellId, crashCause }: Task): boolean =>
-  cellId !== undefined && crashCause?.code.startsWith('image-') !== true;
+/** A task whose container never starts gets a cell, but no log. */
+const hasRun = ({ cellId, exitCode, crashCause, failureReason: crashReason }: Task): boolean =>
+  cellId !== undefined && (exitCode !== undefined || !neverRan(lastCrash({ crashCause, crashReason })));
 
 /** On a terminal, the next prompt must begin on a new line. */
 function printResult({ io: { stdout } }: Cli, result: string): void {

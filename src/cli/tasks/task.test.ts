@@ -7,6 +7,7 @@ import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { taskKey } from '../../store/core/keys.ts';
+import { isNews } from './watch.ts';
 
 const scene = cliScene();
 const { start, skep } = scene;
@@ -34,6 +35,21 @@ describe('tasks', () => {
     expect(await run.code).toBe(3);
     expect(run.out.text).toBe('r\n');
     expect(run.err.text).toMatch(/t1 failed: Exited with status 3/);
+  });
+
+  test('run asks for no output of a container that never ran', async () => {
+    const run = start(['task', 'run', 't1', 'busybox']);
+    await until(() => expect(scene.api.replica.state.tasks.size).toBe(1));
+    const failure = { failed: true, failureReason: 'failed to run container: no cgroup' };
+    await scene.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1', ...failure }));
+    expect([await run.code, scene.api.opened]).toEqual([1, []]);
+    expect(run.err.text).toMatch(/t1 failed: failed to run container: no cgroup\n$/);
+  });
+
+  test('the end of a step is no news', () => {
+    const running = 't1 is running on c-1';
+    const step = `${running}: set-up step (run make)`;
+    expect([isNews(step, running), isNews(running, step), isNews(step, step)]).toEqual([true, false, false]);
   });
 
   test('run can replace the program of the image', async () => {

@@ -24,6 +24,10 @@ export interface WatchOptions {
   onRunning?(): void;
 }
 
+/** A step also ends when it fails. "is running" would then stand between its error and the end of the task. */
+export const isNews = (line: string, before: string): boolean =>
+  line !== before && !before.startsWith(`${line}: `);
+
 export async function watchTask(
   cli: Cli,
   guid: string,
@@ -49,7 +53,7 @@ export async function watchTask(
       ? `${guid} waits: ${escapeText(taskReason(task))}`
       : escapeText(retried ?? state);
     const text = task.pulling === undefined ? waiting : pullLine(guid, task.cellId ?? '', task.pulling);
-    if (text !== told) cli.note(text);
+    if (isNews(text, told)) cli.note(text);
     told = text;
   };
   const look = (task: TaskView): void => {

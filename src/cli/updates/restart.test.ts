@@ -63,6 +63,14 @@ test.each([
   expect(run.err.text).toContain('web: 0 of 2 instances replaced; the others stay as they are');
 });
 
+test('a restart of a stopped LRP says how to start it', async () => {
+  await scene.seedLrp('web', 0);
+  const run = scene.start(['restart', 'web']);
+  await end(await begun(), 0, 0);
+  expect(await run.code).toBe(0);
+  expect(run.err.text).toContain('skep start web');
+});
+
 test('Ctrl-C ends only the command, which says how to end the restart', async () => {
   await scene.seedLrp('web', 2);
   const run = scene.start(['restart', 'web']);

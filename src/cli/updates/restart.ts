@@ -196,6 +196,7 @@ async function tellEnd(cli: Cli, guid: string, ended: Rollout): Promise<number> 
   const { done, of, skipped, problem } = ended;
   if (isData(cli)) await printData(cli, resultOf(guid, ended));
   if (problem === undefined) {
+    if (of === 0) cli.note(`${guid} has no instance to restart. If it is stopped: skep start ${guid}`);
     if (skipped > 0) cli.note(`${plural(skipped, 'instance')} of ${guid} had no container to restart`);
     if (!isData(cli)) cli.print(`${guid}: ${done} of ${of} replaced`);
     return exitCodes.done;

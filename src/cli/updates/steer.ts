@@ -4,6 +4,7 @@ import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
 import { watchUpdate } from './watch.ts';
@@ -59,7 +60,8 @@ export async function steer(
   if (order === 'watch') return await join(cli, guid);
   requireWholeName(name, guid);
   const { client, signal } = cli;
-  const { rollout } = await client.call('steerUpdate', { params: { guid, order } }, { signal });
+  const { rollout, notes = [] } = await client.call('steerUpdate', { params: { guid, order } }, { signal });
+  for (const note of notes) cli.warn(escapeText(note));
   if (order !== 'pause' && flags.detach !== true) {
     return await watchUpdate(cli, guid, { id: rollout.id, wasAborted: order === 'abort' });
   }

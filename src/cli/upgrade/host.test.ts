@@ -9,7 +9,7 @@ import type { Cli } from '../cli.ts';
 import { upgradeHost } from './host.ts';
 
 /** The agent ends at the order. After its restart it reports success. */
-function scene() {
+function scene(report = { code: 0, lines: [] as string[] }) {
   const clock = virtualClock();
   const interrupt = new AbortController();
   const host = { bootId: 'old', version: '0.2.0', engine: { ok: true, reason: 'it hangs' } };
@@ -25,7 +25,7 @@ function scene() {
     async openStream() {
       const { left: near, right: far } = socketPair();
       if (host.bootId === 'old') far.close(1001, 'the agent ends');
-      else await sendData(far, { code: 0, lines: [] });
+      else await sendData(far, report);
       return near;
     },
   };
@@ -64,6 +64,14 @@ test.each([
   Object.assign(s.host, change);
   await s.clock.advance(181_000);
   expect(await s.end).toMatchObject({ code: 'Timeout', message });
+});
+
+test('a failure names its reason, however long the log after it is', async () => {
+  const s = scene({ code: 9, lines: ['install.sh: no leader', ...Array.from({ length: 20 }, () => 'log')] });
+  await s.clock.advance(1_000);
+  s.host.bootId = 'new';
+  await s.clock.advance(1_000);
+  expect(await s.end).toMatchObject({ message: expect.stringContaining('install.sh: no leader') });
 });
 
 test('after Ctrl-C it says that the host continues, and how to watch it', async () => {

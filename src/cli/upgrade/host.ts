@@ -193,7 +193,9 @@ function unwell(reason: string): SkepError {
 }
 
 function failed({ code, lines }: UpgradeReport, name: string): SkepError {
-  const said = lines.slice(-shownLines).map((line) => `\n    ${escapeText(line)}`);
+  // The reason comes before the log that install.sh quotes.
+  const reason = lines.slice(0, -shownLines).filter((line) => line.startsWith('install.sh: '));
+  const said = [...reason, ...lines.slice(-shownLines)].map((line) => `\n    ${escapeText(line)}`);
   const message = `install.sh on ${name} exited with status ${code}:${said.join('')}`;
   return new SkepError('InvalidStateTransition', message, {
     hint: `the host uses its previous release again; fix the cause, then run this command again`,

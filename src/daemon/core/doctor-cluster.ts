@@ -118,8 +118,11 @@ function offsets({ offsetsMs }: ClusterFacts): Check[] {
 }
 
 function versions({ servers, cells }: ClusterFacts): Check {
+  const onlyCells = cells.filter(
+    ({ cellId, version }) => !servers.some((one) => one.server === cellId && one.version === version),
+  );
   // A host that has not finished its join has told no version.
-  const all = [...servers, ...cells].flatMap(({ version }) => (version === '' ? [] : version));
+  const all = [...servers, ...onlyCells].flatMap(({ version }) => (version === '' ? [] : version));
   const counts = new Map<string, number>();
   for (const version of all) counts.set(version, (counts.get(version) ?? 0) + 1);
   const value = [...counts].map(([version, count]) => `${version} on ${count}`).join(', ') || 'unknown';

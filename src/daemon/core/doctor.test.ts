@@ -157,3 +157,7 @@ test('ports: one line when all answer, one for each that does not, with its port
   expect(bad).toMatchObject({ verdict: 'bad', value: 'b api at 10.0.0.2:7400: nobody listens there' });
   expect(bad?.remedy).toContain('nc -vz 10.0.0.2 7400');
 });
+
+test('a server that is a cell too counts as one host', () => {
+  expect(clusterChecks(well).find(({ id }) => id === 'versions')?.value).toBe('1.0.0 on 3');
+});

@@ -10,7 +10,7 @@ import { spanOf } from '../../base/core/words.ts';
 import type { ApplicationVolume } from '../../model/application.ts';
 import { emptyDigest } from '../../model/application.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
-import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { newVolume, type Volume } from '../../model/volume.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
@@ -28,7 +28,7 @@ export type VolumeChange = ApplicationPlan['volumes'][number];
 export const volumesIn = ({ volumes }: ClusterState, domain: string): Volume[] =>
   [...volumes.all.values()].flatMap(({ value }) => (value.domain === domain ? [value] : []));
 
-const mountedBy = (lrps: readonly (DesiredLrp | undefined)[]): Set<string> =>
+const mountedBy = (lrps: readonly (DesiredLrpSpec | undefined)[]): Set<string> =>
   new Set(lrps.flatMap((lrp) => (lrp === undefined ? [] : volumeMounts(lrp).map(({ volume }) => volume))));
 
 export const isForEach = ({ services, volumes }: Revision, name: string): boolean =>
@@ -85,7 +85,12 @@ export function compareVolumes(
       return [{ name, action: 'outdated', folder: fill.folder, differences }];
     return differences.length === 0 ? [] : [{ name, action: 'update', differences }];
   });
-  const left = [...had].filter((name) => !wanted.has(name));
+  // Nothing runs after `skep down`, but the data of the last revision is still there.
+  const lastRan = application?.apply.kind === 'down' ? (current?.services ?? []) : [];
+  const stored = [...mountedBy(lastRan.map(({ lrp }) => lrp))].filter(
+    (name) => current !== undefined && recordsOf(state, current, name).length > 0,
+  );
+  const left = [...new Set([...had, ...stored])].filter((name) => !wanted.has(name));
   return [...changes, ...left.map((name): VolumeChange => ({ name, action: 'leave', differences: [] }))];
 }
 

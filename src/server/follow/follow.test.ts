@@ -1,10 +1,7 @@
 /** The real handlers, loop, applier and brain on a virtual clock. */
 import { expect, test } from 'vitest';
-import {
-  ApplicationWorld,
-  buildService,
-  buildShop,
-} from '../../../test/kit/applications/application-world.ts';
+import { buildService, buildShop } from '../../../test/kit/applications/application-world.ts';
+import { begin, params, shop, url } from '../../../test/kit/applications/follow-scene.ts';
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import type { Caller } from '../../api/access.ts';
 import { commitCell } from '../../api/follow/follow-text.ts';
@@ -14,54 +11,6 @@ import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { keyOf, volumeKey } from '../../store/core/keys.ts';
 import { rehearsalsOf } from '../rehearsals/records.ts';
-import { followProblems } from './core/problems.ts';
-
-const params = { name: 'shop' };
-const url = 'https://git.test/shop';
-const shop = (tag: number, ...more: string[]) =>
-  buildShop([buildService('web', { image: `web:${tag}` }), ...more.map((name) => buildService(name))]);
-
-async function begin(first = shop(1), rehearse = false) {
-  const world = await ApplicationWorld.begin();
-  await world.call('changeGrants', { params, body: { add: { images: ['*'] } } });
-  const record = () => world.state.follows.get('shop')?.value;
-  const scene = {
-    world,
-    view: async (caller?: Caller) =>
-      (await world.call('listFollows', {}, caller)).rows.find(({ name }) => name === 'shop'),
-    history: () => world.state.applications.get('shop')?.value.history ?? [],
-    problems: () => followProblems(world.state, world.server.clock.now()).map(({ code }) => code),
-    async settled() {
-      const newest = world.git.commits.at(-1)?.commit;
-      await world.until(
-        () =>
-          record()?.head?.commit === newest &&
-          !record()?.isDue &&
-          !/applying|rehearsing/.test(record()?.head?.state ?? ''),
-      );
-      return record()?.head;
-    },
-    push(...commit: Parameters<typeof world.git.push>) {
-      world.git.push(...commit);
-      return scene.settled();
-    },
-    async steer(order: 'sync' | 'resume') {
-      await world.call('steerFollow', { params, body: { order } });
-      return await scene.settled();
-    },
-    async approve() {
-      const { commit, plan } = await world.call('planFollow', { params });
-      await world.call('approveFollow', { params, body: { commit, basis: plan.basis } });
-    },
-  };
-  world.git.push(first, 'Open the shop');
-  await world.call('setFollow', {
-    params,
-    body: { url, everyMs: 5_000, rehearse, token: { user: 'git', value: 'hunter2' } },
-  });
-  expect(await scene.settled()).toMatchObject({ state: 'applied' });
-  return scene;
-}
 
 test('applies each commit, names it in the history, and writes nothing while nothing is pushed', async () => {
   const { world, push, history, view } = await begin();

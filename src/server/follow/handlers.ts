@@ -8,6 +8,7 @@ import { capabilities } from '../../model/capabilities.ts';
 import { type Follow, followsMax, shortCommit } from '../../model/follow.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import { refuseWithoutAddresses } from '../rehearsals/plan.ts';
 import { readCertificates } from '../routes/https/chain.ts';
 import { sealedPut } from '../routes/https/sealed.ts';
 import { latestState, nounOf, put, write } from '../write.ts';
@@ -82,6 +83,7 @@ const setFollow: Handler<'setFollow'> = async (context, input, call) => {
   parseGitUrl(settings.url);
   const state = await latestState(context, call.signal);
   refuseOlderHosts(state, capabilities.follows);
+  if (settings.rehearse) refuseWithoutAddresses(state);
   const before = state.follows.get(name)?.value;
   const same = before && isSameServer(before.url, settings.url) ? before : undefined;
   const { shown, sealed } = await accessOf(context, input, same, call.signal);

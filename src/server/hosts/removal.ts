@@ -17,6 +17,7 @@ import type { ApiContext, Call, Handler } from '../context.ts';
 import { removableServer } from '../quorum/servers.ts';
 import { refuseLastHolder } from '../secrets/keyring.ts';
 import { leavingNotes } from '../volumes/image-data.ts';
+import { everyCellUser } from '../volumes/targets.ts';
 import { edgeRisks } from './core/survival.ts';
 import { clientWaits, edgeFactsOf, heldOn, upkeepState, workWaits } from './on-host.ts';
 import { imagesOnlyOn } from './only-images.ts';
@@ -42,6 +43,7 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
   );
   const records = held.map(({ record }) => record);
   const edge = edgeOf(state, id);
+  const bound = boundVolumes(state, id);
   return {
     host: id,
     cell,
@@ -51,6 +53,7 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
       ...(isServer && query.force ? await keyObstacles(context, id, call) : []),
       ...(isServer ? await serverObstacles(context, id, query.force, call) : []),
       ...volumeObstacles(state, id, volumes),
+      ...(query.force ? [] : bound.map(({ obstacle }) => obstacle)),
       ...stuck.map(({ record, staysFor }) => ({
         text: `${instanceName(record.guid, record.index)} finds no other place (${staysFor})`,
         hint: `make room on another host, or stop it: skep stop ${record.guid}`,
@@ -62,7 +65,12 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
     tasks: state.tasksByCell.get(id)?.size ?? 0,
     volumes,
     edgeHosts: edge.hosts,
-    notes: [...leavingNotes(state, records), ...edge.notes, ...copyNotes(state, id)],
+    notes: [
+      ...leavingNotes(state, records),
+      ...(query.force ? bound.map(({ note }) => note) : []),
+      ...edge.notes,
+      ...copyNotes(state, id),
+    ],
   };
 };
 
@@ -106,7 +114,8 @@ function volumeMoves(state: ClusterState, host: CellId, plan: Plan | undefined):
 
 function volumeObstacles(state: ClusterState, host: CellId, moves: RemovalPlan['volumes']): Obstacle[] {
   const staying = homedOn(state, host).filter(
-    (one) => !moves.some(({ volume }) => volume === volumeText(one)),
+    (one) =>
+      everyCellUser(state, one) === undefined && !moves.some(({ volume }) => volume === volumeText(one)),
   );
   return staying.map((volume) => {
     const name = volumeText(volume);
@@ -121,6 +130,19 @@ function volumeObstacles(state: ClusterState, host: CellId, moves: RemovalPlan['
           text: `${text}, and is away`,
           hint: `start ${host}, or see what else you can do: skep volume show ${name}`,
         };
+  });
+}
+
+/** Such a volume can neither move nor be removed while its cell is there, so only the operator can give it up. */
+function boundVolumes(state: ClusterState, host: CellId): { obstacle: Obstacle; note: string }[] {
+  return homedOn(state, host).flatMap((volume) => {
+    const [name, user] = [volumeText(volume), everyCellUser(state, volume)];
+    if (user === undefined) return [];
+    const obstacle = {
+      text: `it has the only copy of volume ${name}, which cannot move because ${user} runs on every cell`,
+      hint: `to keep its data elsewhere: skep volume backup ${name}. To leave it on the host, add --force`,
+    };
+    return { obstacle, note: `volume ${name} stays on the host, where the cluster cannot reach it` };
   });
 }
 

@@ -14,7 +14,7 @@ import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { eventually } from '../../../test/kit/e2e-cluster.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
-import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
+import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { cellWords, wordsOf } from '../../model/capabilities.ts';
@@ -68,9 +68,13 @@ const step = (name: 'begin' | 'continue' | 'reboot', id = 'a', anyway = false) =
     { signal: server.signal },
   );
 const drain = () => server.replica.state.cellSpecs.get(params.id)?.value.drain;
-const removal = async () =>
+const removal = async (force = false) =>
   (
-    await server.client.call('planHostRemoval', { params, query: {} }, { signal: server.signal })
+    await server.client.call(
+      'planHostRemoval',
+      { params, query: { force: String(force) } },
+      { signal: server.signal },
+    )
   ).obstacles.map(({ text }) => text);
 
 test('a reboot drains, stands in the status and once in the audit, and never hits the next boot', async () => {
@@ -161,4 +165,13 @@ test('a host stays while it has the only copy of an image that a stopped LRP nee
 test('a host stays while it is the home of a volume that no other cell takes', async () => {
   await seed({ raw: volumeTexts(buildVolume('data', 'a')), specs: [buildDrained('b')] });
   expect(await removal()).toEqual([expect.stringContaining('the only copy of volume data')]);
+});
+
+test('the volume of an LRP on every cell stays behind only with --force', async () => {
+  const desired = [
+    buildDesired({ everyCell: true, cells: [params.id], mounts: [mountOf('data', { each: true })] }),
+  ];
+  await seed({ desired, raw: volumeTexts(buildVolume('data.a', 'a')) });
+  expect(await removal()).toEqual([expect.stringContaining('cannot move because web runs on every cell')]);
+  expect(await removal(true)).toEqual([]);
 });

@@ -9,6 +9,7 @@ import { keyOf } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { currentState, type Handler } from '../context.ts';
 import { journal, nounOf, put, write } from '../write.ts';
+import { refuseUnknownRights } from './core/rights.ts';
 
 const listsOf = (record: GrantLists | undefined): GrantLists =>
   grantListsSchema.parse(Object.fromEntries(grantKinds.map((kind) => [kind, record?.[kind]])));
@@ -25,6 +26,7 @@ const changeGrants: Handler<'changeGrants'> = async (
   { params: { name }, body: { add, remove } },
   call,
 ) => {
+  refuseUnknownRights(add.rights);
   refuseOlderHosts(await currentState(context, call.signal), capabilities.applicationUsers);
   const key = keyOf('grants', { application: name });
   const { result } = await write(context, call, [key], ([record]) => {

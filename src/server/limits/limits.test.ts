@@ -12,7 +12,7 @@ import { seededRng } from '../../base/core/rng.ts';
 import { keyTable } from '../../compose/translate/keys.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
-import { presenceKey } from '../../store/core/keys.ts';
+import { keyOf, presenceKey } from '../../store/core/keys.ts';
 
 let world: Neighbours;
 beforeAll(async () => {
@@ -73,6 +73,10 @@ describe('the lists', () => {
     expect((await world.ask('ci', name, {})).text).toContain('shop');
   });
 
+  it('shows which of its services use a secret', async () => {
+    expect((await world.ask('ci', 'listSecrets', {})).text).toContain('"shop_web"');
+  });
+
   it('shows the values of variables to the operator, and not to the viewer', async () => {
     expect((await world.ask('ci', 'listLrps', {})).text).toContain('own-value');
     expect((await world.ask('eye', 'listLrps', {})).text).not.toContain('own-value');
@@ -130,6 +134,8 @@ describe('every key of a Compose file', () => {
     for (const [name, more] of [
       ['planApplication', {}],
       ['applyApplication', { basis: '' }],
+      ['planRehearsal', {}],
+      ['startRehearsal', {}],
     ] as const) {
       const { text } = await world.ask('ci', name, { params: { name: 'shop' }, body: { spec, ...more } });
       expect(text).toContain(says);
@@ -158,6 +164,21 @@ describe('grants', () => {
     expect((await back()).code).toBe('Unauthorized');
   });
 
+  it.each(['nonsense', 'capability', 'capability=net_admin', 'network=bridge', 'tag=', 'x*'])(
+    'refuse the right %s, which nothing asks for',
+    (right) => expect(grant({ add: { rights: [right] } })).rejects.toThrow(`there is no right ${right}`),
+  );
+
+  it('take each right that a refusal names, and patterns', async () => {
+    const named = attempts.flatMap(
+      ({ says }) => /^(?:the right )?([a-z-]+=\S+|privileged|gpu)$/.exec(says)?.[1] ?? [],
+    );
+    expect(named.length).toBeGreaterThan(5);
+    const rights = [...new Set([...named, '*', 'cap*', 'capability=NET_*', 'seccomp=unconfined'])];
+    await grant({ add: { rights } });
+    await grant({ remove: { rights } });
+  });
+
   it('give no port that somebody has, and the refusal does not say who', async () => {
     await grant({ add: { ports: ['5432'] } });
     await expect(world.up('ci', file('ports: ["5432:80"]'))).rejects.toThrow(
@@ -182,6 +203,33 @@ describe('rehearsals', () => {
   // A copy needs a place.
   beforeAll(() => world.put(presenceKey('a' as CellId), encode('presence', knowingCell('a'))));
 
+  const start = (user: 'root' | 'ci' | 'eye', name: string) => {
+    const { spec } = translated('services: {try: {image: "app:1", network_mode: none}}', {
+      folderName: name,
+    });
+    return world.ask(user, 'startRehearsal', { params: { name }, body: { spec } });
+  };
+
+  it('are open to the operator of that application, who sees and ends no other', async () => {
+    const [own, other] = [await start('ci', 'shop'), await start('root', 'zebra')];
+    expect([own.code, other.code], own.text + other.text).toEqual(['ok', 'ok']);
+    const [ownId, otherId] = [own, other].map(({ text }) => JSON.parse(text).name);
+    expect((await start('eye', 'shop')).code).toBe('Unauthorized');
+    expect((await start('ci', 'zebra')).code).toBe('Unauthorized');
+    for (const list of ['listRehearsals', 'listEvents'] as const) {
+      const { text } = await world.ask('ci', list, {});
+      expect(text).toContain(ownId);
+      expect(world.leaks(text, '')).toEqual([]);
+    }
+    for (const route of ['getRehearsal', 'endRehearsal'] as const) {
+      const codeOf = async (name: string, id: string) =>
+        (await world.ask('ci', route, { params: { name, id } })).code;
+      expect(await codeOf('zebra', otherId)).toBe('Unauthorized');
+      expect(await codeOf('shop', otherId)).toBe('ResourceNotFound');
+      expect(await codeOf('shop', ownId)).toBe('ok');
+    }
+  });
+
   const withKey = (name: string) =>
     translated(
       'services: {try: {image: "app:1", network_mode: none, secrets: [key]}}\nsecrets: {key: {environment: KEY}}',
@@ -195,6 +243,16 @@ describe('rehearsals', () => {
     expect(world.leaks((await world.ask('ci', 'listSecrets', {})).text, '')).toEqual([]);
     const taking = `services: {web: {image: "app:1", secrets: [a]}}\nsecrets: {a: {external: true, name: ${secrets[0].name}}}`;
     await expect(world.up('ci', taking)).rejects.toThrow('no grant for the secret');
+  });
+
+  it('take a new password of its own, and let it end no drill', async () => {
+    const params = { name: 'shop' };
+    const begun = await world.must('ci', 'startRehearsal', { params, body: { spec: withKey('shop') } });
+    expect(begun).toMatchObject({ phase: 'copying', secrets: [{ name: `${begun.name}_0` }] });
+    await world.put(keyOf('rehearsal', begun), JSON.stringify({ ...begun, purpose: 'drill' }));
+    const end = (user: 'ci' | 'root') =>
+      world.ask(user, 'endRehearsal', { params: { ...params, id: begun.name } });
+    expect([(await end('ci')).code, (await end('root')).code]).toEqual(['Unauthorized', 'ok']);
   });
 });
 

@@ -68,6 +68,7 @@ function narrowState(state: ClusterState, application: string): ClusterState {
     applications: only(state.applications, isNamed),
     follows: only(state.follows, isNamed),
     grants: only(state.grants, isNamed),
+    rehearsals: only(state.rehearsals, ({ value }) => value.application === application),
     desired,
     definitions: only(state.definitions, ofLrp),
     actual: only(state.actual, ofLrp),
@@ -79,6 +80,7 @@ function narrowState(state: ClusterState, application: string): ClusterState {
       state.secrets,
       ({ value }) => isOwnSecret(value) || isGranted(grants, { kind: 'secrets', name: value.name }),
     ),
+    secretLrps: new Set([...state.secretLrps].filter((guid) => desired.has(guid))),
     tasks,
     volumes: withParts(state.volumes, {
       all: volumes,

@@ -4,7 +4,7 @@ import type { FoundProblem } from '../../api/status/problem.ts';
 import type { MeshLinks } from '../../model/quorum.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
-import { pathProblems } from './core/path-problems.ts';
+import { pathProblems, type Unreached, withoutCutOffAskers } from './core/path-problems.ts';
 import { pathSteps } from './core/path-steps.ts';
 import { PathMap } from './core/paths.ts';
 
@@ -16,6 +16,12 @@ const mapOf = (state: ClusterState, mesh: Mesh): PathMap =>
 
 export const meshProblems = (state: ClusterState, mesh: Mesh): FoundProblem[] =>
   pathProblems(mapOf(state, mesh), new Set(state.servers.keys()));
+
+export const trulyUnreached = (
+  state: ClusterState,
+  mesh: Mesh,
+  unreached: Unreached = new Map(),
+): Unreached => (unreached.size === 0 ? unreached : withoutCutOffAskers(mapOf(state, mesh), unreached));
 
 /** From hosts that are present. A lost one begins no connections. */
 export function meshSteps(

@@ -1,6 +1,8 @@
 /** Plans, begins, lists and ends rehearsals and drills. rehearsals/loop.ts does the work. */
 
+import { closedTo } from '../../api/access.ts';
 import { nextRun } from '../../api/schedules/calendar.ts';
+import { personOf } from '../../api/status/event-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
@@ -54,11 +56,13 @@ const endRehearsal: Handler<'endRehearsal'> = async (context, { params }, call) 
   // The leader may begin the next phase meanwhile, but there are only so many.
   for (;;) {
     const rehearsal = existing(await latestState(context, call.signal), params);
+    // A drill that is cancelled would hide a damaged backup.
+    if (rehearsal.purpose === 'drill' && call.caller?.application !== undefined) throw closedTo(call.caller);
     if (rehearsal.phase === 'removing' || rehearsal.phase === 'over') return rehearsal;
     try {
       return await conclude(context, call, rehearsal, {
         outcome: 'cancelled',
-        text: `${call.actor} ended it`,
+        text: `${personOf(call.actor)} ended it`,
       });
     } catch (error) {
       if (call.signal.aborted || !(error instanceof SkepError) || error.code !== 'Cancelled') throw error;

@@ -51,10 +51,8 @@ export function refuseMore(state: ClusterState, application: string): void {
     throw new SkepError('Busy', `the cluster has ${open.length} rehearsals already`, { hint });
 }
 
-function refuseCluster(state: ClusterState, { revision }: Draft): void {
-  const cells = [...state.cells.values()];
-  const hasNetwork = revision.services.some(({ lrp }) => lrp.networkMode !== 'none');
-  if (!hasNetwork || cells.some(({ value }) => cellKnows(value, capabilities.services))) return;
+export function refuseWithoutAddresses({ cells }: ClusterState): void {
+  if ([...cells.values()].some(({ value }) => cellKnows(value, capabilities.services))) return;
   throw new SkepError(
     'InvalidStateTransition',
     'no host has service addresses, so Skep cannot keep a copy away from the real services',
@@ -80,7 +78,8 @@ export async function planFor(
       'InvalidRequest',
       `no service of ${application} would run, so there is nothing to try`,
     );
-  refuseCluster(replica.state, draft);
+  if (draft.revision.services.some(({ lrp }) => lrp.networkMode !== 'none'))
+    refuseWithoutAddresses(replica.state);
   const real = [...new Set([...draft.volumes.values()].flatMap((one) => one ?? []))];
   const byCell = Map.groupBy(real, (one) => homeWithData(replica.state, one));
   const measured = await Promise.all(

@@ -2,32 +2,47 @@
 
 import type { FoundProblem } from '../../api/status/problem.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
+import { Counts } from '../../store/core/counts.ts';
 import { parseKey } from '../../store/core/keys.ts';
 import type { LrpGroup } from '../../store/core/lrp-watch.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { applicationsOf } from '../alerts/incidents/subjects.ts';
 import { withParts } from '../applications/refusals.ts';
 
+const copiesIn = ({ rehearsals, desired }: ClusterState): Set<ProcessGuid> =>
+  new Set(
+    [...rehearsals.values()].flatMap(({ value }) =>
+      value.services.flatMap(({ guid }) => (desired.get(guid)?.value.rehearsal ? guid : [])),
+    ),
+  );
+
 /** @param find gets a state whose counts leave the copies out */
 export function withoutCopies(
   state: ClusterState,
   find: (state: ClusterState) => FoundProblem[],
 ): FoundProblem[] {
-  const all = [...state.rehearsals.values()].map(({ value }) => value);
-  const copies = new Set(
-    all.flatMap(({ services }) =>
-      services.flatMap(({ guid }) => (state.desired.get(guid)?.value.rehearsal ? guid : [])),
-    ),
+  const open = [...state.rehearsals.values()].flatMap(({ value }) =>
+    value.phase === 'over' ? [] : value.name,
   );
-  const domains = new Set(all.flatMap(({ name, phase }) => (phase === 'over' ? [] : name)));
-  if (copies.size + domains.size === 0) return find(state);
-  return find(uncounted(state, copies)).filter(
-    (one) => !applicationsOf(state, one).some((name) => domains.has(name)),
-  );
+  const found = find(uncounted(state));
+  if (open.length === 0) return found;
+  return found.filter((one) => !applicationsOf(state, one).some((name) => open.includes(name)));
 }
 
-function uncounted(state: ClusterState, copies: ReadonlySet<ProcessGuid>): ClusterState {
-  const { lrpWatch, counts, actual } = state;
+/** How many LRPs there are beside the copies. */
+export const realLrpCount = (state: ClusterState): number => state.desired.size - copiesIn(state).size;
+
+/** The state with counts that leave the copies out. Their records stay. */
+export function uncounted(state: ClusterState): ClusterState {
+  const copies = copiesIn(state);
+  if (copies.size === 0) return state;
+  const { lrpWatch, counts, desired, actual } = state;
+  const ofCopies = new Counts();
+  for (const guid of copies) {
+    ofCopies.desired(undefined, desired.get(guid)?.value);
+    for (const { ordinary } of actual.get(guid)?.values() ?? [])
+      if (ordinary) ofCopies.actual(ordinary.key, 'ordinary', undefined, ordinary.value);
+  }
   const real = (group: LrpGroup): LrpGroup => {
     const all = [...group.all].filter((guid) => !copies.has(guid));
     return { all, count: all.length };
@@ -39,20 +54,26 @@ function uncounted(state: ClusterState, copies: ReadonlySet<ProcessGuid>): Clust
         return parsed?.kind !== 'actual' || !copies.has(parsed.guid);
       }),
     );
-  const crashed = [...copies]
-    .flatMap((guid) => [...(actual.get(guid)?.values() ?? [])])
-    .filter(({ ordinary }) => ordinary?.value.state === 'CRASHED');
   return withParts(state, {
     lrpWatch: withParts(lrpWatch, {
       at(now) {
         const { down, shaken, starting } = lrpWatch.at(now);
-        return { down: real(down), shaken: real(shaken), starting };
+        const late = new Set([...down.all, ...shaken.all]);
+        const onTheirWay = [...copies].filter(
+          (guid) => lrpWatch.startingSince(guid) !== undefined && !late.has(guid),
+        );
+        return { down: real(down), shaken: real(shaken), starting: starting - onTheirWay.length };
       },
     }),
     counts: withParts(counts, {
-      crashed: counts.crashed - crashed.length,
+      lrpsWanted: counts.lrpsWanted - ofCopies.lrpsWanted,
+      instancesDesired: counts.instancesDesired - ofCopies.instancesDesired,
+      instancesRunning: counts.instancesRunning - ofCopies.instancesRunning,
+      completed: counts.completed - ofCopies.completed,
+      crashed: counts.crashed - ofCopies.crashed,
       unplaced: realKeys(counts.unplaced),
       stuck: realKeys(counts.stuck),
+      withImageData: realKeys(counts.withImageData),
     }),
   });
 }

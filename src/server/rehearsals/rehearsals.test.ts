@@ -59,6 +59,27 @@ test('a migration that fails ends it, and what depends on it never starts', asyn
   });
 });
 
+test('a service does not repeat its log in its reason, and the result has it', async () => {
+  const { report } = await rehearsed(await running(shopOf('exit 0')), shopOf('exit 3 duplicated'));
+  expect(report.services[1]).toMatchObject({ text: 'exit 3', log: ['duplicated'] });
+  expect(report.result?.text).toContain('duplicated');
+});
+
+test('a copy counts nowhere in the status, while it starts and when it is kept', async () => {
+  const world = await running(shopOf('exit 0'));
+  const counted = async () => {
+    const { lrps, verdict, notes } = await world.call('status', {});
+    return { lrps, verdict, notes };
+  };
+  const before = await counted();
+  await world.call('startRehearsal', { params, body: { spec: shopOf('exit 3'), keepMs: 600_000 } });
+  for (let ticks = 0; ticks < 200 && rehearsalsOf(world.state)[0]?.phase !== 'kept'; ticks++) {
+    await world.pass(250);
+    expect(await counted()).toEqual(before);
+  }
+  expect(rehearsalsOf(world.state)[0]?.phase).toBe('kept');
+});
+
 test('a service that has completed before must complete again, although nothing waits for it', async () => {
   const once = (run: string) =>
     buildShop([buildService('import', { run, completes: 'may', noRestart: true })]);

@@ -1,5 +1,6 @@
 /** Starts the services of a copy in their order, and judges them as `skep up` would. */
 
+import { crashText } from '../../api/lrps/crash-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
@@ -169,6 +170,13 @@ function passedText({ volumes, purpose, key }: Rehearsal, services: readonly Reh
   ].join('; ');
 }
 
+/** The reason of a crash quotes the last output, which the log beside it has too. */
+function withoutOutput(state: ClusterState, service: RehearsedService): string | undefined {
+  const { crashCause, crashReason } = instancesOf(state, service).find((one) => one.crashCause) ?? {};
+  if (crashCause?.code !== 'exited' || !crashReason) return service.text;
+  return service.text?.replace(clipReason(crashReason), () => crashText({ ...crashCause, line: '' }));
+}
+
 /** The report keeps the logs, because the containers are about to go. */
 async function fail(
   context: ApiContext,
@@ -178,11 +186,11 @@ async function fail(
 ) {
   const failed = judged.filter(({ state }) => state === 'failed');
   const services = await Promise.all(
-    judged.map(async (one) =>
-      failed.slice(0, logsMax).includes(one)
-        ? { ...one, log: await lastLinesOf(context, { logOf: { lrp: one.guid } }, call.signal, logLimits) }
-        : one,
-    ),
+    judged.map(async (one) => {
+      if (!failed.slice(0, logsMax).includes(one)) return one;
+      const log = await lastLinesOf(context, { logOf: { lrp: one.guid } }, call.signal, logLimits);
+      return { ...one, log, ...(log.length > 0 && { text: withoutOutput(context.replica.state, one) }) };
+    }),
   );
   const text = failed.map((one) => `${one.name}: ${one.text}`).join('; ');
   await conclude(context, call, rehearsal, { outcome: 'failed', text }, { services });

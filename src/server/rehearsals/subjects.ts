@@ -10,10 +10,10 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import { askedFor } from '../applications/kept.ts';
-import { prepare } from '../applications/prepare.ts';
 import { readRevision } from '../applications/records.ts';
 import type { ComparedSecret } from '../applications/secrets.ts';
 import type { ApiContext, Call, HandlerInput } from '../context.ts';
+import { prepareFor } from '../limits/prepare-for.ts';
 
 export type Wish = HandlerInput<'planApplication'>['body'];
 
@@ -44,7 +44,7 @@ export async function wishedSubject(
   wish: Wish,
   call: Call,
 ): Promise<Subject> {
-  const { state, target, services, secrets, volumes } = await prepare(context, name, wish, call.signal);
+  const { state, target, services, secrets, volumes } = await prepareFor(context, name, wish, call);
   const adopted = volumes.find(({ action }) => action === 'adopt');
   if (adopted !== undefined)
     throw new SkepError(

@@ -231,6 +231,15 @@ test.each([...hostTroubleCodes, 'fan.off'])(
   },
 );
 
+test('nobody is told to give up a volume while its home reboots, unless that takes long', async () => {
+  const specs = [buildDrained('gone', { upkeep: { kind: 'reboot', orderedAt: builtAt } })];
+  const records = { ...away, specs, desired: [buildDesired({ mounts: [mountOf('data')] })] };
+  const advice = async (afterMs: number) => (await ask(records, {}, afterMs)).problems.join('\n');
+  expect(await advice(minute)).toContain('volume data: its home gone is away; wait until it has rebooted');
+  expect(await advice(minute)).not.toMatch(/--lost|takeover/);
+  expect(await advice(16 * minute)).toContain('skep volume takeover data');
+});
+
 test('a problem keeps its name while it changes', async () => {
   const looping = [crashed, { ...running, crashCount: 3 }].map((record) => ask(lrps({ web: [record] })));
   for (const answer of await Promise.all(looping)) expect(names(answer)).toContain('lrp.unhealthy web');

@@ -19,7 +19,7 @@ import {
   placementProblems,
   taskProblems,
 } from '../lrps/problems.ts';
-import { meshProblems } from '../mesh/path-handlers.ts';
+import { meshProblems, trulyUnreached } from '../mesh/path-handlers.ts';
 import { storeBackupProblems, storeFullProblems } from '../quorum/problems.ts';
 import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/server-health.ts';
 import { withoutCopies } from '../rehearsals/problems.ts';
@@ -60,7 +60,7 @@ function allProblems(
     ...addressProblems(state),
     ...engineProblems(cells),
     ...lostCellProblems(state, now),
-    ...reachProblems(state, dispatcher.unreached?.()),
+    ...reachProblems(state, trulyUnreached(state, mesh, dispatcher.unreached?.())),
     ...diskProblems(
       cells.map(({ cellId }) => ({ cellId, percent: figures?.ofHost(cellId)?.diskPercent ?? 0 })),
     ),

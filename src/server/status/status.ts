@@ -14,6 +14,7 @@ import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { failedLately } from '../lrps/problems.ts';
 import { isLeaderless, serverHealth } from '../quorum/server-health.ts';
 import { quorumView } from '../quorum/servers.ts';
+import { realLrpCount, uncounted } from '../rehearsals/problems.ts';
 import { calmTexts } from './core/calm.ts';
 import { findProblems } from './problems.ts';
 import { runningChanges } from './running-changes.ts';
@@ -31,6 +32,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
   const found = all.filter(({ code }) => problemKinds[code].isNotice !== true);
   const notices = all.filter(({ code }) => problemKinds[code].isNotice === true);
   const problems = problemList(found);
+  const real = uncounted(state);
   const leader = isLeaderless(health.statuses) ? undefined : state.leader?.value;
   const away = awayCells(state);
   const engineDown = [...state.cells.values()].filter(({ value }) => !value.engine.ok);
@@ -48,18 +50,18 @@ export const status: Handler<'status'> = async (context, _input, call) => {
     ...(leader && { leader: { server: leader.server, since: leader.since, raftTerm: leader.raftTerm } }),
     servers: health.servers,
     cells: { present: state.cells.size, engineDown: engineDown.length, lost: lost.length },
-    lrps: countLrps(state),
+    lrps: countLrps(real),
     tasks: { pending: tasksPending, running: tasksRunning, completed: tasksCompleted },
     ...(state.applications.size > 0 && { applications: state.applications.size }),
     corrupt: [...state.corrupt].slice(0, corruptMax).map(([key, reason]) => ({ key, reason })),
     ...(survives === undefined ? {} : { survives }),
     ...(rebalance === undefined ? {} : { rebalance }),
     ...(state.quorum === undefined ? {} : { quorum: quorumView(state.quorum.value) }),
-    verdict: verdictOf(state, problems, survives, now),
+    verdict: verdictOf(real, problems, survives, now),
     changes: runningChanges(state),
     problems: problemLines(found),
     problemList: problems,
-    ...statusNotes(state, away, now, notices),
+    ...statusNotes(real, away, now, notices),
   };
 };
 
@@ -72,7 +74,7 @@ function verdictOf(
   const autoscaled = [...state.autoscaleLrps].flatMap((guid) => state.desired.get(guid)?.value ?? []);
   const calm = calmTexts({
     wanted: state.counts.lrpsWanted,
-    known: state.desired.size,
+    known: realLrpCount(state),
     starting: state.lrpWatch.at(now).starting,
     asleep: autoscaled.filter(isAsleep).length,
     hasCompleted: state.counts.completed > 0,
@@ -103,7 +105,7 @@ function countLrps(state: ClusterState): Status['lrps'] {
   const { instancesDesired, instancesRunning, crashed, completed, suspect, unplaced } = state.counts;
   const unheard = unheardRunning(state);
   return {
-    desired: state.desired.size,
+    desired: realLrpCount(state),
     instancesDesired: Math.max(0, instancesDesired - completed),
     ...(completed > 0 && { completed }),
     instancesRunning: instancesRunning - unheard,

@@ -4,6 +4,7 @@ import type { Rollout } from '../../model/rollout.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { continueUpdate, pauseUpdate, returnUpdate, type UpdateStep } from '../../store/core/updates.ts';
 import { currentState, type Handler } from '../context.ts';
+import { pauseFollowing } from '../follow/records.ts';
 import { livingLrp } from '../lrps/lrps.ts';
 import { rolloutView } from '../status/running-changes.ts';
 import { journal, nounOf, put, write } from '../write.ts';
@@ -52,7 +53,13 @@ const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, or
     ];
     return { puts, result: next };
   });
-  return { revision, rollout: rolloutView(context.replica.state, result) };
+  const domain = order === 'abort' ? state.desired.get(guid)?.value.domain : undefined;
+  const notes = domain === undefined ? [] : await pauseFollowing(context, call, domain, 'rollback');
+  return {
+    revision,
+    rollout: rolloutView(context.replica.state, result),
+    ...(notes.length > 0 && { notes }),
+  };
 };
 
 export const steerHandlers = { steerUpdate };

@@ -31,6 +31,9 @@ export function isOutOfReach({ cells }: ClusterState, { home, data }: Volume): b
   return !cells.has(home) || cells.get(home)?.value.volumeDisk?.missing?.includes(data) === true;
 }
 
+/** `skep host reboot` waits as long for a host. */
+const rebootMs = 15 * 60_000;
+
 function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeProblem[] {
   const { home } = volume;
   if (home === undefined) return [];
@@ -40,7 +43,12 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
   const offer = copy !== undefined && state.cells.has(copy.cellId) && { canTakeOver: true };
   if (!state.cells.has(home)) {
     const severity = usersOf(state, volume).length > 0 ? 'error' : 'warning';
-    return [{ severity, text: `its home ${home} is away`, hint: waysText(volume, now), ...offer }];
+    const text = `its home ${home} is away`;
+    const orderedAt = state.cellSpecs.get(home)?.value.drain?.upkeep?.orderedAt;
+    // Each way without the home loses data.
+    if (orderedAt !== undefined && now - orderedAt < rebootMs)
+      return [{ severity, text, hint: 'wait until it has rebooted' }];
+    return [{ severity, text, hint: waysText(volume, now), ...offer }];
   }
   if (disk?.problem !== undefined) {
     const text = `${home} cannot read ${disk.folder}: ${disk.problem}`;

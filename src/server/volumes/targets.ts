@@ -40,6 +40,10 @@ export function hasSet({ cells }: ClusterState, { cellId, id }: { cellId: CellId
   return disk !== undefined && disk.problem === undefined && disk.missing?.includes(id) !== true;
 }
 
+/** The LRP on every cell that binds the volume to its cell, if there is one. */
+export const everyCellUser = (state: ClusterState, volume: Volume): string | undefined =>
+  usersOf(state, volume).find(({ guid }) => (state.everyCellLrps as ReadonlySet<string>).has(guid))?.guid;
+
 /** Throws for a volume that could never be used on another cell. */
 export function refuseFixed(state: ClusterState, volume: Volume): void {
   const text = volumeText(volume);
@@ -48,13 +52,11 @@ export function refuseFixed(state: ClusterState, volume: Volume): void {
       hint: 'every cell mounts it by itself; copy it where it is stored',
     });
   }
-  const bound = usersOf(state, volume).find(({ guid }) =>
-    (state.everyCellLrps as ReadonlySet<string>).has(guid),
-  );
+  const bound = everyCellUser(state, volume);
   if (bound === undefined) return;
   throw new SkepError(
     'InvalidRequest',
-    `volume ${text} belongs to its cell, because ${bound.guid} runs on every cell`,
+    `volume ${text} belongs to its cell, because ${bound} runs on every cell`,
     {
       hint: `to keep its data elsewhere: skep volume backup ${text}`,
     },

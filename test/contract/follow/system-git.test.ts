@@ -178,7 +178,7 @@ test('logs in over HTTPS with a token that no command line has, and follows no r
   const git = gitWith(readerThatSays('0'));
   expect(await git.read(https, request, undefined, signal)).toMatchObject({ commit });
   const refusal = (change: Partial<Source>) => expect(git.headOf({ ...https, ...change }, signal)).rejects;
-  await refusal({ token: { ...token, value: 'old' } }).toThrow('wants another token');
+  await refusal({ token: { ...token, value: 'old' } }).toThrow('wants a valid token');
   await refusal({ ca: undefined }).toThrow('is not trusted');
   await refusal({ url: https.url.replace('stacks', 'moved') }).toThrow('has moved');
 

@@ -1,4 +1,4 @@
-/** What install.sh refuses about a mesh before it changes anything. Each run has a network of its own. */
+/** What install.sh refuses about a mesh before it changes anything, and what it says about firewalls. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,8 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true }));
 
 function check(words: string): { readonly status: number | null; readonly stderr: string } {
-  const script = 'ip link set lo up; ip route add 10.20.0.0/14 dev lo; exec sh "$@"';
+  const script =
+    'ip link set lo up; ip route add 10.20.0.0/14 dev lo; ip route add unreachable 10.9.0.0/16 metric 7403; exec sh "$@"';
   const command = ['--net', 'sh', '-c', script, 'sh', installer, 'server', '--check', ...words.split(' ')];
   return spawnSync('unshare', command, {
     env: { ...process.env, SKEP_INSTALL_ROOT: root },
@@ -31,6 +32,7 @@ rootTest.each([
   ['--mesh', 4, 'needs an endpoint'],
   ['--endpoint 203.0.113.5', 4, 'add --mesh'],
   ['--mesh --endpoint example.com', 2, 'needs an IP address'],
+  ['--mesh --endpoint 127.0.0.1', 2, 'that other hosts can reach'],
   ['--mesh --advertise-addr 10.0.0.1', 2, 'use --endpoint'],
   ['--mesh --endpoint 203.0.113.5 --mesh-range 10.0.0.0/30', 2, 'from /8 to /24'],
   ['--mesh --endpoint 203.0.113.5 --mesh-range 10.21.0.0/16', 4, 'already has the route 10.20.0.0/14'],
@@ -45,4 +47,53 @@ rootTest('a running cluster cannot get a mesh, and is told how to move', () => {
   const { status, stderr } = check('--mesh --endpoint 203.0.113.5');
   expect(status).toBe(4);
   expect(stderr).toMatch(/cannot get one later\n.*found a new cluster/);
+});
+
+rootTest.each([
+  ['10.9.0.9', 4],
+  ['203.0.113.5:7403', 0],
+])('a host of the mesh 10.9.0.0/16 with the new endpoint %s ends with %i', (endpoint, expected) => {
+  mkdirSync(join(root, 'var/lib/skep/pki'), { recursive: true });
+  for (const file of ['host', 'mesh']) writeFileSync(join(root, `var/lib/skep/pki/${file}.json`), '{}');
+  const { status, stderr } = check(`--mesh --endpoint ${endpoint}`);
+  expect([status, stderr.includes('inside the mesh')]).toEqual([expected, expected === 4]);
+});
+
+const firewalls = {
+  ufw: 'ufw() { echo "Status: active"; }; have() { [ "$1" = ufw ]; }',
+  firewalld: 'have() { [ "$1" = firewall-cmd ]; }',
+  nft: 'nft() { echo "hook input priority 0; policy drop;"; }; have() { [ "$1" = nft ]; }',
+  none: 'have() { false; }',
+};
+const [plain, open, behindNat] = ['ADDRESS=10.0.0.1', 'MESH=1 ENDPOINT=203.0.113.5', 'MESH=1'];
+const [nftRule, firewalld] = ['nft add rule inet filter input', 'firewall-cmd --permanent'];
+
+test.each([
+  ['ufw', plain, '', 'ufw allow 7400:7402/tcp'],
+  ['ufw', open, '', 'ufw allow 7403/udp && ufw allow 7400/tcp'],
+  ['ufw', '', 'mesh:\n  endpoint: 203.0.113.5\n  port: 51820\n', 'ufw allow 51820/udp && ufw allow 7400/tcp'],
+  ['ufw', behindNat, '', undefined],
+  ['ufw', '', '', undefined],
+  ['firewalld', plain, '', `${firewalld} --add-port=7400-7402/tcp && firewall-cmd --reload`],
+  ['firewalld', behindNat, '', `${firewalld} --zone=trusted --add-interface=skepwg && firewall-cmd --reload`],
+  ['nft', plain, '', `${nftRule} tcp dport 7400-7402 accept`],
+  [
+    'nft',
+    open,
+    '',
+    `${nftRule} udp dport 7403 accept && ${nftRule} tcp dport 7400 accept && ${nftRule} iifname skepwg accept`,
+  ],
+  ['none', open, '', undefined],
+] as const)('%s, with %j and the settings %j, needs: %s', (firewall, choices, settings, commands) => {
+  writeFileSync(join(root, 'agent.yaml'), settings);
+  writeFileSync(join(root, 'firewall-cmd'), '#!/bin/sh\n', { mode: 0o755 });
+  const script = `PATH=$PWD:$PATH CONFIG=agent.yaml PORT_BASE=7400 ROLE=both ADDRESS= MESH= ENDPOINT= UNIT= STATE= ${choices}
+    for part in check choices mesh; do . "$0/$part.sh"; done
+    ${firewalls[firewall]}; note() { printf %s "$1"; }; firewall_note`;
+  const parts = join(installer, '../packaging/install');
+  const { status, stdout, stderr } = spawnSync('sh', ['-euc', script, parts], {
+    cwd: root,
+    encoding: 'utf8',
+  });
+  expect([status, stderr, stdout.split('Other hosts need: ')[1]]).toEqual([0, '', commands]);
 });

@@ -132,6 +132,7 @@ it.for(isHaproxy3 ? versions : [])('counts no error for a visitor who leaves (%s
     return columns.map((column) => Number(own?.[titles.indexOf(column)]));
   };
   const visitor = space.spawn('bash', [
+    '--norc',
     '-c',
     `exec ${curlCommand} ${version} 'https://${host}/{a,silent}' >/dev/null`,
   ]);
@@ -229,7 +230,8 @@ it('tells which LRPs work on a request, also after a reload, and leaves out what
   ];
   await takeSecured('open', routes);
   await ask('openSocket', 'chat.test');
-  const visit = (words: string) => space.spawn('bash', ['-c', `exec ${curlCommand} ${words} >/dev/null`]);
+  const visit = (words: string) =>
+    space.spawn('bash', ['--norc', '-c', `exec ${curlCommand} ${words} >/dev/null`]);
   const others = ["-H 'Accept: text/event-stream' chat.test/events", 'late.test', 'telnet://any.test:81'].map(
     visit,
   );

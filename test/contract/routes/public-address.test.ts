@@ -95,7 +95,7 @@ test.skipIf(because(noNamespaces()))(
     const two = await lan.join('two', '10.83.0.12');
     await lan.until('one', ['two']);
 
-    const open = lan.visitor.spawn('bash', ['-c', `${connect}; echo; read; ${ask}`]);
+    const open = lan.visitor.spawn('bash', ['--norc', '-c', `${connect}; echo; read; ${ask}`]);
     await once(open.stdout as Readable, 'readable');
     one.isDrained = true;
     lan.tell();

@@ -181,6 +181,7 @@ describe.skipIf(because(noNamespaces()))('a kernel that cannot bind', () => {
     const inside = await start(forger);
     // Its answers win the victim's MAC address back.
     atVictim.spawn('bash', [
+      '--norc',
       '-c',
       `while :; do echo >/dev/udp/${gateway.ip}/9; sleep 0.05; done 2>/dev/null`,
     ]);

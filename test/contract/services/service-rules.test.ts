@@ -174,7 +174,11 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
   });
 
   test('the host of an instance counts its open connections', async () => {
-    const client = shop.spawn('bash', ['-c', 'exec 3<>/dev/tcp/198.19.1.5/5432; read -r <&3; echo; read -r']);
+    const client = shop.spawn('bash', [
+      '--norc',
+      '-c',
+      'exec 3<>/dev/tcp/198.19.1.5/5432; read -r <&3; echo; read -r',
+    ]);
     await new Promise((resolve) => client.stdout?.once('data', resolve));
     const open = async () => (await b.router.connections({ signal: stop.signal })).instances;
     expect(await open()).toEqual({ 'db-0': 1 });

@@ -96,6 +96,7 @@ test('a redirect to the loopback of the host does not reach it', async () => {
   });
   const reason = `step 2 (download to /app): Downloading failed: the container cannot connect to ${files.host}: connection refused`;
   expect(task).toMatchObject({ failed: true, failureReason: reason, output: [`! ${reason}`] });
+  expect(task.crashCause?.line).toMatch(/^the container cannot .*; in step 2 \(download to \/app\)$/);
   expect(files.requestsOf('/of-the-host')).toEqual([]);
 });
 
@@ -159,6 +160,15 @@ longTest('[diego 166, 167] a timeout ends its step with all children, also of an
   });
   expect(task).toMatchObject({ failed: true, failureReason: 'exceeded 500ms timeout' });
   expect(task.output).toEqual(['! exceeded 500ms timeout']);
+});
+
+longTest('a set-up that takes too long is named, for a task and for an instance', async () => {
+  const setup = timeout(3_000, sh('sleep 777'));
+  const lrp = startLrp('slow', { ...command('echo', 'no'), setup });
+  const task = await cell.task('slow-task', { setup });
+  await until(() => lrp().crashCount === 1);
+  for (const { crashCause } of [task, lrp()])
+    expect(crashText(crashCause)).toBe('exceeded 3s timeout: set-up step (run sleep)');
 });
 
 longTest('a missing program, directory or user fails its step with the reason', async () => {

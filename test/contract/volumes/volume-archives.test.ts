@@ -7,6 +7,7 @@ import { gzipSync } from 'node:zlib';
 import tar from 'tar-stream';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { packFrame } from '../../../src/api/cells/stream-frames.ts';
+import { because, noRoot } from '../../kit/skips.ts';
 import {
   adoptData,
   beginCell,
@@ -59,6 +60,30 @@ function archiveOf(...entries: tar.Headers[]): Promise<Buffer> {
   pack.finalize();
   return buffer(pack);
 }
+
+test.skipIf(because(noRoot)).each([
+  [
+    'of a plain host are shifted',
+    1_000,
+    ['201000:400000', '200070:400071', '200070:400071', '200005:400000'],
+  ],
+  ['of an equal host stay', 200_000, ['200000:0', '70:71', '70:71', '5:0']],
+  ['of a host with another range stay', 100_000, ['100000:0', '70:71', '70:71', '5:0']],
+])('with userns-remap the owners in an archive %s', async (_what, uid, owners) => {
+  cell.remappedTo = { uid: 200_000, gid: 400_000 };
+  const outside = join(cell.data, 'ledger');
+  await importing(
+    await archiveOf(
+      { name: '.', type: 'directory', uid },
+      { name: 'dir/file', mode: 0o4750, uid: 70, gid: 71 },
+      { name: 'hard', type: 'link', linkname: 'dir/file' },
+      { name: 'soft', type: 'symlink', linkname: cell.data, uid: 5 },
+    ),
+  );
+  const found = ['.', 'dir/file', 'hard', 'soft'].map((name) => fs.lstatSync(inNext(name)));
+  expect(found.map((one) => `${one.uid}:${one.gid}`)).toEqual(owners);
+  expect([found[1]?.mode, fs.statSync(outside).uid, fs.statSync(cell.data).uid]).toEqual([0o104750, 0, 0]);
+});
 
 test('an export holds the last write, and an import keeps owners, modes, links and attributes', async () => {
   const xattr = { 'SCHILY.xattr.user.colour': 'green' };

@@ -72,6 +72,16 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     expect(code).toBe(4);
   });
 
+  it('shows the plan of a mesh with a host behind NAT, and --plan changes nothing', async () => {
+    const roots = [
+      hosts.add('rented', { address: '10.8.1.1' }),
+      hosts.add('office', { address: '10.7.1.1' }),
+    ];
+    const { code, stdout, stderr } = await add('--mesh', '--plan', '--yes', 'rented', 'office');
+    expect(stdout, stderr).toMatch(/^ {2}office +office +cell +behind NAT /m);
+    expect([code, roots.flatMap((root) => readdirSync(root))]).toEqual([0, []]);
+  });
+
   it('plans Docker for a host without it, and waits for a yes', async () => {
     const root = hosts.add('bare', { address: '10.9.1.7', before: without(...noDocker) });
     const { code, stdout, stderr } = await add('bare');

@@ -81,11 +81,11 @@ hostTest('a packet from outside with a source in the mesh reaches nothing', asyn
   await rig.must(
     'h3',
     `ip address add 198.18.0.1/32 dev lo
-    ip route add 10.77.0.12 dev eth0 src 198.18.0.1; bash -c 'echo forged >/dev/udp/10.77.0.12/9'
-    ip route del 10.77.0.12; ip address del 198.18.0.1/32 dev lo; bash -c 'echo honest >/dev/udp/10.77.0.12/9'`,
+    ip route add 10.77.0.12 dev eth0 src 198.18.0.1; bash --norc -c 'echo forged >/dev/udp/10.77.0.12/9'
+    ip route del 10.77.0.12; ip address del 198.18.0.1/32 dev lo; bash --norc -c 'echo honest >/dev/udp/10.77.0.12/9'`,
   );
   const seen = await eventually('the honest packet arrives', 30_000, async () => {
-    await rig.must('h3', `bash -c 'echo honest >/dev/udp/10.77.0.12/9'`);
+    await rig.must('h3', `bash --norc -c 'echo honest >/dev/udp/10.77.0.12/9'`);
     const text = await rig.must('h2', 'nft list table ip seen');
     expect(text).toMatch(/10\.77\.0\.13 .* packets [1-9]/);
     return text;

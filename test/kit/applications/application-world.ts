@@ -308,15 +308,15 @@ export class ApplicationWorld {
     if (!this.#seen.has(instanceGuid)) this.started.push(name);
     this.#seen.add(instanceGuid);
     const { image = '', action } = lrpOf(this.state, lrp) ?? {};
-    const [verb, status] = this.badImages.has(image) ? ['exit', '1'] : (action?.args ?? []);
-    const crashCause = { code: 'exited', status: Number(status) };
+    const [verb, status, said] = this.badImages.has(image) ? ['exit', '1'] : (action?.args ?? []);
+    const crashCause = { code: 'exited', status: Number(status), ...(said && { said }) };
+    const reason = `Exited with status ${status}${said ? `; last output: ${said}` : ''}`;
     const exposed = this.imagePorts.get(image)?.map((containerPort) => ({
       containerPort,
       hostPort: 30_000 + containerPort,
       protocol: 'tcp' as const,
     }));
-    if (verb === 'exit')
-      tell(reportCrashed(context, { ...ref, reason: `Exited with status ${status}`, crashCause }));
+    if (verb === 'exit') tell(reportCrashed(context, { ...ref, reason, crashCause }));
     else if (verb !== 'hang' && state === 'CLAIMED')
       tell(
         reportStarted(context, {

@@ -17,7 +17,10 @@ export interface FakeRuntimeControls {
   /** `down`: every call fails at once. `hung`: every call fails after a long wait, as the adapter's deadline does. */
   fault(mode: 'none' | 'down' | 'hung'): void;
   /** The next calls of a method fail with this, once each. */
-  failNext(method: 'create' | 'start' | 'stop' | 'list' | 'remove' | 'unpause', error: SkepError): void;
+  failNext(
+    method: 'create' | 'start' | 'stop' | 'list' | 'remove' | 'unpause' | 'readFile',
+    error: SkepError,
+  ): void;
   /** Something else on the host holds these ports. */
   occupyPorts(ports: Iterable<number>): void;
   /** The container ends by itself. */

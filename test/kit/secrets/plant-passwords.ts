@@ -81,7 +81,7 @@ const failures = ({ registry, rude }: Places): Record<string, readonly [Partial<
       },
       main: { kind: 'run', path: 'echo', args: [mark('step')], env: [{ name: 'A', value: mark('own') }] },
     },
-    'Downloading failed',
+    'cannot connect',
   ],
   unplaced: [{ placement: { tags: ['nowhere'] } }, 'nowhere'],
 });
@@ -245,12 +245,7 @@ export class Planter {
     await this.#until('why', { params: { guid: 'unwell' } }, "command '/bin/sh");
     for (const [name, [, words]] of all) {
       await this.#until('why', { params: { guid: name } }, words);
-      // A task whose start got no clear answer says only that it failed.
-      await this.#until(
-        'why',
-        { params: { guid: `task-${name}` } },
-        name === 'log-server' ? 'failed' : words,
-      );
+      await this.#until('why', { params: { guid: `task-${name}` } }, words);
     }
   }
 

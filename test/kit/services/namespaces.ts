@@ -72,7 +72,7 @@ export class Namespace {
 
   /** Runs lines of bash there. Throws when one fails. */
   async sh(script: string): Promise<string> {
-    const args = ['--net', '--target', String(this.#pid), 'bash', '-ec', script];
+    const args = ['--net', '--target', String(this.#pid), 'bash', '--norc', '-ec', script];
     const { stdout } = await promisify(execFile)('nsenter', args);
     return stdout.trim();
   }

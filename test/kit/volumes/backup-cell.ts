@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
+import type { Owner } from '../../../src/agent/core/isolation.ts';
 import { imageFiles } from '../../../src/agent/host/image-files.ts';
 import { type ResticOptions, resticRepositories } from '../../../src/agent/host/restic.ts';
 import { secretFolder } from '../../../src/agent/host/secret-folder.ts';
@@ -36,6 +37,7 @@ export const cell = {
   isPaused: false,
   canSnapshot: false,
   freeBytes: 0,
+  remappedTo: undefined as Owner | undefined,
 };
 
 export const folders = () => volumeFolders({ dataDir: cell.root, clock });
@@ -50,6 +52,7 @@ export async function beginCell(): Promise<() => void> {
   await folders().stamp(volume.data, { isComplete: true } as never);
   cell.data = folders().pathOf(volume.data);
   cell.freeBytes = 2 ** 40;
+  cell.remappedTo = undefined;
   write('ledger', 'first');
   Object.assign(cell, { lastWrite: () => undefined, commands: [], isPaused: false, canSnapshot: false });
   return () => fs.rmSync(cell.root, { recursive: true, force: true });
@@ -114,7 +117,7 @@ export async function serve(
   });
   const secrets = { hider: () => (text: string) => text };
   const service = new BackupService(
-    { volumes, runtime, secrets, clock, rng, log, signal },
+    { volumes, runtime, engine: { status: cell }, secrets, clock, rng, log, signal },
     { repositories, files },
     imageFiles(cell.root, clock, log),
   );

@@ -2,7 +2,7 @@
 # Gives a host of the rig another kind of isolation. It runs in that host, and changes nothing outside it.
 #   isolated-host.sh fetch               on this machine: download the packages into SKEP_ENGINES
 #   isolated-host.sh runtimes            Docker gets crun and gVisor
-#   isolated-host.sh remapped            Docker gets userns-remap
+#   isolated-host.sh remapped            Docker gets userns-remap and gVisor
 #   isolated-host.sh rootless USER TAR   a new user runs Podman, with this image
 #   isolated-host.sh as USER COMMAND...  as in a session of that user
 set -euo pipefail
@@ -44,7 +44,8 @@ remapped() {
   allow_user_namespaces
   useradd --system skep-remap
   echo skep-remap:300000:65536 | tee -a /etc/subuid >>/etc/subgid
-  restart_docker_with '"userns-remap": "skep-remap"'
+  cp "$cache/runsc/usr/bin/runsc" /usr/bin/runsc
+  restart_docker_with '"userns-remap": "skep-remap", "runtimes": {"runsc": {"path": "/usr/bin/runsc"}}'
 }
 
 as() {

@@ -1,7 +1,10 @@
 /** What row 93 tries, as an operator types it on h1. docs/isolation.md has the table of the results. */
+import { hostScript, user } from './hosts.ts';
 
 export interface Probe {
   readonly what: string;
+  /** Default: h1. */
+  readonly host?: string;
   readonly script: string;
   /** In its output, or in its errors. */
   readonly shows: RegExp;
@@ -70,16 +73,31 @@ const gvisor: readonly Probe[] = [
   },
 ];
 
+const onRemapped = { image, deploy: { placement: { constraints: ['node.hostname==h2'] } } };
 const below = JSON.stringify({
   services: {
     below: {
-      image,
+      ...onRemapped,
       command: 'sleep 999',
-      deploy: { placement: { constraints: ['node.hostname==h2'] } },
       volumes: [{ type: 'volume', source: 'data', target: '/data', volume: { subpath: 'a/b' } }],
     },
   },
   volumes: { data: {} },
+});
+
+const filled = JSON.stringify({
+  services: { app: { ...onRemapped, command: 'sleep 999', user: '70:71', volumes: ['./data:/data'] } },
+});
+const late = JSON.stringify({
+  services: {
+    app: {
+      ...onRemapped,
+      command: 'sleep 999',
+      'x-skep': {
+        setup: { kind: 'timeout', timeoutMs: 3_000, action: { kind: 'run', path: 'sleep', args: ['99'] } },
+      },
+    },
+  },
 });
 
 /** Only a relay reaches this server, because it listens on the container's own 127.0.0.1. */
@@ -112,6 +130,28 @@ skep exec shop_below -- sh -c 'touch /data/f && stat -c %u:%g /data'`,
     shows: /^0:0$/m,
   },
   {
+    what: 'remap: a directory of a Compose file can be written at the first start',
+    script: `mkdir -p blog/data; cd blog; echo old >data/f; chown -R 70:71 data; echo '${filled}' >compose.yml; skep up --yes &&
+skep exec blog_app -- sh -c 'echo new >>/data/f && stat -c %u:%g /data /data/f'`,
+    shows: /^70:71\n70:71$/m,
+  },
+  {
+    what: 'remap: a copy has the owners of the container',
+    script: `skep cp -q -a remap:/data copied; stat -c %u:%g copied copied/f
+skep cp -q remap:/data/f - | skep cp -q - remap:/tmp; skep exec remap -- stat -c %u:%g /tmp/f`,
+    shows: /^0:0\n70:71\n70:71$/m,
+  },
+  {
+    what: 'remap: gVisor is refused',
+    script: `skep task run both ${image} --runtime runsc ${on('h2')} ${briefly} -- true`,
+    shows: /has userns-remap, where gVisor cannot/,
+  },
+  {
+    what: 'remap: a timeout names its step',
+    script: `mkdir late; cd late; echo '${late}' >compose.yml; skep up --yes --timeout 30s; skep why late_app; skep down --yes >/dev/null 2>&1`,
+    shows: /exceeded 3s timeout: set-up step \(run sleep\)/,
+  },
+  {
     what: 'remap: a move to other ids is refused',
     script: 'skep volume move remap h1 --yes',
     shows: /wrong owners.*300000:300000 on h2, but 0:0 on h1/s,
@@ -123,9 +163,9 @@ skep exec shop_below -- sh -c 'touch /data/f && stat -c %u:%g /data'`,
   },
   {
     what: 'remap: data with other owners is refused',
-    script: `mkdir -p plain; touch plain/f; tar -C plain -cf plain.tar .; skep volume import in plain.tar --cell h2 --yes
+    script: `mkdir -p plain; touch plain/f; tar -C plain --owner=500000 --group=500000 -cf plain.tar .; skep volume import in plain.tar --cell h2 --yes
 skep run in ${image} -v in:/data ${briefly} -- sleep 999; skep why in`,
-    shows: /Warning: it belongs to 0:0.*containers see as nobody/s,
+    shows: /Warning: it belongs to 500000:500000.*containers see as nobody/s,
   },
 ];
 
@@ -134,6 +174,12 @@ const free = `${image} ${on('h3')} -m 0 --pids 0`;
 const rootless: readonly Probe[] = [
   { what: 'skep cells says so', script: 'skep cells', shows: /h3.*not root: only tasks/ },
   { what: 'skep doctor says so', script: 'skep doctor', shows: /rootless.*the agent is not root/ },
+  {
+    what: 'skep doctor of its user needs no settings',
+    host: 'h3',
+    script: `${hostScript} as ${user} skep doctor | grep -E '^ *(bad|warn)|agent|etcd|rootless' | cut -c1-110`,
+    shows: /^(?!.*(etcd|127\.0\.0\.1)).*ok +agent +h3 is only a cell.*the agent is not root/s,
+  },
   {
     what: 'a task with a secret and a file',
     script: `skep task run hpc ${free} --secret key,mode=0400 --file conf ${soon} -- sh -c '${readsSecrets}'`,
@@ -177,7 +223,7 @@ const rootless: readonly Probe[] = [
 /** The probes of one list depend on each other. */
 export const probeLists: readonly (readonly Probe[])[] = [
   common('crun', `--runtime crun ${on('h1')}`),
-  [...common('gvisor', '--runtime runsc'), ...gvisor],
+  [...common('gvisor', `--runtime runsc ${on('h1')}`), ...gvisor],
   [...common('remap', on('h2')), ...remapped],
   rootless,
 ];

@@ -20,8 +20,8 @@ const checkout = fileURLToPath(new URL('../../..', import.meta.url)).replace(/\/
 const cache = process.env['SKEP_ENGINES'] ?? '/var/tmp/skep-engines';
 
 async function probe(rig: Rig, notes: Notes, probes: readonly Probe[]): Promise<void> {
-  for (const { what, script, shows } of probes) {
-    const { stdout } = await rig.shell('h1', `exec 2>&1 </dev/null; ${script}`);
+  for (const { what, host = 'h1', script, shows } of probes) {
+    const { stdout } = await rig.shell(host, `exec 2>&1 </dev/null; ${script}`);
     notes.holds(what, shows.test(stdout), stdout.trim().slice(-600));
   }
 }

@@ -31,7 +31,10 @@ export const playMeshUpkeep = (): Promise<Played> =>
   inWorld(meshUpkeepRow, async (notes) => {
     await rig.must(laptop, `ln -sf ${checkout}/bin/skep /usr/local/bin/`);
     await type(notes, 'skep host add root@host-a root@host-b root@host-c --mesh --yes');
-    await rig.must('h1', `sh ${checkout}/scripts/test-image.sh ${testImage}`);
+    await rig.must(
+      'h1',
+      `sh ${checkout}/scripts/test-image.sh ${testImage} && skep image push ${testImage} --cell h1`,
+    );
     writeFileSync(fileOn(laptop, 'root/shop/compose.yaml'), composeFile);
     await type(notes, 'skep volume create shop/data --cell h1 && skep up --yes');
     await type(notes, `skep exec shop_db/0 -- sh -c 'echo ${word} >/data/index.html'`);

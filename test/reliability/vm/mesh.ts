@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { messageOf } from '../../../src/base/core/errors.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
+import { reachesInMesh } from '../../kit/mesh-hosts.ts';
 import { type Rig, rigOf } from '../../kit/rig.ts';
 import { rigName } from '../hosts/rig.ts';
 import { Notes } from '../notes.ts';
@@ -22,6 +23,7 @@ export const meshVmRow = {
 const checkout = fileURLToPath(new URL('../../../', import.meta.url)).replace(/\/$/, '');
 const image = 'skep-test/busybox:1';
 const v1 = '198.18.0.2';
+const driverOf = 'sh /opt/skep/current/packaging/mesh.sh /var/lib/skep/mesh show | head -n 1';
 
 export async function playMeshOnVm(files: VmFiles, keep: boolean): Promise<Played> {
   process.stderr.write(`\nrow ${meshVmRow.id}: ${meshVmRow.fault}\n`);
@@ -47,6 +49,7 @@ export async function playMeshOnVm(files: VmFiles, keep: boolean): Promise<Playe
 
 async function found(rig: Rig, notes: Notes, { releases }: VmFiles): Promise<void> {
   await rig.run(['up', '1'], 900_000);
+  await rig.run(['weigh', '4']);
   await rig.run(['put', 'h1', releases[0], '/root/skep.run']);
   await rig.run(['put', 'h1', releases[1], '/root/next.run']);
   // On a machine whose own kernel has WireGuard, an interface that is there already decides.
@@ -65,8 +68,6 @@ async function found(rig: Rig, notes: Notes, { releases }: VmFiles): Promise<voi
     skep run web ${image} --expose 80 -- sh -c 'echo through-the-mesh >/www/index.html; exec httpd -f -p 80 -h /www'`,
   );
 }
-
-const driverOf = 'sh /opt/skep/current/packaging/mesh.sh /var/lib/skep/mesh show | head -n 1';
 
 /** The neighbour of the host in QEMU becomes its router, with an address in the network of the rig. */
 function connect(rig: Rig): void {
@@ -88,7 +89,10 @@ async function join(rig: Rig, notes: Notes, { releases }: VmFiles): Promise<stri
     await vm('put', '/usr/bin/wg', '/usr/bin/wg');
   const token = (await rig.must('h1', 'skep token create --role cell')).trim();
   const server = `${rig.addressOf('h1')}:7400`;
-  await must(`echo ${token} | sh ${await put(releases[0])} --mesh --join ${server} --token -`);
+  const file = await put(releases[0]);
+  // The emulator's clock has fallen behind since its start, and the certificates of h1 are new.
+  await must(`date -s @${Math.floor(Date.now() / 1_000)}`);
+  notes.say(await must(`echo ${token} | sh ${file} --mesh --join ${server} --token -`));
   const driver = await must(driverOf);
   notes.holds("v1 uses the kernel's WireGuard", driver === 'kernel', driver);
   const service = (await rig.must('h1', 'getent hosts web.default.skep.internal')).split(/\s/)[0];
@@ -107,8 +111,7 @@ async function upgrade(rig: Rig, notes: Notes): Promise<void> {
 
 async function cutPower(rig: Rig, notes: Notes, page: string): Promise<void> {
   const answers = async (): Promise<void> => {
-    const { stderr } = await rig.shell('h1', `timeout 5 bash -c ': </dev/tcp/${v1}/7454'`);
-    if (!stderr.includes('Connection refused')) throw new Error(`v1 does not answer: ${stderr}`);
+    if (!(await reachesInMesh(rig, 'h1', v1))) throw new Error('v1 does not answer');
   };
   // Syncs only this, so that the power cut still shows what Skep has not synced.
   const disable = 'systemctl disable skep && sync /etc/systemd/system/multi-user.target.wants';
@@ -117,13 +120,14 @@ async function cutPower(rig: Rig, notes: Notes, page: string): Promise<void> {
   await rig.run(['reboot', 'h1', '--hard']);
   await vm('start');
   await eventually('h1 reaches v1', 300_000, answers);
-  const running = 'pidof node etcd || true';
+  const running = "pgrep -af 'skep[.]mjs|^[^ ]*etc[d] ' || true";
   const left = `${await must(running)}${await rig.must('h1', running)}`.trim();
   notes.holds('after both lost power, the mesh works without any agent or etcd', left === '', left);
+  notes.say('both start their agents');
   await rig.must('h1', 'systemctl enable --now skep');
   await must('systemctl enable --now skep');
   await eventually('both cells are present', 300_000, async () => {
-    const { cells } = JSON.parse(await rig.must('h1', 'skep status -o json')) as {
+    const { cells } = JSON.parse(await rig.must('h1', 'skep status -o json || true')) as {
       cells: { present: number };
     };
     if (cells.present < 2) throw new Error(`${cells.present} are`);

@@ -1,5 +1,5 @@
 /** How steps fail. */
-import { SkepError } from '../../../base/core/errors.ts';
+import { messageOf, SkepError } from '../../../base/core/errors.ts';
 
 /** The step has failed, and another try would not help. Every role may read the message. */
 export class StepError extends SkepError {
@@ -20,3 +20,16 @@ export class HttpError extends StepError {
     this.kind = kind;
   }
 }
+
+/** The container has got no connection. */
+export class ConnectError extends HttpError {
+  constructor(host: string, why: string) {
+    super('unsent', `the container cannot connect to ${host}: ${why}`);
+  }
+}
+
+/** To a container, an address that its egress rules forbid looks like a server that is down. */
+export const requestFailure = (error: unknown, { egress }: { readonly egress?: unknown }): string =>
+  error instanceof ConnectError && egress !== undefined
+    ? `${error.message} (its egress rules may forbid that)`
+    : messageOf(error);

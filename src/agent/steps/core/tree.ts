@@ -19,6 +19,8 @@ const outcomeSchema = z.object({
   isFailed: z.boolean(),
   /** Why it failed. Absent for a step that was cancelled. */
   error: z.string().optional(),
+  /** The error of a transfer with its cause first, because a narrow list cuts the end. */
+  brief: z.string().optional(),
   /** The exit status of the process that failed. */
   status: z.number().optional(),
   /** The name of the step with that status. Otherwise that of one which took too long, or ended its neighbours. */
@@ -110,6 +112,7 @@ export function stepEnded(progress: Progress, { number, name }: OpenStep, outcom
   const named = {
     ...outcome,
     ...(outcome.error !== undefined && { error: `${name}: ${outcome.error}` }),
+    ...(outcome.brief !== undefined && { brief: `${outcome.brief}; in ${name}` }),
     ...(outcome.status !== undefined && { step: name }),
   };
   return {
@@ -122,7 +125,8 @@ function joined(outcomes: readonly Outcome[]): Outcome {
   if (!outcomes.some(({ isFailed }) => isFailed)) return succeeded;
   const error = outcomes.flatMap((one) => one.error ?? []).join('; ');
   const first = outcomes.find(({ status }) => status !== undefined) ?? outcomes.find(({ step }) => step);
-  return { ...first, isFailed: true, ...(error !== '' && { error }) };
+  const { brief } = outcomes.find((one) => one.error === error) ?? {};
+  return { ...first, isFailed: true, brief, ...(error !== '' && { error }) };
 }
 
 class Walk {

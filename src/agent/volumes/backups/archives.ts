@@ -62,6 +62,8 @@ export function importVolume(work: Work, socket: Socket, { set }: AskOf<'import'
   return fillSet(work, set, async (folder) => {
     work.tell('unpacks the archive');
     await whileThereIsRoom(work, 'the archive', (inner) => files.unpack(folder, archive, inner));
+    const { remappedTo } = cell.engine.status;
+    if (remappedTo !== undefined) await files.shiftOwners(folder, remappedTo, signal);
     await files.flush(folder, signal);
   });
 }

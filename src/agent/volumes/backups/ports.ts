@@ -1,5 +1,6 @@
 /** The programs that a cell runs for backups, exports and imports. The adapters are in `host/`. */
 import type { Repository, Retention } from '../../../model/volume-backup.ts';
+import type { Owner } from '../../core/isolation.ts';
 import type { Notes, Snapshot } from '../core/restic-text.ts';
 
 export interface PassOptions {
@@ -58,6 +59,11 @@ export interface VolumeFiles {
   pack(folder: string, write: (chunk: Uint8Array) => Promise<void>, signal: AbortSignal): Promise<void>;
   /** Fills an empty directory from a tar or tar.gz, and reads it again. Throws when the archive is damaged, or a file differs. */
   unpack(folder: string, archive: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
+  /**
+   * Adds the ids of the remapped root to all owners, unless the directory comes from a host with `userns-remap`. Nobody
+   * else may use it meanwhile.
+   */
+  shiftOwners(folder: string, root: Owner, signal: AbortSignal): Promise<void>;
 }
 
 export interface BackupTools {

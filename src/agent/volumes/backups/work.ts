@@ -9,6 +9,7 @@ import type { BackupTools } from './ports.ts';
 
 export type BackupCell = Pick<CellContext, 'volumes' | 'clock' | 'rng' | 'log' | 'signal'> & {
   readonly runtime: Pick<CellContext['runtime'], 'exec'>;
+  readonly engine: { readonly status: Pick<CellContext['engine']['status'], 'remappedTo'> };
   readonly secrets: Pick<CellContext['secrets'], 'hider'>;
 };
 

@@ -38,6 +38,11 @@ test.each([
   expect(lastingFailure('T', line, () => '')?.message ?? 'it continues').toContain(meaning);
 });
 
+test('a restore ends at the first damaged data, and says that', () => {
+  const line = 'ignoring error for /data/f15: ciphertext verification failed';
+  expect(lastingFailure('T', line, () => '')?.message).toMatch(/at T is damaged: the data of \/data\/f15/);
+});
+
 test('a target on S3 never runs on the keys of the host', () => {
   expect(() => resticVariables({ kind: 's3', host: 'h', url: 'https://h/b' }, { password: 'p' })).toThrow(
     'access key',

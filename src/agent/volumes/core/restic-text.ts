@@ -176,6 +176,13 @@ function plain(line: string): string {
  * waiting is of no use: the very first request has failed, or the reason does not pass by itself.
  */
 export function lastingFailure(target: string, line: string, sshSaid: () => string): SkepError | undefined {
+  // Hundreds of errors about the files that are missing then would push this one out.
+  const [, file] = /ignoring error for (.*): ciphertext verification failed/.exec(line) ?? [];
+  if (file !== undefined)
+    return new SkepError(
+      'Unavailable',
+      `the repository at ${target} is damaged: the data of ${file.slice(0, 300)} cannot be decrypted`,
+    );
   const [, request, reason = ''] = /^(.*) returned error, retrying after \S+: (.*)/.exec(line) ?? [];
   if (request?.startsWith('Stat(<config'))
     return resticFailure(target, `unable to open config file: ${reason}`, sshSaid());

@@ -99,3 +99,8 @@ test('finds the files of a directory, or takes those that are named, under the n
   expect((await read(files)).refused).toContain('has no compose.yaml');
   expect((await read(files, { paths: ['gone'] })).refused).toContain('does not exist');
 });
+
+test('a refusal names the env file of a directory by its path in the repository', async () => {
+  const files = { 'a/compose.yaml': web(), 'a/.env': { link: '../../private' } };
+  expect((await read(files, { paths: ['a'] })).findings).toMatchObject([{ file: 'a/.env' }]);
+});

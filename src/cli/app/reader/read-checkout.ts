@@ -105,7 +105,10 @@ function filesOf(checkout: Checkout, { paths, envFiles }: CheckoutJob) {
   const none = refusal(folder, 'This directory has no compose.yaml or docker-compose.yml.');
   return {
     files: files.map((file) => joinPath(folder, file)),
-    refusals: files.length + refusals.length === 0 ? [none] : refusals,
+    refusals:
+      files.length + refusals.length === 0
+        ? [none]
+        : refusals.map((one) => ({ ...one, file: joinPath(folder, one.file) })),
   };
 }
 

@@ -1,5 +1,6 @@
 /** What a host says about itself, and what a server says about its cluster. */
 import { z } from 'zod';
+import { addressFrom } from '../../../api/mesh/server-addresses.ts';
 import { isIpv4 } from '../../../model/ip.ts';
 
 export type Arch = 'x64' | 'arm64';
@@ -72,9 +73,14 @@ export const clusterStatusSchema = z.object({
 });
 export type ClusterStatus = z.infer<typeof clusterStatusSchema>;
 
-/** Where a host or a user outside of the cluster reaches a server: `HOST:PORT`. */
-export const doorOf = (server: Omit<ClusterStatus['servers'][number], 'health'>): string =>
-  server.outerAddress ?? server.apiAddress;
+type Addresses = Pick<ClusterStatus['servers'][number], 'apiAddress' | 'outerAddress'>;
+
+/** `HOST:PORT` of a server, for those outside of the cluster. Behind NAT it is of no use to them. */
+export const doorOf = (server: Addresses): string => server.outerAddress ?? server.apiAddress;
+
+/** Those of the servers that a new host or a laptop can reach. */
+export const doorsOf = (servers: readonly Addresses[]): string[] =>
+  servers.flatMap((one) => addressFrom(one, servers, false) ?? []);
 
 export const votes = ({ health }: { readonly health: string }): boolean =>
   health === 'leader' || health === 'follower';

@@ -17,7 +17,7 @@ export interface PlanFacts {
   readonly allowsReboot: boolean;
 }
 
-export function planLines({ hosts, hasMesh }: AddPlan, facts: PlanFacts): string[] {
+export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: PlanFacts): string[] {
   const installs = (host: HostPlan): string => {
     if (!isNew(host))
       return host.action === 'keep' ? 'nothing: it is in the cluster' : 'the rest of its installation';
@@ -27,7 +27,10 @@ export function planLines({ hosts, hasMesh }: AddPlan, facts: PlanFacts): string
     { title: 'HOST', cell: (host) => host.destination },
     { title: 'NAME', cell: (host) => host.name },
     { title: 'ROLE', cell: (host) => (host.role === 'both' ? 'server and cell' : 'cell') },
-    { title: 'ADDRESS', cell: (host) => host.address ?? 'behind NAT' },
+    {
+      title: hasMesh ? 'ENDPOINT' : 'ADDRESS',
+      cell: (host) => (hasMesh && !isNew(host) ? '-' : (host.address ?? 'behind NAT')),
+    },
     { title: 'INSTALLS', cell: installs },
   ];
   const fresh = hosts.filter(isNew);
@@ -41,6 +44,9 @@ export function planLines({ hosts, hasMesh }: AddPlan, facts: PlanFacts): string
     : [];
   const repinned = fresh.filter(({ facts: { pinned } }) => pinned !== '' && pinned !== facts.pinned);
   const open = fresh.filter(({ address = '' }) => isPublicIpv4(address));
+  const behindNat = fresh.filter(({ address }) => address === undefined);
+  const inside = fresh.filter(({ address }) => address !== undefined && !isPublicIpv4(address));
+  const outerHint = 'If a host has an outer address, as in a cloud, name it: --address HOST=IP.';
   const total = facts.hostCount + fresh.length;
   const notes = [
     fresh.length > 0 &&
@@ -53,9 +59,18 @@ export function planLines({ hosts, hasMesh }: AddPlan, facts: PlanFacts): string
     hasMesh &&
       fresh.length > 0 &&
       'All traffic between the hosts goes through a WireGuard mesh. Open 7403/udp, and 7400/tcp on servers.',
+    behindNat.length > 0 && `Skep found no public address on ${names(behindNat)}. ${outerHint}`,
+    hasMesh &&
+      inside.length > 0 &&
+      `Only hosts of the same network reach the endpoints of ${names(inside)}. ${outerHint}`,
+    lacksServers && 'The cluster makes servers of its cells by itself, where they need no relay.',
+    hasMesh &&
+      facts.cluster === undefined &&
+      open.length > 0 &&
+      'If the hosts have a private network or a VPN, you can name it with --address and use no mesh. You cannot change that later.',
     !hasMesh &&
       open.length > 0 &&
-      `Warning: traffic of services goes unencrypted to the public addresses of ${names(open)}. If they have a private network or a VPN, name it with --address.${facts.cluster === undefined ? ' Otherwise add --mesh.' : ''}`,
+      `Warning: traffic of services goes unencrypted to the public addresses of ${names(open)}. If they have a private network or a VPN, name it with --address.${facts.cluster === undefined ? ' Otherwise leave out --no-mesh.' : ''}`,
     fresh.length > 0 &&
       total < 3 &&
       `With ${plural(total, 'host')} the cluster has one server, and does not survive its loss.`,
@@ -65,4 +80,9 @@ export function planLines({ hosts, hasMesh }: AddPlan, facts: PlanFacts): string
     ...renderTable(columns, hosts, { headers: true, wide: false }).map((line) => `  ${line}`),
     ...notes.filter((note) => note !== false).map(escapeText),
   ];
+}
+
+export function endText(done: readonly { readonly name: string }[]): string {
+  const names = done.map(({ name }) => escapeText(name));
+  return `${someOf(names, 5)} ${done.length === 1 ? 'is' : 'are'} in the cluster. Next: skep up, or skep status`;
 }

@@ -1,7 +1,15 @@
 import { expect, test } from 'vitest';
-import { type Facts, parseFacts } from './facts.ts';
-import { type ClusterNow, installWords, planHosts, refusalsOf, type Seen, type Wishes } from './plan.ts';
-import { planLines } from './plan-prose.ts';
+import { doorsOf, type Facts, parseFacts } from './facts.ts';
+import {
+  type AddPlan,
+  type ClusterNow,
+  installWords,
+  planHosts,
+  refusalsOf,
+  type Seen,
+  type Wishes,
+} from './plan.ts';
+import { endText, planLines } from './plan-prose.ts';
 
 const bare = (name: string, address: string, more: Partial<Facts> = {}): Seen => ({
   destination: `root@${name}`,
@@ -27,6 +35,7 @@ test.each([
   [4, undefined, 'found both key, join both key, join both key, join cell'],
   [2, clusterOf(['a']), 'join both key, join both key'],
   [1, clusterOf(['a'], ['b']), 'join both key'],
+  [2, clusterOf(['a'], ['b']), 'join both key, join cell'],
   [1, clusterOf(['a', 'b', 'c']), 'join cell'],
 ])('%i hosts for %j: %s', (count, cluster, wanted) => {
   const { hosts } = planHosts(some(count), cluster, usual);
@@ -59,6 +68,15 @@ test.each([
   expect(parseFacts(`${text}\naddresses=10.0.0.5 10.0.1.5 10.0.2.5`).addresses[0]).toBe(address),
 );
 
+test('a server behind NAT is no door for a new host or a laptop', () => {
+  const servers = [
+    { apiAddress: '198.18.0.3:7400' },
+    { apiAddress: '198.18.0.1:7400', outerAddress: 'a:7400' },
+  ];
+  expect(doorsOf(servers)).toEqual(['a:7400']);
+  expect(doorsOf([{ apiAddress: '10.0.0.1:7400' }])).toEqual(['10.0.0.1:7400']);
+});
+
 test('only a host that stays alone may have a loopback address', () => {
   const wishes = { ...usual, addresses: new Map([['root@n0', '127.0.0.1']]) };
   const refused = (count: number, cluster?: string) => refusalsOf(some(count), cluster, wishes).length;
@@ -84,26 +102,92 @@ const told = {
   allowsReboot: true,
 };
 
+const privately = new Map(spread.map(({ destination }, at) => [destination, `10.0.0.${at + 1}`]));
+
+test.each([
+  ['public addresses', spread, undefined, usual, true],
+  ['one public host, which cannot get it later', spread.slice(2), undefined, usual, true],
+  ['public addresses and --no-mesh', spread, undefined, { ...usual, mesh: false }, false],
+  ['public hosts with a private network', spread, undefined, { ...usual, addresses: privately }, false],
+  ['private addresses', some(3), undefined, usual, false],
+  ['private addresses and --mesh', some(3), undefined, { ...usual, mesh: true }, true],
+  ['a cluster without one', spread, clusterOf(['a']), usual, false],
+  ['a cluster with one', some(1), { ...clusterOf(['a']), hasMesh: true }, usual, true],
+])('whether there is a mesh: %s', (_, hosts, cluster, wishes, hasMesh) =>
+  expect(planHosts(hosts, cluster, wishes).hasMesh).toBe(hasMesh),
+);
+
+const wordsOf = (plan: AddPlan, door: string | undefined): string[] =>
+  plan.hosts.map((host) => installWords(host, plan, host.action === 'found' ? undefined : door).join(' '));
+
 test('a public host founds a mesh', () => {
-  const plan = planHosts(spread, undefined, { ...usual, mesh: true });
-  expect(plan.hosts.map((host) => installWords(host, plan.hasMesh, undefined).slice(2).join(' '))).toEqual([
-    'rented --install-docker --mesh --endpoint 93.184.216.1',
-    'other --install-docker --mesh --endpoint 94.130.0.1',
-    'office --install-docker --mesh',
+  const plan = planHosts(spread, undefined, usual);
+  expect(wordsOf(plan, 'rented:7400')).toEqual([
+    'both --name rented --install-docker --mesh --endpoint 93.184.216.1',
+    'both --name other --install-docker --mesh --endpoint 94.130.0.1 --join rented:7400 --token -',
+    'both --name office --install-docker --mesh --join rented:7400 --token -',
   ]);
   expect(planLines(plan, told).join('\n')).toContain('Open 7403/udp');
-  expect(planLines(planHosts(spread, undefined, usual), told).join('\n')).toContain('add --mesh');
+  expect(planLines(plan, told).join('\n')).toContain('use no mesh');
+});
+
+test('before the cluster exists, each host is checked as a founder, which needs an endpoint', () =>
+  expect(wordsOf(planHosts(spread, undefined, usual), undefined)[2]).toContain('--endpoint 192.168.1.5'));
+
+const offices = [bare('home', '192.168.2.5'), bare('shop', '192.168.3.5')];
+const meshOf = (servers: string[], cells: string[]): ClusterNow => ({
+  ...clusterOf(servers, cells),
+  hasMesh: true,
+  door: '93.184.216.1',
+});
+
+test.each([
+  ['after two public hosts', [...spread, ...offices], undefined, 'both both both cell cell'],
+  ['after one public host', [...spread.slice(2), ...offices], undefined, 'both cell cell'],
+  ['that join a server and a cell', offices, meshOf(['a'], ['b']), 'cell cell'],
+])(
+  'two servers behind NAT may need a relay, so the cluster chooses: hosts %s',
+  (_, hosts, cluster, roles) => {
+    const plan = planHosts(hosts, cluster, usual);
+    expect(plan.hosts.map(({ role }) => role).join(' ')).toBe(roles);
+    expect(planLines(plan, told).join('\n').includes('by itself')).toBe(!roles.startsWith('both both both'));
+  },
+);
+
+test.each([
+  [spread, 'Skep found no public address on office'],
+  [offices, 'Only hosts of the same network reach the endpoints of home, shop'],
+])('the plan of a mesh says what private addresses mean: %#', (hosts, said) => {
+  const text = planLines(planHosts(hosts, undefined, { ...usual, mesh: true }), told).join('\n');
+  expect(text).toContain('ENDPOINT');
+  expect(text).toContain(said);
+});
+
+test('only the founder gets the range, and only a run that was cut may name it again', () => {
+  const wishes = { ...usual, meshRange: '10.213.0.0/16' };
+  const words = wordsOf(planHosts(spread, undefined, wishes), 'rented:7400');
+  expect(words.map((one) => one.includes('--mesh-range 10.213.0.0/16'))).toEqual([true, false, false]);
+  const cluster = meshOf(['a'], []);
+  expect(() => planHosts(offices, cluster, wishes)).toThrow('the range of a mesh cannot change');
+  const founder = bare('a', '', { cluster: 'c1', name: 'a' });
+  expect(planHosts([founder, ...offices], cluster, wishes).hosts).toHaveLength(3);
 });
 
 test('without the mesh, the plan warns of public addresses and of a key that it replaces', () => {
   const hosts = [...spread, bare('used', '10.0.0.1', { pinned: 'old' })];
-  const text = planLines(planHosts(hosts, undefined, usual), told).join('\n');
+  const text = planLines(planHosts(hosts, undefined, { ...usual, mesh: false }), told).join('\n');
   expect(text).toContain('unencrypted to the public addresses of rented, other');
   expect(text).toContain('used had pinned another key');
 });
 
-test('a host cannot bring the mesh into a cluster', () =>
-  expect(() => planHosts(some(1), clusterOf(['a']), { ...usual, mesh: true })).toThrow('has no mesh'));
+test.each([
+  [false, 'has no mesh'],
+  [true, 'has a mesh'],
+])('a host cannot differ from a cluster with hasMesh %s', (hasMesh, said) =>
+  expect(() => planHosts(some(1), { ...clusterOf(['a']), hasMesh }, { ...usual, mesh: !hasMesh })).toThrow(
+    said,
+  ),
+);
 
 test.each([
   [{ boot: 'n0', hostname: 'n0' }, 'the same machine as root@n0'],
@@ -114,4 +198,14 @@ test.each([
 ])('refuses %j', (facts, reason) => {
   const refusals = refusalsOf([...some(1), bare('x', '10.0.0.9', facts)], 'c1', usual);
   expect(refusals.map(({ error }) => error.message)).toEqual([expect.stringContaining(reason)]);
+});
+
+test('the plan does not say that only the new hosts have the key', () => {
+  const text = planLines(planHosts(some(2), clusterOf(['a']), usual), told).join('\n');
+  expect(text).toContain('The key that signs upgrades goes to n0, n1,');
+});
+
+test('the last line names the hosts, because their number is not that of the cluster', () => {
+  expect(endText([{ name: 'h4' }])).toMatch(/^h4 is in the cluster\./);
+  expect(endText([{ name: 'h4' }, { name: 'h5' }])).toMatch(/^h4, h5 are in the cluster\./);
 });

@@ -23,8 +23,9 @@ export interface ClusterNow {
 }
 
 export interface Wishes {
-  /** Undefined: as the cluster has it. A new one gets none. */
+  /** Undefined: as the cluster has it. A new one gets it if a host has a public address. */
   readonly mesh: boolean | undefined;
+  readonly meshRange?: string | undefined;
   /** By destination. */
   readonly addresses: ReadonlyMap<string, string>;
 }
@@ -44,6 +45,10 @@ export interface AddPlan {
   /** The host that founds the cluster is the first. */
   readonly hosts: readonly HostPlan[];
   readonly hasMesh: boolean;
+  /** Undefined: the usual one. */
+  readonly meshRange: string | undefined;
+  /** The cluster will lack servers, and chooses them among its cells. */
+  readonly lacksServers: boolean;
 }
 
 export interface Refusal {
@@ -100,10 +105,18 @@ const addressOf = ({ destination, facts }: Seen, { addresses }: Wishes): string 
 export function planHosts(all: readonly Seen[], cluster: ClusterNow | undefined, wishes: Wishes): AddPlan {
   const fresh = all.filter(({ facts }) => facts.cluster === '');
   const isPublic = (host: Seen): boolean => isPublicIpv4(addressOf(host, wishes) ?? '');
-  const hasMesh = cluster?.hasMesh ?? wishes.mesh ?? false;
-  if (wishes.mesh === true && !hasMesh) {
-    throw new SkepError('InvalidRequest', 'this cluster has no mesh, and a host cannot differ', {
-      hint: 'leave out --mesh, or make another cluster with --new',
+  const hasMesh = cluster?.hasMesh ?? wishes.mesh ?? fresh.some(isPublic);
+  if (wishes.mesh === !hasMesh) {
+    const [has, flag] = hasMesh ? ['a', '--no-mesh'] : ['no', '--mesh'];
+    throw new SkepError('InvalidRequest', `this cluster has ${has} mesh, and a host cannot differ`, {
+      hint: `leave out ${flag}, or make another cluster with --new`,
+    });
+  }
+  const { meshRange } = wishes;
+  // A run that was cut names the range again, and with it the founder.
+  if (meshRange !== undefined && cluster !== undefined && fresh.length === all.length) {
+    throw new SkepError('InvalidRequest', 'the range of a mesh cannot change', {
+      hint: 'leave out --mesh-range, or make another cluster with --new',
     });
   }
   const first = fresh.find(isPublic) ?? fresh[0];
@@ -114,10 +127,15 @@ export function planHosts(all: readonly Seen[], cluster: ClusterNow | undefined,
     isPublic(host) ||
     wishes.addresses.has(host.destination) ||
     networkOf(addressOf(host, wishes) ?? '') === networkOf(door);
-  const ordered = [...fresh.filter(isReached), ...fresh.filter((host) => !isReached(host))];
-  const [servers, hosts] = [cluster?.servers.length ?? 0, cluster?.hosts.length ?? 0];
+  const reached = fresh.filter(isReached);
+  const ordered = [...reached, ...fresh.filter((host) => !isReached(host))];
+  const hosts = cluster?.hosts.length ?? 0;
   // Two servers survive less than one does, so the second comes only with a third host.
-  const room = (hosts + fresh.length >= wantedServers ? wantedServers : 1) - servers;
+  // The cluster then promotes the cells that it has, so they count too.
+  const room = (hosts + fresh.length >= wantedServers ? wantedServers : 1) - hosts;
+  // Two servers behind NAT may need a relay, which only the cluster can find out.
+  const isSoleBehindNat = cluster === undefined && reached.length === wantedServers - 1;
+  const seats = isSoleBehindNat ? room : Math.min(room, reached.length);
   const taken = new Set(cluster?.hosts);
   const joining = ordered.map((host, at): HostPlan => {
     const name = nameOf(host, fresh, taken);
@@ -126,13 +144,18 @@ export function planHosts(all: readonly Seen[], cluster: ClusterNow | undefined,
       ...host,
       action: cluster === undefined && at === 0 ? 'found' : 'join',
       name,
-      role: at < room ? 'both' : 'cell',
+      role: at < seats ? 'both' : 'cell',
       address: isReached(host) ? addressOf(host, wishes) : undefined,
-      keepsKey: at < room || hosts + at < wantedServers,
+      keepsKey: hosts + at < wantedServers,
     };
   });
   const members = all.filter((host) => !fresh.includes(host)).map((host) => memberPlan(host, cluster));
-  return { hosts: [...members, ...joining], hasMesh };
+  return {
+    hosts: [...members, ...joining],
+    hasMesh,
+    meshRange,
+    lacksServers: seats < Math.min(room, fresh.length),
+  };
 }
 
 function memberPlan(host: Seen, cluster: ClusterNow | undefined): HostPlan {
@@ -163,18 +186,21 @@ const plainName = (text: string): string =>
     .replace(/^[^a-z\d]*/i, '')
     .slice(0, 60) || 'host';
 
-/** The arguments of install.sh for a new host, without its source and its token. */
-export function installWords(host: HostPlan, hasMesh: boolean, door: string | undefined): string[] {
-  const address =
-    host.address === undefined ? [] : [hasMesh ? '--endpoint' : '--advertise-addr', host.address];
+/**
+ * The arguments of install.sh for a new host, without its source and its token.
+ * @param door undefined: as a founder. Before the cluster exists, every host is checked so.
+ */
+export function installWords(host: HostPlan, plan: AddPlan, door: string | undefined): string[] {
+  const { hasMesh, meshRange } = plan;
+  const address = host.address ?? (door === undefined ? host.facts.addresses[0] : undefined);
+  const range = meshRange === undefined ? [] : ['--mesh-range', meshRange];
   return [
-    // Before the cluster exists, a check has no server to name, and a cell needs one.
     door === undefined ? 'both' : host.role,
     '--name',
     host.name,
     '--install-docker',
     ...(hasMesh ? ['--mesh'] : []),
-    ...address,
-    ...(door === undefined ? [] : ['--join', door, '--token', '-']),
+    ...(address === undefined ? [] : [hasMesh ? '--endpoint' : '--advertise-addr', address]),
+    ...(door === undefined ? range : ['--join', door, '--token', '-']),
   ];
 }

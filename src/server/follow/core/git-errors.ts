@@ -12,7 +12,7 @@ const known: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /could not read Username|Authentication failed|returned error: 40[13]/,
-    'the git server wants another token. Repeat `skep app follow` with --token-stdin',
+    'the git server wants a valid token. Repeat `skep app follow` with --token-stdin',
   ],
   [/returned error: 30\d/, 'the repository has moved. Repeat `skep app follow` with its new URL'],
   [

@@ -46,6 +46,12 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
       problem('follow.waiting', { ...draft, short: `a commit of ${name} waits`, hint: news.hint ?? hint }),
     );
   if (head?.state === 'refused' || head?.state === 'failed')
-    found.push(problem('follow.failed', { ...draft, short: `a commit of ${name} failed`, hint }));
+    found.push(
+      problem('follow.failed', {
+        ...draft,
+        short: `a commit of ${name} ${head.state === 'failed' ? 'failed' : 'is refused'}`,
+        hint,
+      }),
+    );
   return found;
 }

@@ -7,6 +7,7 @@ import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { Baseline, Follow } from '../../../model/follow.ts';
 import type { Rehearsal } from '../../../model/rehearsal.ts';
 import { changedFields } from '../../../model/same-meaning.ts';
+import { mapUses } from '../../../model/secret-use.ts';
 import { historyOf, lrpAt } from '../../../store/core/definitions.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -50,11 +51,15 @@ export function baselineOf(state: ClusterState, application: Application): Basel
 
 const byText = (actor: string | undefined): string => (actor ? ` (${personOf(actor)})` : '');
 
+/** Passwords come from the cluster, so no commit takes a new one back. */
+const unpinned = (lrp: DesiredLrp): DesiredLrp =>
+  mapUses(lrp, (use, kind) => (kind === 'secret' ? { ...use, version: undefined } : use));
+
 function serviceChanges(state: ClusterState, was: Baseline['services'][number], lrp: DesiredLrp | undefined) {
   if (lrp === undefined) return [`${was.name} removed`];
   if (lrp.epoch !== was.epoch) return [`${was.name} replaced`];
   const before = lrpAt(state, lrp, was.definition);
-  const fields = before === undefined ? ['definition'] : changedFields(before, lrp);
+  const fields = before === undefined ? ['definition'] : changedFields(unpinned(before), unpinned(lrp));
   const shown = fields.length > 1 ? fields.filter((field) => field !== 'imageDigest') : fields;
   const by = historyOf(state, lrp).find(({ number }) => number === lrp.generation)?.by;
   const settings = Object.entries(settingsOf(lrp)).filter(([name, text]) => was.settings[name] !== text);

@@ -45,6 +45,7 @@ export function isOwnEvent(
 ): boolean {
   const [topic] = type.split('.');
   const [first = ''] = subject.split('/');
+  if (topic === 'rehearsal') return subject === application;
   if (topic === 'application' || topic === 'follow' || topic === 'volume') return first === application;
   if (topic === 'lrp' || topic === 'instance') return isOwnLrp(state, application, first);
   return topic === 'task' && state.tasks.get(subject as TaskGuid)?.value.domain === application;

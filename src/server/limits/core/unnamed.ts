@@ -18,7 +18,10 @@ function namesOfOthers(state: ClusterState, application: string): Set<string> {
   for (const route of routes) if (leadsOnlyTo(state, application, route)) names.delete(route.host ?? '');
   const { hosts = [], reach = [] } = state.grants.get(application)?.value ?? {};
   const services = state.applications.get(application)?.value.services.map(({ name }) => name) ?? [];
-  for (const name of [application, ...hosts, ...reach, ...services, ...state.cells.keys()])
+  const copies = [...state.rehearsals.values()].flatMap(({ value }) =>
+    value.application === application ? value.services.map(({ guid }) => guid) : [],
+  );
+  for (const name of [application, ...hosts, ...reach, ...services, ...copies, ...state.cells.keys()])
     names.delete(name);
   return names;
 }

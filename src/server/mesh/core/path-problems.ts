@@ -1,8 +1,10 @@
 /** The problems of the mesh. A host that is blocked or down is one problem, not one for each of its paths. */
+
 import type { MeshPath } from '../../../api/mesh/path-routes.ts';
 import { isNarrow, pathName } from '../../../api/mesh/path-text.ts';
 import { type FoundProblem, problem, withFewLines } from '../../../api/status/problem.ts';
 import type { ProblemCode } from '../../../api/status/problem-codes.ts';
+import type { CellId } from '../../../model/ids.ts';
 import type { Fault, PathMap } from './paths.ts';
 
 const linesMax = 3;
@@ -61,4 +63,14 @@ function ofHost(map: PathMap, name: string, broken: readonly MeshPath[]): FoundP
     ...found('mesh.host', trouble, map.downOf(name) !== undefined, 'has a problem with the mesh'),
     ...found('mesh.port', block, isCutOff, 'UDP blocked'),
   ];
+}
+
+/** For each host, those that get no answer from it. Undefined: all of them. */
+export type Unreached = ReadonlyMap<CellId, readonly CellId[] | undefined>;
+
+/** A host whose own tunnel is down or blocked gets no answers. That is not the fault of those it asks. */
+export function withoutCutOffAskers(map: PathMap, unreached: Unreached): Unreached {
+  const isSound = (name: CellId): boolean => (map.downOf(name) ?? map.blockOf(name)) === undefined;
+  const left = [...unreached].map(([host, askers]) => [host, askers?.filter(isSound)] as const);
+  return new Map(left.filter(([, askers]) => askers?.length !== 0));
 }

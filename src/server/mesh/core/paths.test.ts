@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { type MeshScene, noAnswer, pathMap, through } from '../../../../test/kit/mesh-paths.ts';
 import { fewPaths, pathText } from '../../../api/mesh/path-text.ts';
-import { pathProblems } from './path-problems.ts';
+import type { CellId } from '../../../model/ids.ts';
+import { pathProblems, withoutCutOffAskers } from './path-problems.ts';
 import { pathSteps } from './path-steps.ts';
 
 test('each two hosts have one path', () => {
@@ -50,6 +51,20 @@ test('a blocked port is named with what to do', () => {
   expect(pathProblems(pathMap({ paths: cutH2 }), new Set())[0]?.lines.join()).toMatch(
     /^h2 is not reached at 203.0.113.2:7403 by h1, h3, h4: UDP port 7403 is blocked.*; open UDP port 7403/,
   );
+});
+
+test('a host with a blocked port puts no blame on those that it does not reach', () => {
+  const [h1, h2, h3, h4] = ['h1', 'h2', 'h3', 'h4'] as [CellId, CellId, CellId, CellId];
+  const unreached = new Map([
+    [h1, [h2]],
+    [h2, undefined],
+    [h3, [h2, h4]],
+  ]);
+  expect([...withoutCutOffAskers(pathMap({ paths: cutH2 }), unreached)]).toEqual([
+    [h2, undefined],
+    [h3, [h4]],
+  ]);
+  expect(withoutCutOffAskers(pathMap(), unreached)).toEqual(unreached);
 });
 
 test('servers that need a relay get a warning', () => {

@@ -74,21 +74,23 @@ function headLines(row: ApplicationRow, context: PageContext): TextLine[] {
   ];
 }
 
-const figure = (id: string, title: string) => ({
-  ...localColumn(id, title, 1, [5, 6], 'count'),
-  givesWay: true as const,
-});
-
-const listColumns = (isWide: boolean, hasCommits: boolean) => [
-  localColumn('name', 'APP', 1, [6, 40]),
-  localColumn('ready', 'READY', 1, [5, 9], 'count'),
-  localColumn('revision', 'REV', 2, [3, 5], 'count'),
-  ...(hasCommits ? [localColumn('commit', 'COMMIT', 1, [7, 28])] : []),
-  { ...localColumn('addresses', 'ADDRESSES', 1, [9, isWide ? 60 : 22]), givesWay: true as const },
-  figure('rate', 'REQ/S'),
-  figure('errors', 'ERR/S'),
-  localColumn('why', 'VERSIONS', 1, [10, 200]),
-];
+function listColumns(isWide: boolean, commits: readonly string[]) {
+  // A commit that waits or has failed matters more than the traffic.
+  const priority = commits.some((text) => text.includes(' ')) ? 2 : 1;
+  const traffic = [
+    localColumn('addresses', 'ADDRESSES', priority, [9, isWide ? 60 : 22]),
+    localColumn('rate', 'REQ/S', priority, [5, 6], 'count'),
+    localColumn('errors', 'ERR/S', priority, [5, 6], 'count'),
+  ];
+  return [
+    localColumn('name', 'APP', 1, [6, 40]),
+    localColumn('ready', 'READY', 1, [5, 9], 'count'),
+    localColumn('revision', 'REV', 3, [3, 5], 'count'),
+    ...(commits.length > 0 ? [localColumn('commit', 'COMMIT', 1, [7, 36])] : []),
+    ...traffic.map((column) => ({ ...column, givesWay: true as const })),
+    localColumn('why', 'VERSIONS', 1, [10, 200]),
+  ];
+}
 
 function listRow(row: ApplicationRow, pages: PageFactories, context: PageContext): Row {
   const { name, health, revision, addresses, traffic, versions, state } = row;
@@ -134,7 +136,7 @@ export const applicationsPage = (filter: string, pages: PageFactories): Page =>
       content: ({ rows }, context) => ({
         columns: listColumns(
           context.size.columns >= 132,
-          rows.some(({ follow }) => follow !== undefined),
+          rows.flatMap(({ follow }) => (follow ? commitCell(follow) : [])),
         ),
         rows: rows.map((row) => listRow(row, pages, context)).sort(brokenFirst),
         none: 'There is no application. To run a Compose file: skep up -f docker-compose.yml',

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
 import type { Page } from '../page.ts';
 import type { Target } from '../subject.ts';
-import { forwardEffects, forwardsPage, type ShownForward } from './forward-pages.ts';
+import { forwardEffects, forwardsPage, type ShownForward, wholeTarget } from './forward-pages.ts';
 
 function dialogOf(target: Target) {
   const [effect] = forwardEffects('forward', target) ?? [];
@@ -52,4 +52,14 @@ test('the list shows each forward with its problem, and stops the chosen one', (
   page.send({ kind: 'data', want: 'forwards', data: { kind: 'answer', value } });
   expect(page.screen()).toMatch(/127\.0\.0\.1:15432 +db:5432 +db\/0 +2 .*nothing listens/);
   expect(page.send({ kind: 'action', action: 'endForward' })).toEqual([{ do: 'endForward', local: 15_432 }]);
+});
+
+test('a short name means the only service of that name, and never hides an LRP', () => {
+  const lrps = ['shop_db', 'shop_web', 'blog_web', 'shop_cache', 'cache', 'my_old_api'].map((guid) => ({
+    guid,
+    domain: guid.split('_')[0] ?? '',
+  }));
+  const meant = ['db', 'db/1', 'cache', 'shop_web', 'api'].map((typed) => wholeTarget(typed, lrps));
+  expect(meant).toEqual(['shop_db', 'shop_db/1', 'cache', 'shop_web', 'api']);
+  expect(() => wholeTarget('web', lrps)).toThrow('"web" may mean shop_web, blog_web');
 });

@@ -1,6 +1,9 @@
 /** Starts and lists the forwards of this UI. They end with it. */
 import type { InstanceView } from '../../../api/endpoints.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import { someOf } from '../../../base/core/text.ts';
 import { knownPorts, offeredPair, parsePortPair, portPairForms } from '../../../client/core/port-pair.ts';
+import { lrpNameOf } from '../../../model/application-names.ts';
 import type { ActionId } from '../actions.ts';
 import type { Command } from '../app/command-settings.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
@@ -93,6 +96,18 @@ function offerFor({ subject }: Target): Field['offer'] {
       return first === undefined ? '' : offeredPair(first);
     },
   };
+}
+
+/** The UI has no directory, so `db` means the only service of that name. Throws when several applications have one. */
+export function wholeTarget(
+  typed: string,
+  lrps: readonly { readonly guid: string; readonly domain: string }[],
+): string {
+  const [name = ''] = typed.split('/');
+  if (lrps.some(({ guid }) => guid === name)) return typed;
+  const meant = lrps.flatMap(({ guid, domain }) => (guid === lrpNameOf(domain, name) ? guid : []));
+  if (meant.length > 1) throw new SkepError('InvalidRequest', `"${name}" may mean ${someOf(meant, 3)}`);
+  return `${meant[0] ?? name}${typed.slice(name.length)}`;
 }
 
 function start(to: Pick<ForwardRequest, 'target' | 'task'>, ports: string): Effect {

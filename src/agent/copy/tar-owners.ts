@@ -1,0 +1,78 @@
+/**
+ * With `userns-remap`, Docker packs the files of a container with the owners that the host sees. This changes only
+ * those numbers, in place. A library that unpacks and packs again would lose names that are no UTF-8.
+ */
+import { type Owner, remappedIds } from '../core/isolation.ts';
+
+const blockBytes = 512;
+/** Places in a header. */
+const fields = { uid: 108, gid: 116, size: 124, sum: 148, type: 156 };
+/** Far more than the names and attributes of one file need. */
+const paxMaxBytes = 2 ** 20;
+
+const inContainer = (id: number, root: number): number =>
+  id >= root && id < root + remappedIds ? id - root : id;
+const padded = (bytes: number): number => Math.ceil(bytes / blockBytes) * blockBytes;
+const octalAt = (header: Buffer, at: number, length: number): number =>
+  Number.parseInt(header.toString('latin1', at, at + length), 8) || 0;
+
+function shiftHeader(header: Buffer, root: Owner): void {
+  const write = (at: number, value: number, digits: number) =>
+    header.write(`${value.toString(8).padStart(digits, '0')}\0`, at);
+  for (const name of ['uid', 'gid'] as const) {
+    const id = octalAt(header, fields[name], 8);
+    if (inContainer(id, root[name]) === id) continue;
+    write(fields[name], id - root[name], 7);
+    header.fill(' ', fields.sum, fields.sum + 8);
+    write(
+      fields.sum,
+      header.reduce((sum, byte) => sum + byte, 0),
+      6,
+    );
+  }
+}
+
+/** These records have the numbers that are too large for the next header. Returns its size, if that is among them. */
+function shiftRecords(records: Buffer, root: Owner): number | undefined {
+  let size: number | undefined;
+  for (let at = 0, length = 1; length > 0; at += length) {
+    const start = records.toString('latin1', at, at + 64);
+    length = Number.parseInt(start, 10);
+    const [, before = '', name, digits = ''] = /^(\d+ (uid|gid|size)=)(\d+)\n/.exec(start) ?? [];
+    if (name === 'size') size = Number(digits);
+    if (name === 'uid' || name === 'gid')
+      records.write(
+        `${inContainer(Number(digits), root[name])}`.padStart(digits.length, '0'),
+        at + before.length,
+      );
+  }
+  return size;
+}
+
+/** @param tar in the format PAX, as Docker writes it */
+export async function* withContainerOwners(
+  tar: AsyncIterable<Uint8Array>,
+  root: Owner,
+): AsyncGenerator<Uint8Array> {
+  let rest = Buffer.alloc(0);
+  /** The next header begins here in `rest`, or beyond its end. */
+  let at = 0;
+  let nextSize: number | undefined;
+  for await (const chunk of tar) {
+    rest = Buffer.concat([rest, chunk]);
+    while (at + blockBytes <= rest.length) {
+      const header = rest.subarray(at, at + blockBytes);
+      const size = nextSize ?? octalAt(header, fields.size, 12);
+      const isPax = header[fields.type] === 0x78 && size <= paxMaxBytes;
+      if (isPax && at + blockBytes + size > rest.length) break;
+      shiftHeader(header, root);
+      at += blockBytes;
+      nextSize = isPax ? shiftRecords(rest.subarray(at, at + size), root) : undefined;
+      at += padded(size);
+    }
+    const done = Math.min(at, rest.length);
+    if (done > 0) yield rest.subarray(0, done);
+    [rest, at] = [rest.subarray(done), at - done];
+  }
+  if (rest.length > 0) yield rest;
+}

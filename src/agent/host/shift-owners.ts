@@ -1,0 +1,21 @@
+/** Gives files from a host without `userns-remap` to the same users of containers on a host with it. */
+import { chmod, lchown, lstat, readdir } from 'node:fs/promises';
+import { type Owner, remappedIds } from '../core/isolation.ts';
+
+/** An id that is shifted already stays, so a file with two names is shifted once. */
+const onHost = (id: number, root: number): number => (id < Math.min(root, remappedIds) ? id + root : id);
+
+export async function shiftOwners(folder: string, root: Owner, signal: AbortSignal): Promise<void> {
+  async function shift(path: Buffer): Promise<void> {
+    signal.throwIfAborted();
+    const found = await lstat(path);
+    await lchown(path, onHost(found.uid, root.uid), onHost(found.gid, root.gid));
+    // chown has removed the setuid and setgid bits.
+    if (found.isFile() && (found.mode & 0o6000) !== 0) await chmod(path, found.mode);
+    if (!found.isDirectory()) return;
+    for (const name of await readdir(path, 'buffer'))
+      await shift(Buffer.concat([path, Buffer.from('/'), name]));
+  }
+  const { uid } = await lstat(folder);
+  if (onHost(uid, root.uid) !== uid) await shift(Buffer.from(folder));
+}

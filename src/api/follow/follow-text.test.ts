@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import type { FollowView } from './follow-shapes.ts';
+import { commitCell, followNews } from './follow-text.ts';
+
+const viewOf = (state: string, more: object = {}) =>
+  ({
+    name: 'shop',
+    byHand: [],
+    current: { commit: 'a'.repeat(40) },
+    head: { commit: (state === 'applied' ? 'a' : 'b').repeat(40), state },
+    ...more,
+  }) as unknown as FollowView;
+const paused = { cause: 'rollback', by: 'ann' };
+
+test.each([
+  [viewOf('applied'), 'aaaaaaa'],
+  [viewOf('failed'), 'aaaaaaa (bbbbbbb failed)'],
+  [viewOf('waiting', { byHand: ['web'] }), 'aaaaaaa (bbbbbbb waiting, edited)'],
+  [viewOf('applied', { failure: { text: 'gone' } }), 'aaaaaaa (git fails)'],
+  [viewOf('failed', { paused }), 'aaaaaaa (paused)'],
+])('the column blames no commit in force: %#', (view, cell) => expect(commitCell(view)).toBe(cell));
+
+test.each(['failed', 'waiting'])('a pause offers only its end, also for a commit that is %s', (state) => {
+  const hints = followNews(viewOf(state, { paused })).flatMap(({ hint }) => hint ?? []);
+  expect(hints).toEqual(['skep app resume shop']);
+});

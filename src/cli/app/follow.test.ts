@@ -1,0 +1,50 @@
+/** What the commands say. No leader runs, so no commit is read. */
+import { expect, test } from 'vitest';
+import { FakeGit } from '../../../test/kit/applications/fake-git.ts';
+import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { followKey } from '../../server/follow/records.ts';
+
+const scene = cliScene({ git: new FakeGit() });
+const follow = (...words: string[]) => scene.skep(['app', 'follow', 'shop', ...words, '-d']);
+const url = 'https://git.test/shop';
+
+test('without a terminal, it asks for the host key by name', async () => {
+  expect(await follow('git@git.test:shop')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('--host-key SHA256:'),
+  });
+  expect((await follow('git@git.test:shop', '--host-key', 'SHA256:a')).code).toBe(0);
+});
+
+test.each([
+  [['--every', '1s'], '--every: must be 5 s or more'],
+  [['--branch', 'a b'], '--branch: must be'],
+  [['../x'], 'PATH: must be'],
+])('an error about %j names what was typed', async (words, said) => {
+  expect(await follow(url, ...words)).toMatchObject({ code: 2, err: expect.stringContaining(said) });
+});
+
+test('skep apps points to an application that has no commit in force', async () => {
+  await follow(url);
+  expect((await scene.skep(['apps'])).err).toContain('No commit runs yet for shop');
+  expect(await scene.skep(['apps', '-o', 'name'])).toMatchObject({ out: '', err: '' });
+});
+
+test('the history calls a person what the status does', async () => {
+  const run = scene.start(['up', '-f', '-', 'shop', '--yes', '-d']);
+  run.stdin.type('services: { web: { image: "web:1" } }');
+  run.stdin.type(undefined);
+  expect(await run.code, run.err.text).toBe(0);
+  expect((await scene.skep(['history', '--app', 'shop'])).out).toMatch(/being applied +(root|uid \d+) +\d/);
+});
+
+test('a sync names the commit that is being applied already', async () => {
+  await follow(url);
+  const head = { commit: 'a'.repeat(40), subject: '', state: 'applying', since: 0 };
+  const value = JSON.stringify({ ...scene.api.replica.state.follows.get('shop')?.value, head });
+  await scene.api.seed({ puts: [{ key: followKey('shop'), value }] });
+  const run = scene.start(['app', 'sync', 'shop']);
+  await expect.poll(() => run.err.text).toContain('commit aaaaaaa is being applied');
+  run.signal('SIGINT');
+  await run.code;
+});

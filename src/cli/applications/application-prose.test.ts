@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest';
+import { stepLines } from './application-prose.ts';
+
+type Step = Parameters<typeof stepLines>[0][number];
+
+test('a service that gets a new file by a signal is not called unchanged', () => {
+  const step = (name: string, action: Step['action']) =>
+    ({ kind: 'service', name, action, state: 'done', text: '' }) as Step;
+  const lines = stepLines([step('db', 'keep'), step('web', 'keep'), step('api', 'update')], ['web', 'api']);
+  expect(lines.map((line) => line.trim().split(/ +/))).toEqual([
+    ['db', 'unchanged'],
+    ['web', 'reloads'],
+    ['api', 'updated'],
+  ]);
+});

@@ -1,0 +1,42 @@
+/** The commands around a user for one application, against a server with TLS. */
+import { expect, test } from 'vitest';
+import { accessCluster } from '../../../test/kit/access-cluster.ts';
+import { because, noRoot } from '../../../test/kit/skips.ts';
+import { wordsOf } from '../../model/capabilities.ts';
+
+async function withUser() {
+  const { skep, server, put } = await accessCluster();
+  const older = server.replica.state.servers.get('host-a')?.value;
+  await put('/skep/v1/server/host-a', { ...older, knows: wordsOf('servers') });
+  const { out } = await skep(['user', 'add', 'ci', '--app', 'shop'], true);
+  return { skep, env: { SKEP_CONTEXT_DATA: out } };
+}
+
+test.skipIf(because(noRoot))(
+  'a grant names the wrong flag, and an application that is not known',
+  async () => {
+    const { skep } = await withUser();
+    const grant = (name: string, port: string) => skep(['user', 'grant', name, '--port', port], true);
+    expect(await grant('shop', '99999')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('skep: --port: must be a port'),
+    });
+    expect(await grant('shop', '80')).toMatchObject({
+      code: 0,
+      err: expect.not.stringContaining('no application'),
+    });
+    expect(await grant('shpo', '80')).toMatchObject({
+      code: 0,
+      err: expect.stringMatching(/no application shpo.*did you mean "shop"/s),
+    });
+  },
+);
+
+test.skipIf(because(noRoot))('the terminal UI ends at once for such a user', async () => {
+  const { skep, env } = await withUser();
+  for (const words of [['ui'], ['ui', '--plain']])
+    expect(await skep(words, false, env)).toMatchObject({
+      code: 8,
+      err: expect.stringContaining('ci is a user for shop'),
+    });
+});

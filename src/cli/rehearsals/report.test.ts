@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import type { Rehearsal } from '../../model/rehearsal.ts';
+import { reportLines } from './report.ts';
+
+test('a report has the last output once', () => {
+  const lines = reportLines({
+    name: 'shop-rehearsal-a',
+    purpose: 'up',
+    volumes: [],
+    notes: [],
+    services: [
+      { name: 'migrate', state: 'failed', goal: 'completed', text: 'exit 1', log: ['no such table'] },
+    ],
+    result: { outcome: 'failed', at: 0, text: 'migrate: Exited with status 1; last output: no such table' },
+  } as unknown as Rehearsal);
+  expect(lines.filter((line) => line.includes('no such table'))).toHaveLength(1);
+  expect(lines.at(-1)).toBe('The rehearsal shop-rehearsal-a has FAILED: migrate: exit 1');
+});

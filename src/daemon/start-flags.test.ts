@@ -1,0 +1,22 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { silentLog } from '../base/log.ts';
+import { keepStartFlags, loadStartedConfig } from './agent-config-file.ts';
+
+const dataDir = mkdtempSync(join(tmpdir(), 'skep-flags-'));
+afterAll(() => rmSync(dataDir, { recursive: true }));
+
+test('the flags of the last start count over the settings, unless their file is damaged', () => {
+  const path = join(dataDir, 'agent.yaml');
+  writeFileSync(path, `dataDir: ${dataDir}`);
+  const plain = loadStartedConfig(path);
+  const flags = { server: false, address: '10.0.0.9', join: ['10.0.0.1:7400'] };
+  keepStartFlags(dataDir, flags, silentLog);
+  expect(loadStartedConfig(path)).toMatchObject(flags);
+  keepStartFlags(dataDir, {}, silentLog);
+  expect(loadStartedConfig(path)).toEqual(plain);
+  writeFileSync(join(dataDir, 'flags.json'), '{"addr');
+  expect(loadStartedConfig(path)).toEqual(plain);
+});

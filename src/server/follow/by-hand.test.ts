@@ -1,0 +1,56 @@
+/** What people do beside the commits. */
+import { expect, test } from 'vitest';
+import { buildService, buildShop } from '../../../test/kit/applications/application-world.ts';
+import { begin, params, shop, url } from '../../../test/kit/applications/follow-scene.ts';
+import { buildCell } from '../../../test/kit/builders.ts';
+import { wordsOf } from '../../model/capabilities.ts';
+import type { CellId } from '../../model/ids.ts';
+import { encode } from '../../store/core/codec.ts';
+import { presenceKey } from '../../store/core/keys.ts';
+
+test('a rollback of a service in the middle of a commit pauses the following, and says so', async () => {
+  const { world, problems } = await begin();
+  world.git.push(shop(2));
+  await world.until(() => world.lrp('web')?.image === 'web:2');
+  const { notes } = await world.call('steerUpdate', { params: { guid: 'shop_web', order: 'abort' } });
+  world.git.push(shop(3));
+  await world.pass(30_000);
+  expect([world.lrp('web')?.image, problems()]).toEqual(['web:1', ['follow.paused']]);
+  expect(notes?.join()).toContain('skep app resume shop');
+});
+
+test('a commit that leaves a volume still waits after the application was down', async () => {
+  const on = (volume: string) =>
+    buildShop([buildService('web', { mounts: [{ kind: 'volume', volume, path: '/data' }] })]);
+  const { world, push, steer } = await begin(on('data'));
+  expect(await push(on('other'))).toMatchObject({ state: 'waiting' });
+  await world.call('removeApplication', { params, query: {} });
+  await world.until(() => world.lrp('web') === undefined);
+  expect(await steer('resume')).toMatchObject({
+    state: 'waiting',
+    text: 'it no longer mounts the volume data',
+  });
+});
+
+test('a new password is no change by hand, because no commit takes it back', async () => {
+  const { world, push, view } = await begin();
+  const set = (value: string) =>
+    world.call('setSecret', { params: { name: 'shop_key' }, query: {}, body: { base64: btoa(value) } });
+  await set('one');
+  const secrets = [{ kind: 'secret', name: 'shop_key', external: true } as const];
+  await push(buildShop([buildService('web', { secrets: [{ name: 'shop_key' }] })], { secrets }));
+  await set('two');
+  await world.until(() => world.lrp('web')?.secrets?.[0]?.version === 2);
+  expect((await view())?.byHand).toEqual([]);
+});
+
+test('a cluster that cannot rehearse refuses to follow with rehearsals', async () => {
+  const { world, view } = await begin();
+  const knows = wordsOf('cells').filter((word) => word !== 'services');
+  for (const cellId of ['a', 'b'])
+    await world.server.put(presenceKey(cellId as CellId), encode('presence', buildCell(cellId, { knows })));
+  await expect(world.call('setFollow', { params, body: { url, rehearse: true } })).rejects.toThrow(
+    'no host has service addresses',
+  );
+  expect((await view())?.rehearse).toBe(false);
+});

@@ -1,0 +1,41 @@
+/** The names of rights, as needs.ts asks for them. A grant of another name would allow nothing. */
+import { SkepError } from '../../../base/core/errors.ts';
+import { didYouMean } from '../../../base/core/words.ts';
+import { capabilityNames } from '../../../model/container-options.ts';
+import { guardedUlimits, newPrivileges } from '../../../model/container-rights.ts';
+
+const whole = [
+  'privileged',
+  'gpu',
+  'priority',
+  'free-ports',
+  'jobs-inside',
+  'router-data',
+  'network=host',
+  'pid=host',
+  'seccomp=unconfined',
+  newPrivileges,
+  ...[...capabilityNames, 'ALL'].map((name) => `capability=${name}`),
+  ...guardedUlimits.map((name) => `ulimit=${name}`),
+];
+
+/** Any name may follow these. */
+const open = ['sysctl', 'log-driver', 'apparmor', 'label', 'device', 'runtime', 'tag', 'middleware'].map(
+  (word) => `${word}=`,
+);
+
+const isRight = (right: string): boolean =>
+  whole.includes(right) ||
+  open.some((start) => right.startsWith(start) && right !== start) ||
+  (right.endsWith('*') && [...whole, ...open].some((name) => name.startsWith(right.slice(0, -1))));
+
+export function refuseUnknownRights(rights: readonly string[]): void {
+  const unknown = rights.find((right) => !isRight(right));
+  if (unknown === undefined) return;
+  const kinds = [...whole, ...open].map((name) => name.replace(/^(capability|ulimit)=.*/, '$1='));
+  const names = [...new Set(kinds)].map((name) => name.replace(/=$/, '=NAME'));
+  throw new SkepError('InvalidRequest', `there is no right ${unknown}`, {
+    field: 'add.rights',
+    hint: didYouMean(unknown, whole) ?? `the rights are ${names.join(', ')}`,
+  });
+}
