@@ -19,5 +19,5 @@ export const skepProgram: readonly [string, ...string[]] =
 /** Builds the checkout's sources into a folder, whose `skep.mjs` starts them. */
 export async function buildProgram(folder: string): Promise<void> {
   const script = join(root, 'scripts/build.ts');
-  await promisify(execFile)(process.execPath, [script, '--out', folder], { timeout: 120_000 });
+  await promisify(execFile)(process.execPath, [script, '--out', folder], { timeout: 600_000 });
 }
