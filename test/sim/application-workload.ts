@@ -44,7 +44,7 @@ export class ApplicationWorkload {
     while (await pause(cluster.world.clock, 1_000 + Math.floor(rng.next() * 2 * meanMs), signal)) {
       const chance = rng.next();
       if (chance < 0.2 && !this.#has('feed')) this.#run('feed', { image: 'feed:1.1', watchImage });
-      if (chance > 0.3 && chance < 0.5) this.#follow();
+      if (chance > 0.3 && chance < 0.5) this.#follow(chance < 0.4);
       if (chance > 0.6 && chance < 0.7) this.#callBack();
       if (chance > 0.3 && chance < 0.6) this.#rehearse(chance < 0.5 ? 'job' : 'failing-job');
       if (chance < 0.4) this.#up(this.#nextShop());
@@ -115,9 +115,8 @@ export class ApplicationWorkload {
     else this.#client.call('up lab', bringUpLab);
   }
 
-  /** Without rehearsals, because these cells have no service addresses. */
-  #follow(): void {
-    const body = routes.setFollow.body.parse({ url: siteUrl, everyMs: 10_000 });
+  #follow(rehearse: boolean): void {
+    const body = routes.setFollow.body.parse({ url: siteUrl, everyMs: 10_000, rehearse });
     const grants = routes.changeGrants.body.parse({ add: { images: ['web'] } });
     this.#client.call('user grant site', (context, call) =>
       operations.changeGrants(context, { params: { name: 'site' }, body: grants }, call),

@@ -1,7 +1,8 @@
 /** An old instance stays until its replacement is ready, also when its cell was away in between. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { buildDrained } from '../../../../test/kit/builders.ts';
 import { LrpPlay } from '../../../../test/kit/cli/lrp-play.ts';
+import { steer } from '../../../../test/kit/updates/update-play.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { cellSpecKey } from '../../../store/core/keys.ts';
 
@@ -66,4 +67,28 @@ test('a suspect stays while its replacement runs but is not ready, and serves on
   expect(guidsOf(play.decide().started(0, { routable: false }).decide())).toContain(old);
   play.back('a');
   expect(guidsOf(play.decide())).toEqual([old]);
+});
+
+/** Each leaves an old instance beside a ready one. */
+const earlierChanges = {
+  'an update': () => {
+    const play = new LrpPlay({ room: { a: 2, b: 2 }, on: ['a'] });
+    play.update({ steadyMs: 0, watchMs: 0 });
+    return play.decide().started(0).decide();
+  },
+  'a rollback': () => steer(begin('update', { a: 2, b: 2 }).play.started(0).decide(), 'abort').decide(),
+  'a drain': () => begin('drain', { a: 2, b: 2 }).play.started(0).decide(),
+};
+
+describe.each(Object.entries(earlierChanges))('while the old instance of %s leaves', (_name, earlier) => {
+  test.each(['update', 'restart'] as const)('the next %s begins, and ends well', (how) => {
+    const play = earlier();
+    expect(play.slots(0).evacuating?.value.state).toBe('RUNNING');
+    const before = guidsOf(play);
+    play[how]();
+    for (let step = 0; step < 30; step++) expect(play.decide().work().after(5_000).ready).toBe(1);
+    expect(play.rollout?.ended).toMatchObject({ done: 1 });
+    expect(play.rollout?.ended?.problem).toBeUndefined();
+    expect(guidsOf(play).filter((guid) => before.includes(guid))).toEqual([]);
+  });
 });

@@ -47,8 +47,7 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
       ? { decision: { kind: 'exchange', old: record, ordinary, because } }
       : { decision: { kind: 'recover', suspect: record, ordinary, because } };
   }
-  // A rollout judges by itself when the replacement is good enough. Then the turn is over.
-  if (rollout === undefined && ordinary !== undefined && isReady(state, ordinary.value)) {
+  if (ordinary !== undefined && isReady(state, ordinary.value) && !isOnTrial(rollout, ordinary.value)) {
     const lookAt = followedAt(moment, ordinary);
     if (lookAt !== undefined) return { dueAt: lookAt };
     return stopGently(moment, record, { code: 'replaced', cellId: ordinary.value.cellId });
@@ -79,6 +78,13 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
     decision: { kind: 'recover', suspect: record, ordinary, because: { code: 'stays', cellId } },
   };
 }
+
+/**
+ * A rollout judges by itself when its replacement is good enough. An outdated one is from an earlier change, and the
+ * rollout waits until the instance before it has left.
+ */
+const isOnTrial = (rollout: Rollout | undefined, replacement: ActualLrp): boolean =>
+  rollout !== undefined && !isOutdated(rollout, replacement);
 
 /** The cell may only be busy, and its container may serve on. So the old instance becomes suspect like any other. */
 function leavingLostCell(
