@@ -52,6 +52,8 @@ test.each([
   ['ps web/1 -o name', 'shop_web/1\n'],
   ['ps -o name', 'alone\nshop_db\nshop_web\n'],
   ['ps . -o name', 'shop_db\nshop_web\n'],
+  ['apps . -o name', 'shop_db\nshop_web\n'],
+  ['why . -o name', 'shop_db\nshop_web\n'],
   ['ps shop -o name', 'shop_db\nshop_web\n'],
   ['-p shop ps -o name', 'shop_db\nshop_web\n'],
   ['-f ../../other/x.yml ps -o name', ''],

@@ -15,6 +15,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { stepLines } from './application-prose.ts';
 import { findApplication } from './find.ts';
+import { here, requireApplicationHere } from './here.ts';
 
 const manual = `
 READY leaves out one-shot instances that have completed. ERR/S counts answers with status 5xx.
@@ -32,7 +33,7 @@ export function appsCommand(host: Host): Command {
     .argument('[name]', 'name of an application')
     .addHelpText('after', manual)
     .action((name: string | undefined) =>
-      runCli(host, command, (cli) => (name === undefined ? listAll(cli) : listOne(cli, name))),
+      runCli(host, command, (cli) => (name === undefined ? listAll(cli) : listServices(cli, name))),
     );
   return withGlobals(command);
 }
@@ -114,7 +115,8 @@ const withSidecarRows = (service: ApplicationServiceView): ApplicationServiceVie
   })),
 ];
 
-async function listOne(cli: Cli, name: string): Promise<undefined> {
+export async function listServices(cli: Cli, given: string): Promise<undefined> {
+  const name = given === here ? await requireApplicationHere(cli, 'name an application') : given;
   const view = await findApplication(cli, name);
   if (isData(cli)) {
     await printData(cli, view);

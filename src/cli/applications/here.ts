@@ -28,7 +28,7 @@ export async function applicationHere(place: Place): Promise<string | undefined>
 }
 
 /** The word for the application of the directory. */
-const here = '.';
+export const here = '.';
 
 /** Throws `InvalidRequest` in a directory without an application. */
 export async function requireApplicationHere(cli: Cli, otherwise: string): Promise<string> {

@@ -5,6 +5,8 @@ import type { TraceStep } from '../../api/services/service-shapes.ts';
 import { type StoryKind, storyKinds } from '../../api/story/story-command.ts';
 import type { Story } from '../../api/story/story-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { listServices } from '../applications/apps.ts';
+import { here } from '../applications/here.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { parseTime } from '../core/period.ts';
@@ -66,6 +68,7 @@ export function whyCommand(host: Host): Command {
     .action((name: string, flags: Flags) =>
       runCli(host, command, async (cli) => {
         if ((flags.at ?? flags.kind) !== undefined) return await tell(cli, name, flags.at ?? 'now', flags);
+        if (name === here) return await listServices(cli, name);
         const visit = flags.from === undefined ? await traceVisit(cli, name) : undefined;
         if (visit !== undefined) return await printSteps(cli, visit);
         if (name.includes(':')) return await trace(cli, name, flags.from);
