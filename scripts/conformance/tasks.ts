@@ -27,7 +27,7 @@ export const taskRuns: Section = {
     12: { does: 'The same from an image with an OCI index' },
     13: { does: 'The result is exactly the content of the file, its newline included' },
     14: { does: 'A result of just the limit is returned whole, however it arrives' },
-    15: { does: 'A result over 51,200 bytes fails the task with "failed to fetch result" and the reason' },
+    15: { does: 'A result over 51,200 bytes fails the task with "failed to fetch result"' },
     16: { does: 'A successful task that names no result file completes without one' },
     17: { does: 'A failed task keeps its own reason, and its result when that can be read' },
     18: { does: 'A task is read by its guid; an unknown guid is ResourceNotFound' },

@@ -19,6 +19,8 @@ export const crashCodes = [
   'check-failed',
   /** A step of `setup` or `main` failed. `said`: which one, and why. `status`: that of its process. */
   'step-failed',
+  /** A task ended well, but the cell cannot read its result file. `said`: why. */
+  'no-result',
   /** This and all that follow: the process never started. `said`: what the engine answered. */
   'image-not-found',
   /** The registry wants a login. Some registries say the same when there is no such image. */

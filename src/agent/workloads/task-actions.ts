@@ -133,10 +133,15 @@ export class TaskActions {
   async finish(attempt: TaskAttempt, container: Container): Promise<void> {
     if (hasLostClient(attempt)) return await this.fail(attempt, leftReason);
     const { result, unread } = await this.#readResult(attempt, container);
-    const hasFailed = container.exitCode !== 0 || container.oomKilled;
-    const failureReason = hasFailed ? exitReason(container) : unread;
-    const failed = failureReason !== undefined;
-    const lines = hasFailed ? await readLastLines(this.#cell, container, attempt.definition) : undefined;
+    const failed = container.exitCode !== 0 || container.oomKilled;
+    if (!failed && unread !== undefined) {
+      // Programs compare the reason with Diego's words, so only the cause says more.
+      const crashCause = { code: 'no-result', said: unread };
+      attempt.outcome = { failed: true, failureReason: 'failed to fetch result', crashCause, exitCode: 0 };
+      return;
+    }
+    const failureReason = failed ? exitReason(container) : undefined;
+    const lines = failed ? await readLastLines(this.#cell, container, attempt.definition) : undefined;
     const crashCause = lines && (await endCause(this.#cell, attempt.definition?.image, container, lines));
     const ofSteps =
       crashCause && (await this.#cell.steps.failureOf(container, attempt.definition, crashCause));
@@ -232,10 +237,7 @@ export class TaskActions {
     } catch (error) {
       if (await engine.isAwayAfter(error)) throw error;
       log.warn('task.result_unread', { task: task.guid, reason: messageOf(error) });
-      // The first words are Diego's.
-      return {
-        unread: `failed to fetch result: ${hide(whyUnread(error, task.resultFile, task.placement.runtime))}`,
-      };
+      return { unread: hide(whyUnread(error, task.resultFile, task.placement.runtime)) };
     }
   }
 }

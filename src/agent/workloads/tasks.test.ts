@@ -1,6 +1,7 @@
 /** What a cell does with tasks: at most once, whatever happens in between. */
 import { expect, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
+import { taskFailureText } from '../../api/lrps/crash-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { HostTrouble } from '../../model/host-trouble.ts';
 import type { HostTroubles } from '../host.ts';
@@ -54,7 +55,8 @@ test.each([
   await completed(world);
   expect(world.servers.taskOf('job')).toMatchObject({
     failed: true,
-    failureReason: `failed to fetch result: ${why}`,
+    failureReason: 'failed to fetch result',
+    crashCause: { code: 'no-result', said: why },
   });
   await world.stopAgent();
 });
@@ -63,7 +65,7 @@ test('a result that gVisor hides fails the task with the reason and the way out'
   const world = await cellWorld({ images: { job } });
   world.servers.task({ guid: 'job', image: 'job', resultFile: '/hidden', placement: { runtime: 'runsc' } });
   await completed(world);
-  expect(world.servers.taskOf('job').failureReason).toMatch(/^failed to fetch result: gVisor .*--upload$/);
+  expect(taskFailureText(world.servers.taskOf('job'))).toMatch(/^failed to fetch result: gVisor .*--upload$/);
   await world.stopAgent();
 });
 

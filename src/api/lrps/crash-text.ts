@@ -45,6 +45,7 @@ const crashes: Readonly<Record<CrashCode, (cause: CrashCause, count: number) => 
   'start-timeout': (cause) => andSaid('its check never passed', wordsOf(cause)),
   'check-failed': (cause) => andSaid('its check fails', wordsOf(cause)),
   'step-failed': (cause) => wordsOf(cause) || 'a step failed',
+  'no-result': ({ said = '' }) => andSaid('failed to fetch result', said),
   'image-not-found': ({ line }) => line ?? 'there is no such image',
   'image-login': ({ line }) => line ?? 'its image needs a login',
   'image-platform': ({ line }) => line ?? 'its image is made for another CPU architecture',
