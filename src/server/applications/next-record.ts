@@ -138,6 +138,19 @@ export function failureOf(steps: readonly Step[]): string | undefined {
   return failed && `${failed.kind === 'route' ? 'route ' : ''}${failed.name}: ${failed.text}`;
 }
 
+/** A step that keeps a service may inherit its watch. If that fails, the revisions with this version have not worked. */
+export function afterReturns(application: Application, returned: readonly Step[]): Application {
+  const [newest, ...older] = application.history;
+  const judged = older.map((facts): RevisionFacts => {
+    const isIts = ({ name, action, definition }: Step) =>
+      action === 'keep' &&
+      facts.ran?.definitions.some((one) => one.service === name && one.number === definition);
+    const text = failureOf(returned.filter(isIts));
+    return text === undefined ? facts : { ...facts, outcome: 'failed', text };
+  });
+  return { ...application, history: [newest, ...judged] };
+}
+
 /** What has been removed is no longer the application's. The last step ends the apply. */
 export function afterSteps(application: Application, steps: readonly Step[], now: number): Application {
   const isRemoved = (kind: Step['kind'], name: string): boolean =>
