@@ -145,10 +145,13 @@ export const isAllNew = (judged: Omit<Judged, 'service'>): boolean =>
     (records) => isGood(judged, records) && records.evacuating?.routable !== true,
   );
 
-function isGood({ mustComplete, now }: Omit<Judged, 'service'>, records: IndexRecords): boolean {
-  const { state, since = 0, crashCount = 0 } = records.ordinary ?? {};
+function isGood({ desired, mustComplete, now }: Omit<Judged, 'service'>, records: IndexRecords): boolean {
+  const { state, since = 0, crashCount = 0, rollout } = records.ordinary ?? {};
   if (state === 'COMPLETED') return true;
   if (mustComplete || !serves(records)) return false;
+  // It has passed its check, and its update has given it the time that the file asks for.
+  const isProven = rollout !== undefined && crashCount === 0 && desired.healthcheck?.test !== undefined;
+  if (isProven && records.evacuating?.routable !== true) return true;
   // A program that exits at once has started, too.
   return (
     state !== 'RUNNING' ||

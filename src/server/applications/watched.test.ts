@@ -161,3 +161,19 @@ test.each<[string, string, (world: ApplicationWorld) => Promise<unknown>]>([
   expect((await world.ended()).state).toBe(state);
   expect(updateProblems(world.state)).toEqual([]);
 });
+
+test.each([
+  [{ test: ['CMD', 'true'] }, 'up'],
+  [{}, 'changing'],
+])(
+  'without delay and monitor, only a health check spares the wait for an early exit: %j',
+  async (healthcheck, state) => {
+    const only = (image: string) =>
+      buildShop([{ ...service('web', { image, healthcheck }), update: { steadyMs: 0, watchMs: 0 } }]);
+    const world = await ApplicationWorld.begin();
+    await world.up(only('web:1'));
+    await world.apply(only('web:2'));
+    await world.pass(1_750);
+    expect((await look(world)).state).toBe(state);
+  },
+);

@@ -69,8 +69,7 @@ export function mayOverlap(
   const service = revision.services.find(({ name }) => name === step.name);
   if (service === undefined || step.action === 'keep') return true;
   const { lrp, update } = service;
-  const runsOnce = mustComplete(revision, step, lrp) || hasCompleted(state, lrp.guid);
-  if (runsOnce || update.before !== undefined) return false;
+  if (mustComplete(revision, step, lrp) || hasCompleted(state, lrp.guid)) return false;
   const before = ownLrp(state, application.name, lrp.guid);
   if (before === undefined) return true;
   // A new image may convert its data, which the old one then cannot read.
