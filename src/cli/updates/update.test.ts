@@ -71,7 +71,7 @@ describe('an update', () => {
   ])('with %j and %j it leaves the watch to the cluster', async (flags, options) => {
     const { run } = await watched(flags, options);
     expect(await run.code).toBe(0);
-    expect(run.err.text).toMatch(/The cluster goes on watching .*: skep update --watch web/);
+    expect(run.err.text).toMatch(/The cluster keeps watching .*: skep update --watch web/);
   });
 
   test.each([
