@@ -16,7 +16,7 @@ import { volumeMounts, type WithMounts } from '../../model/volume-use.ts';
 import { activeRollout, rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { recordsOf } from '../rows.ts';
-import { failureOf, isOver } from './next-record.ts';
+import { failureOf, isOver } from './after-steps.ts';
 import { type Applying, guidOf, isGoing, mustComplete, ownLrp } from './records.ts';
 import { type ServiceHealth, serviceHealth } from './service-health.ts';
 import { obstacleOf } from './steps.ts';
