@@ -7,6 +7,7 @@ import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex, Readable, Writable } from 'node:stream';
+import { freeing, gathered } from '../../base/buffers.ts';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -243,7 +244,7 @@ async function connect(
     return end;
   };
   const into = async (): Promise<void> => {
-    for await (const chunk of line.chunks) await new Promise((taken) => input.write(chunk, taken));
+    for await (const chunk of freeing(line.chunks)) await new Promise((taken) => input.write(chunk, taken));
     input.end();
   };
   const { promise: givenUp, reject } = Promise.withResolvers<never>();
@@ -264,7 +265,7 @@ async function connect(
 
 async function* untilBroken(output: Readable): AsyncGenerator<Uint8Array> {
   try {
-    yield* output as AsyncIterable<Uint8Array>;
+    yield* freeing(gathered(output));
   } catch {
     // The program has ended with input unread.
   }

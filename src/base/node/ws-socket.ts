@@ -9,6 +9,7 @@ import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
+import { free } from '../buffers.ts';
 import { tlsConnection } from '../certificates.ts';
 import { type Clock, type Timer, toNextBeat } from '../clock.ts';
 import { connectionError } from '../connection-error.ts';
@@ -24,6 +25,8 @@ const deadAfterMs = 10_000;
 /** Reading pauses above either limit, and continues when the reader has caught up. */
 const queueMaxMessages = 64;
 const queueMaxBytes = 256 * 1024;
+/** How many reads of one message are freed. V8 collects the others. */
+const readsMax = 256;
 const handshakeDeadlineMs = 15_000;
 const errorBodyMaxBytes = 64 * 1024;
 
@@ -83,6 +86,25 @@ function gathering(stream: Duplex | undefined): () => void {
       stream.uncork();
     });
   };
+}
+
+/**
+ * `ws` copies a large message together from many reads of the stream. This frees those reads. `ws` reports a message
+ * during its last read, so it is then done with all earlier ones.
+ */
+function freeReads(ws: WebSocket, stream: Duplex): void {
+  let reads: Buffer[] = [];
+  stream.prependListener('data', (read: Buffer) => {
+    if (reads.push(read) > readsMax) reads = [read];
+  });
+  ws.on('message', (data: Buffer) => {
+    // A small message is a view of a read, which must then stay.
+    const last = reads.pop();
+    for (const read of reads) if (read.buffer !== data.buffer) free(read);
+    reads = last === undefined || last.buffer === data.buffer ? [] : [last];
+  });
+  // The answer to a ping is a view too. And an idle socket keeps nothing.
+  for (const event of ['ping', 'pong'] as const) ws.on(event, () => (reads = []));
 }
 
 interface Inbox {
@@ -266,6 +288,7 @@ export const wsDial: Dial = (url, { signal, headers = {}, tls }) =>
     ws.on('unexpected-response', (_request, response) => {
       refusalOf(response, target.address).then(fail, fail);
     });
+    ws.once('upgrade', ({ socket }) => ws.once('open', () => freeReads(ws, socket)));
     ws.on('open', () => {
       settled();
       ws.off('error', fail);
@@ -330,6 +353,7 @@ export function wsAccept(
     const acceptor = acceptorFor(Math.min(maxMessageBytes, maxPayloadBytes));
     acceptor.handleUpgrade(request, socket, head, (ws) => {
       socket.off('close', lost);
+      freeReads(ws, socket);
       resolve(wrapWebSocket(ws, systemClock, socket));
     });
   });
