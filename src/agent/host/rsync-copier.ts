@@ -13,7 +13,9 @@ import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { yieldToContainers } from '../../base/processor-share.ts';
 import type { Copier, Line } from '../volumes/copier.ts';
+import { isWorthCompressing } from '../volumes/core/copy-content.ts';
 import { type CopyRun, coarseTickMs, entryFormat, Surveyor } from '../volumes/core/copy-survey.ts';
+import { compressedShare, forEachFile } from './file-digest.ts';
 import { folderProver, mappedBy, onlyVanished } from './folder-prover.ts';
 
 const [partial, vanished] = [23, 24];
@@ -24,7 +26,7 @@ const complaintMaxChars = 8_192;
 
 /** Without `--modify-window=-1` rsync misses a file that changes twice in one second. */
 const always = [
-  '-lptgoDAXS',
+  '-lptgoDAX',
   '--numeric-ids',
   '--force',
   '--no-whole-file',
@@ -33,8 +35,6 @@ const always = [
   // Otherwise `cat` fails as soon as checksums arrive faster than rsync reads them.
   '--blocking-io',
 ];
-/** It costs far less than passing the same bytes through two agents and a server. */
-const compressed = ['--compress', '--compress-level=1'];
 /** In place of ssh: joins rsync to descriptor 3. Like ssh it ends with the receiver, because rsync waits for that. */
 const shell = `--rsh=sh -c 'exec 4<&0 2>&-; cat <&4 >&3 & exec cat <&3' sh`;
 
@@ -82,7 +82,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
     prover: folderProver(clock),
     send: (path, run, line, signal) =>
       withFlags(run, async (flags) => {
-        const args = [...flags, ...compressed, shell, `${path}/`, 'cell::set/'];
+        const args = [...flags, ...(await compression(path, run)), shell, `${path}/`, 'cell::set/'];
         const { child, ended } = start(
           'rsync',
           args,
@@ -140,7 +140,7 @@ function withFlags(run: CopyRun, work: (flags: string[]) => Promise<void>): Prom
     // rsync would take a name that begins with "#" or ";" for a comment.
     if (run.paths !== undefined)
       await fs.writeFile(list, run.paths.map((one) => `./${one}\0`).join(''), 'latin1');
-    await work([...always, ...flagsOf(run, list)]);
+    await work([...always, ...flagsOf(run, list), ...holeFlags(run)]);
   });
 }
 
@@ -153,6 +153,28 @@ function flagsOf({ paths, byContent, hasLinks, isLive }: CopyRun, list: string):
     ...(byContent ? ['--ignore-times'] : []),
     hasLinks ? '--hard-links' : '--inplace',
   ];
+}
+
+/**
+ * A huge file with holes may appear after the survey of a live pass, and would fill the disk. It has changed then, so
+ * the next pass sends it.
+ */
+function holeFlags({ content, isLive }: CopyRun): string[] {
+  if (content === undefined || content.hasHoles) return ['--sparse'];
+  return isLive ? [`--max-size=${2 * content.largestBytes + 2 ** 24}`] : [];
+}
+
+/**
+ * Compression costs far less than passing the same bytes through two agents and a server, unless they do not shrink.
+ * Only a live run over everything takes the time to find that out.
+ */
+async function compression(path: string, { content, paths, isLive }: CopyRun): Promise<string[]> {
+  const shares: number[] = [];
+  await forEachFile(isLive && paths === undefined ? (content?.spots ?? []) : [], async (spot) => {
+    const share = await compressedShare(path, spot);
+    if (share !== undefined) shares.push(share);
+  });
+  return isWorthCompressing(shares) ? ['--compress', '--compress-level=1'] : [];
 }
 
 interface End {
