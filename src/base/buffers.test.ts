@@ -1,7 +1,11 @@
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, get, type IncomingMessage } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { expect, test } from 'vitest';
-import { free, freeing, gathered } from './buffers.ts';
+import { expect, onTestFinished, test } from 'vitest';
+import { free, freeing, gathered, gatheredBody } from './buffers.ts';
 
 const size = 64 * 1024;
 
@@ -36,7 +40,7 @@ test('a busy reader stops the stream, and then gets everything in order', async 
     got.push(Buffer.from(chunk));
   }
   expect(Buffer.concat(got).equals(all)).toBe(true);
-  expect(Math.max(...got.map(({ length }) => length))).toBe(2 * size);
+  expect(Math.max(...got.map(({ length }) => length))).toBe(4 * size);
 });
 
 test.each([
@@ -49,4 +53,19 @@ test.each([
   expect(String((await chunks.next()).value)).toBe('a');
   stream.destroy(error);
   await expect(chunks.next()).rejects.toThrow(said);
+});
+
+test('a body arrives whole in large chunks, and its socket is left as it was', async () => {
+  const body = randomBytes(40 * size + 5);
+  const server = createServer((_request, response) => response.end(body)).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const asked = get({ host: '127.0.0.1', port: (server.address() as AddressInfo).port });
+  const [response] = (await once(asked, 'response')) as [IncomingMessage];
+  const { socket } = response;
+  const got = [];
+  for await (const chunk of gatheredBody(response, 8 * size)) got.push(chunk);
+  expect(Buffer.concat(got).equals(body)).toBe(true);
+  expect(got.length).toBeLessThanOrEqual(6);
+  expect(socket.listeners('data')).not.toContain(free);
 });

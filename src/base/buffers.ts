@@ -26,13 +26,14 @@ export async function* freeing(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
   }
 }
 
-const gatherBytes = 128 * 1024;
+const gatherBytes = 256 * 1024;
 
 /**
- * Reads a socket or a pipe. A chunk is all that has come while the reader was busy, up to about 128 KB.
+ * Reads a socket or a pipe. A chunk is all that has come while the reader was busy, up to about 256 KB.
  * The stream stays open when the reader leaves.
+ * @param minBytes each chunk but the last waits until it has so many
  */
-export async function* gathered(stream: Readable): AsyncGenerator<Uint8Array> {
+export async function* gathered(stream: Readable, minBytes = 1): AsyncGenerator<Uint8Array> {
   const parts: Buffer[] = [];
   let bytes = 0;
   let end: { readonly error: Error | null | undefined } | undefined;
@@ -40,8 +41,8 @@ export async function* gathered(stream: Readable): AsyncGenerator<Uint8Array> {
   const take = (part: Buffer): void => {
     parts.push(part);
     bytes += part.length;
-    if (bytes >= gatherBytes) stream.pause();
-    wake();
+    if (bytes >= Math.max(minBytes, gatherBytes)) stream.pause();
+    if (bytes >= minBytes) wake();
   };
   const stopWatching = finished(stream, { writable: false }, (error) => {
     end = { error };
@@ -50,7 +51,7 @@ export async function* gathered(stream: Readable): AsyncGenerator<Uint8Array> {
   stream.on('data', take).resume();
   try {
     for (;;) {
-      if (bytes > 0) {
+      if (bytes >= (end === undefined ? minBytes : 1)) {
         const chunk = joined(parts.splice(0));
         bytes = 0;
         stream.resume();
@@ -66,12 +67,12 @@ export async function* gathered(stream: Readable): AsyncGenerator<Uint8Array> {
 }
 
 /** Like `gathered`, for the answer to a request. Node copies a body out of the reads of its socket, so this frees those. */
-export function gatheredBody(response: IncomingMessage): AsyncGenerator<Uint8Array> {
+export function gatheredBody(response: IncomingMessage, minBytes: number): AsyncGenerator<Uint8Array> {
   const { socket } = response;
   socket.on('data', free);
   // The next request may get the same socket.
   response.prependOnceListener('end', () => socket.off('data', free));
-  return gathered(response);
+  return gathered(response, minBytes);
 }
 
 function joined(parts: readonly Buffer[]): Buffer {

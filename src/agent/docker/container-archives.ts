@@ -4,6 +4,7 @@ import { type IncomingMessage, request } from 'node:http';
 import { json } from 'node:stream/consumers';
 import type Docker from 'dockerode';
 import { z } from 'zod';
+import { dataFrameBytes } from '../../api/cells/copy-forward.ts';
 import { gatheredBody } from '../../base/buffers.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ContainerFiles } from '../copy/ports.ts';
@@ -53,7 +54,7 @@ export function containerFiles(engine: Engine, id: string, lock: () => () => voi
         archive.once('close', unlock);
         signal.addEventListener('abort', stop, { once: true });
         if (signal.aborted) stop();
-        yield* gatheredBody(archive as IncomingMessage);
+        yield* gatheredBody(archive as IncomingMessage, dataFrameBytes);
       } catch (error) {
         throw engine.translate(error, what);
       } finally {

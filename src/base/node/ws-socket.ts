@@ -2,7 +2,7 @@
  * Sockets over WebSockets, with the package `ws`.
  *
  * A slow reader slows the sender down: the socket pauses while too much waits for the reader, and `send` resolves
- * when the kernel has taken the data. Both ends send pings, and any message counts as a sign of life. An end that has
+ * when the kernel has taken the data. Both ends send pings, and any byte counts as a sign of life. An end that has
  * paused reads no answers, so it does not judge the other end.
  */
 import type { IncomingMessage } from 'node:http';
@@ -31,11 +31,16 @@ const handshakeDeadlineMs = 15_000;
 const errorBodyMaxBytes = 64 * 1024;
 
 /** Makes a Socket from an open WebSocket. After that nobody else may use the WebSocket. */
-export function wrapWebSocket(ws: WebSocket, clock: Clock = systemClock, stream?: Duplex): Socket {
+export function wrapWebSocket(
+  ws: WebSocket,
+  stream: Duplex,
+  clock: Clock,
+  gather = (): void => undefined,
+): Socket {
   const inbox = createInbox(ws);
   const { promise: closed, resolve: resolveClosed } = Promise.withResolvers<SocketEnd>();
-  const gather = gathering(stream);
-  const watch = watchPeer(ws, clock, () => inbox.paused);
+  freeReads(ws, stream);
+  const watch = watchPeer(ws, stream, clock, () => inbox.paused);
   // 'close' always follows. Without this listener, the error would end the process.
   let failure = '';
   ws.on('error', (error) => {
@@ -75,10 +80,10 @@ export function wrapWebSocket(ws: WebSocket, clock: Clock = systemClock, stream?
  * Sends all messages of one turn of the event loop in one system call. With 1,250 peers this takes a fifth of the
  * work.
  */
-function gathering(stream: Duplex | undefined): () => void {
+function gathering(stream: Duplex): () => void {
   let isGathering = false;
   return () => {
-    if (stream === undefined || isGathering) return;
+    if (isGathering) return;
     isGathering = true;
     stream.cork();
     process.nextTick(() => {
@@ -177,7 +182,7 @@ interface Watch {
 }
 
 /** Sends pings to the peer, and ends the socket when nothing comes back. */
-function watchPeer(ws: WebSocket, clock: Clock, isPaused: () => boolean): Watch {
+function watchPeer(ws: WebSocket, stream: Duplex, clock: Clock, isPaused: () => boolean): Watch {
   let heardAt = clock.monotonic();
   let sentAt = 0;
   let asking: ((isHeard: boolean) => void)[] = [];
@@ -190,6 +195,8 @@ function watchPeer(ws: WebSocket, clock: Clock, isPaused: () => boolean): Watch 
     heardAt = clock.monotonic();
     if (asking.length > 0) answer(true);
   };
+  // On a slow line, one message may take longer than the deadline.
+  stream.on('data', () => (heardAt = clock.monotonic()));
   for (const event of ['message', 'ping', 'pong'] as const) ws.on(event, heard);
   let timer: Timer | undefined;
   const beat = (): void => {
@@ -288,12 +295,13 @@ export const wsDial: Dial = (url, { signal, headers = {}, tls }) =>
     ws.on('unexpected-response', (_request, response) => {
       refusalOf(response, target.address).then(fail, fail);
     });
-    ws.once('upgrade', ({ socket }) => ws.once('open', () => freeReads(ws, socket)));
-    ws.on('open', () => {
-      settled();
-      ws.off('error', fail);
-      resolve(wrapWebSocket(ws));
-    });
+    ws.once('upgrade', ({ socket }) =>
+      ws.once('open', () => {
+        settled();
+        ws.off('error', fail);
+        resolve(wrapWebSocket(ws, socket, systemClock));
+      }),
+    );
   });
 
 /** The error that a server sent instead of accepting the connection. */
@@ -353,8 +361,7 @@ export function wsAccept(
     const acceptor = acceptorFor(Math.min(maxMessageBytes, maxPayloadBytes));
     acceptor.handleUpgrade(request, socket, head, (ws) => {
       socket.off('close', lost);
-      freeReads(ws, socket);
-      resolve(wrapWebSocket(ws, systemClock, socket));
+      resolve(wrapWebSocket(ws, socket, systemClock, gathering(socket)));
     });
   });
 }
