@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { free, freeing, gathered, gatheredBody } from './buffers.ts';
 
 const size = 64 * 1024;
@@ -53,6 +54,20 @@ test.each([
   expect(String((await chunks.next()).value)).toBe('a');
   stream.destroy(error);
   await expect(chunks.next()).rejects.toThrow(said);
+});
+
+test('a program that expects an answer is heard, although its chunk is not full', async () => {
+  const [stream, clock] = [new PassThrough(), virtualClock()];
+  const chunks = gathered(stream, 4 * size, clock);
+  stream.write('a');
+  expect((await chunks.next()).value).toHaveLength(1);
+  const next = chunks.next();
+  for (const waitMs of [1, 100]) {
+    stream.write(Buffer.alloc(size));
+    await setImmediate();
+    await clock.advance(waitMs);
+  }
+  expect((await next).value).toHaveLength(2 * size);
 });
 
 test('a body arrives whole in large chunks, and its socket is left as it was', async () => {

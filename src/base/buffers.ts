@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { finished, type Readable } from 'node:stream';
+import type { Clock, Timer } from './clock.ts';
 
 /** Smaller buffers are not worth the call. */
 const freeMinBytes = 4_096;
@@ -27,22 +28,31 @@ export async function* freeing(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
 }
 
 const gatherBytes = 256 * 1024;
+const [fewBytes, momentMs] = [4_096, 10];
 
 /**
  * Reads a socket or a pipe. A chunk is all that has come while the reader was busy, up to about 256 KB.
  * The stream stays open when the reader leaves.
  * @param minBytes each chunk but the last waits until it has so many
+ * @param clock for a program that may expect an answer: few bytes then do not wait, and many only for a moment
  */
-export async function* gathered(stream: Readable, minBytes = 1): AsyncGenerator<Uint8Array> {
+export async function* gathered(stream: Readable, minBytes = 1, clock?: Clock): AsyncGenerator<Uint8Array> {
   const parts: Buffer[] = [];
   let bytes = 0;
   let end: { readonly error: Error | null | undefined } | undefined;
   let wake = (): void => undefined;
+  let isDue = false;
+  let timer: Timer | undefined;
+  const due = (): void => {
+    isDue = true;
+    wake();
+  };
   const take = (part: Buffer): void => {
     parts.push(part);
     bytes += part.length;
     if (bytes >= Math.max(minBytes, gatherBytes)) stream.pause();
-    if (bytes >= minBytes) wake();
+    if (bytes >= minBytes || (clock !== undefined && bytes < fewBytes)) due();
+    else timer ??= clock?.after(momentMs, due);
   };
   const stopWatching = finished(stream, { writable: false }, (error) => {
     end = { error };
@@ -51,9 +61,10 @@ export async function* gathered(stream: Readable, minBytes = 1): AsyncGenerator<
   stream.on('data', take).resume();
   try {
     for (;;) {
-      if (bytes >= (end === undefined ? minBytes : 1)) {
+      if (bytes > 0 && (isDue || end !== undefined)) {
         const chunk = joined(parts.splice(0));
-        bytes = 0;
+        timer?.cancel();
+        [bytes, isDue, timer] = [0, false, undefined];
         stream.resume();
         yield chunk;
       } else if (end === undefined) await new Promise<void>((resolve) => (wake = resolve));
@@ -63,6 +74,7 @@ export async function* gathered(stream: Readable, minBytes = 1): AsyncGenerator<
   } finally {
     stream.pause().off('data', take);
     stopWatching();
+    timer?.cancel();
   }
 }
 

@@ -23,6 +23,8 @@ const [partial, vanished] = [23, 24];
 const raced =
   /^$|vanished|failed verification|^rsync error: some files|^rsync: \[sender\] .*: (No data available|No such file or directory|Not a directory|Is a directory|Too many levels of symbolic links|Invalid argument) \(\d+\)$/;
 const complaintMaxChars = 8_192;
+/** rsync writes 32 KB at a time, and each frame costs time in three agents. */
+const frameBytes = 256 * 1024;
 
 /** Without `--modify-window=-1` rsync misses a file that changes twice in one second. */
 const always = [
@@ -90,7 +92,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
           signal,
         );
         const pipe = child.stdio[3] as Duplex;
-        const end = await connect(line, { input: pipe, output: pipe, child, ended }, signal);
+        const end = await connect(line, { input: pipe, output: pipe, child, ended }, clock, signal);
         if (!(run.isLive && hasRaced(end))) requireSuccess(end);
       }),
     receive: (path, line, signal) =>
@@ -113,6 +115,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
         await connect(
           line,
           { input: child.stdin as Writable, output: child.stdout as Readable, child, ended: checked },
+          clock,
           signal,
         );
       }),
@@ -255,12 +258,13 @@ function requireSuccess({ program, status, complaint }: End): void {
 async function connect(
   line: Line,
   { input, output, child, ended }: Started & { readonly input: Writable; readonly output: Readable },
+  clock: Clock,
   signal: AbortSignal,
 ): Promise<End> {
   // The status of the program says why a pipe broke.
   for (const pipe of [input, output]) pipe.on('error', () => undefined);
   const out = async (): Promise<End> => {
-    for await (const chunk of untilBroken(output)) await line.write(chunk);
+    for await (const chunk of untilBroken(output, clock)) await line.write(chunk);
     const end = await ended;
     await line.end();
     return end;
@@ -285,9 +289,9 @@ async function connect(
   }
 }
 
-async function* untilBroken(output: Readable): AsyncGenerator<Uint8Array> {
+async function* untilBroken(output: Readable, clock: Clock): AsyncGenerator<Uint8Array> {
   try {
-    yield* freeing(gathered(output));
+    yield* freeing(gathered(output, frameBytes, clock));
   } catch {
     // The program has ended with input unread.
   }
