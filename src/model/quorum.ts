@@ -24,7 +24,7 @@ export const quorumSchema = z.object({
   /** Members that do not answer the leader, and since when. */
   silentSince: z.record(z.string(), z.number()).default({}),
   change: quorumChangeSchema.optional(),
-  /** What the leader does next by itself. Without `at` it waits for what `text` says. */
+  /** What the leader does next by itself. Without `at` it waits for what `text` says, also during a change. */
   next: z.object({ text: z.string(), at: z.number().optional() }).optional(),
   last: quorumChangeSchema
     .extend({ endedAt: z.number(), isDone: z.boolean(), outcome: z.string() })

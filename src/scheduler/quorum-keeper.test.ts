@@ -291,3 +291,31 @@ test('the record is written when something changes, not at every look', async ()
   await clock.advance(600_000);
   expect(bbs.store.revision).toBe(revision);
 });
+
+test('a request that comes while the leader waits for a dead server is carried out', async () => {
+  const { clock, members, lead, put, replica } = await bench('h1', 'h2', 'h3');
+  members.silent.add('h3');
+  const { statuses } = members;
+  members.statuses = () => clock.sleep(500, forever).then(statuses);
+  await lead();
+  await put(quorumKey, { ...emptyQuorum, change: removal('h3') });
+  await clock.advance(10_000);
+  expect(members.calls).toEqual(['remove h3']);
+  expect(replica.state.quorum?.value.last).toMatchObject({ server: 'h3', isDone: true });
+});
+
+test.each([
+  ['remove', 'h3'],
+  ['handOver', 'h1'],
+] as const)('while etcd refuses to %s, the record says why, and the change ends', async (step, server) => {
+  const { clock, members, lead, put, replica } = await bench('h1', 'h2', 'h3');
+  members[step] = () => Promise.reject(new SkepError('Unavailable', 'etcd says no'));
+  await put(quorumKey, { ...emptyQuorum, change: { ...removal(server), at: clock.now() } });
+  await lead();
+  await clock.advance(5_000);
+  expect(replica.state.quorum?.value).toMatchObject({ change: { server }, next: { text: 'etcd says no' } });
+  await clock.advance(5 * 60_000);
+  const { change, next, last } = replica.state.quorum?.value ?? emptyQuorum;
+  expect([change, next]).toEqual([undefined, undefined]);
+  expect(last).toMatchObject({ server, isDone: false, outcome: 'etcd says no' });
+});

@@ -27,7 +27,7 @@ import type { LeaderTerm } from '../store/election.ts';
 import type { Asking, Member, MemberStatus, Members } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
 import { type HostView, type MemberView, planQuorum } from './core/quorum.ts';
-import { type ChangeMove, endedChange, nextMove } from './core/quorum-change.ts';
+import { type ChangeMove, endedChange, nextMove, withReason } from './core/quorum-change.ts';
 
 export interface ServerOrders {
   /**
@@ -72,6 +72,11 @@ export async function keepQuorum(options: QuorumKeeperOptions, term: LeaderTerm)
   await new Keeper(options, term).run();
 }
 
+interface Stored {
+  readonly value: Quorum;
+  readonly revision: number;
+}
+
 class Keeper {
   readonly #options: QuorumKeeperOptions;
   readonly #term: LeaderTerm;
@@ -79,6 +84,7 @@ class Keeper {
   readonly #seenSince = new Map<CellId, Millis>();
   #orderAt = 0;
   #failure = '';
+  #failedStep: { readonly changeAt: Millis; readonly why: string } | undefined;
 
   constructor(options: QuorumKeeperOptions, term: LeaderTerm) {
     this.#options = options;
@@ -108,15 +114,26 @@ class Keeper {
   async #look(state: ClusterState): Promise<void> {
     if (state.corrupt.has(quorumKey)) return;
     const now = this.#options.clock.now();
-    const record = state.quorum?.value ?? emptyQuorum;
+    // The state changes while the members answer. A write must compare the revision that it was planned from.
+    const before = state.quorum;
+    const record = before?.value ?? emptyQuorum;
     const members = await this.#members(record.change !== undefined);
     const hosts = this.#hosts(state, now);
     const settings = state.settings?.value ?? defaultBrainSettings;
     const planned = planQuorum({ members, hosts, record, settings, mesh: this.#options.links?.(state), now });
-    if (!(await this.#keep(state, planned, now)) || planned.change === undefined) return;
     const { change } = planned;
-    const move = nextMove({ change, members, hosts, now });
-    await this.#make(move, planned, now);
+    if (change === undefined) return void (await this.#keep(before, planned, now));
+    const failure = this.#failedStep?.changeAt === change.at ? this.#failedStep.why : undefined;
+    const move = nextMove({ change, members, hosts, now, failure });
+    const kept = await this.#keep(before, withReason(planned, move, failure), now);
+    if (kept === undefined) return;
+    try {
+      await this.#make(move, change, kept, now);
+      this.#failedStep = undefined;
+    } catch (error) {
+      this.#failedStep = { changeAt: change.at, why: messageOf(error) };
+      throw error;
+    }
   }
 
   async #members(isChanging: boolean): Promise<MemberView[]> {
@@ -147,15 +164,14 @@ class Keeper {
     });
   }
 
-  /** Writes the new record if it differs. False: somebody else changed it in the meantime. */
-  async #keep(state: ClusterState, planned: Quorum, now: Millis): Promise<boolean> {
-    const before = state.quorum;
+  /** Writes the new record if it differs. Undefined: somebody else changed it in the meantime. */
+  async #keep(before: Stored | undefined, planned: Quorum, now: Millis): Promise<Stored | undefined> {
     // The schema puts the fields into the order in which they are read back.
     if (
       before !== undefined &&
       encode('quorum', before.value) === encode('quorum', quorumSchema.parse(planned))
     )
-      return true;
+      return before;
     const begun =
       planned.change !== undefined && before?.value.change === undefined ? planned.change : undefined;
     const puts = begun === undefined ? [] : [this.#begun(begun, now)];
@@ -177,8 +193,8 @@ class Keeper {
     return { key: eventKey(at, randomName(this.#options.rng)), value: encode('event', event) };
   }
 
-  /** False, without a write, when a compared record has changed. */
-  async #write(revision: number, record: Quorum, more: Partial<Mutation>): Promise<boolean> {
+  /** Undefined, without a write, when a compared record has changed. */
+  async #write(revision: number, record: Quorum, more: Partial<Mutation>): Promise<Stored | undefined> {
     const { bbs, replica } = this.#options;
     const { fence, signal } = this.#term;
     const mutation = {
@@ -187,15 +203,13 @@ class Keeper {
       deletes: more.deletes ?? [],
     };
     const [outcome] = await bbs.commit([mutation], { fence, signal });
-    if (outcome?.committed !== true) return false;
+    if (outcome?.committed !== true) return undefined;
     await replica.waitFor(outcome.revision, defaults.apiDeadlineMs, signal);
-    return true;
+    return { value: record, revision: outcome.revision };
   }
 
-  async #make(move: ChangeMove, record: Quorum, now: Millis): Promise<void> {
+  async #make(move: ChangeMove, change: QuorumChange, record: Stored, now: Millis): Promise<void> {
     const { members, log } = this.#options;
-    const { change } = record;
-    if (change === undefined) return;
     const { server } = change;
     const options = { signal: this.#term.signal };
     switch (move.do) {
@@ -214,7 +228,7 @@ class Keeper {
     }
   }
 
-  async #order(change: QuorumChange, record: Quorum, now: Millis): Promise<void> {
+  async #order(change: QuorumChange, record: Stored, now: Millis): Promise<void> {
     const { orders, log } = this.#options;
     if (now < this.#orderAt) return;
     this.#orderAt = now + orderAgainMs;
@@ -231,12 +245,11 @@ class Keeper {
   }
 
   async #end(
-    record: Quorum,
+    { value: record, revision }: Stored,
     change: QuorumChange,
     how: { readonly isDone: boolean; readonly outcome: string },
     now: Millis,
   ): Promise<void> {
-    const revision = this.#options.replica.state.quorum?.revision ?? 0;
     const { kind, server, by } = change;
     this.#options.log.info('quorum.change_ended', { kind, server, ...how });
     const line = this.#line(...told(change, how), now, by);

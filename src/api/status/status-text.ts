@@ -20,7 +20,7 @@ export function quorumLine({ change, next }: QuorumView, now: number): string | 
   if (change !== undefined) {
     const { kind, server, by, reason, at } = change;
     const what = kind === 'add' ? `${server} is being made a server` : `${server} is being removed`;
-    return `${what} (${reason}; ${by}, for ${spanOf(now - at)})`;
+    return `${what} (${reason}; ${by}, for ${spanOf(now - at)})${next === undefined ? '' : `: ${next.text}`}`;
   }
   if (next === undefined) return undefined;
   if (next.at === undefined) return next.text;

@@ -91,28 +91,33 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
     hint: 'see skep server ls',
   };
   await untilNothingLeft(cli, wait, async () => {
-    const servers = await serversOf(cli);
+    // An etcd of your own has no such list.
+    const servers = await client.call('listServers', {}, { signal }).catch(unless('InvalidRequest'));
     if (servers === undefined) return [];
     const { rows, quorum, auto, standby } = servers;
-    const { change, last } = quorum;
+    const { change, next, last } = quorum;
     startedAt ??= servers.now - deadAfterMs;
-    if (change !== undefined)
-      return [`server ${change.server} is being ${change.kind === 'add' ? 'added' : 'removed'}`];
+    if (change !== undefined) {
+      const what = `server ${change.server} is being ${change.kind === 'add' ? 'added' : 'removed'}`;
+      return [next === undefined ? what : `${what}: ${next.text}`];
+    }
     if (last !== undefined && last.at === askedAt && !last.isDone)
-      throw new SkepError('ResourceConflict', `${host} is still a server: ${last.outcome}`, {
+      throw new SkepError('InvalidStateTransition', `${host} is still a server: ${last.outcome}`, {
         hint: wait.hint,
       });
     if (rows.some(({ server }) => server === host)) {
-      // A server that lags shows the list from before.
-      if (askedAt === undefined) {
-        const input = { params: { server: host }, body: { force } };
-        askedAt = (await client.call('removeServer', input, { signal })).change.at;
+      // An older leader may drop the request, so it is repeated. A server that lags then refuses it.
+      if (askedAt === undefined || last?.at !== askedAt) {
+        const asked = await client
+          .call('removeServer', { params: { server: host }, body: { force } }, { signal })
+          .catch(unless('ResourceConflict', 'ResourceNotFound'));
+        askedAt = asked?.change.at ?? askedAt;
       }
-      return [`server ${host} is being removed`];
+      return [`asking the leader to remove server ${host}`];
     }
     const heir = standby.find((one) => one.host !== host && one.canServe && one.reason === undefined);
     const isShort = auto.isOn && rows.length < auto.wanted && rows.length % 2 === 0;
-    if (isShort && heir !== undefined) return ['another host becomes a server'];
+    if (isShort && heir !== undefined) return [next?.text ?? 'another host becomes a server'];
     // Otherwise nobody could remove one dead server of several.
     const dead = rows.filter(
       ({ silentSince }) => silentSince !== undefined && silentSince < (startedAt ?? 0),
@@ -123,13 +128,6 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
     );
   });
 }
-
-/** Undefined with an etcd of your own. */
-const serversOf = ({ client, signal }: Cli) =>
-  client.call('listServers', {}, { signal }).catch((error: unknown) => {
-    if (error instanceof SkepError && error.code === 'InvalidRequest') return undefined;
-    throw error;
-  });
 
 /** A host that is no longer a server gets the certificate of a cell, so the first try may conflict with that. */
 export async function revokeHost(cli: Cli, host: CellId): Promise<void> {
@@ -155,6 +153,8 @@ export async function forgetHost(cli: Cli, host: CellId): Promise<void> {
   });
 }
 
-const unless = (code: SkepError['code']) => (error: unknown) => {
-  if (!(error instanceof SkepError) || error.code !== code) throw error;
-};
+export const unless =
+  (...codes: SkepError['code'][]) =>
+  (error: unknown): undefined => {
+    if (!(error instanceof SkepError) || !codes.includes(error.code)) throw error;
+  };

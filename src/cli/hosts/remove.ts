@@ -23,6 +23,7 @@ import {
   refuseObstacles,
   removalPlan,
   revokeHost,
+  unless,
 } from './remove-steps.ts';
 import { type Reached, reachHost, uninstallFrom } from './uninstall.ts';
 import { timeoutOption } from './wait.ts';
@@ -70,9 +71,9 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
   const { client, signal } = cli;
   const status = await client.call('status', {}, { signal });
 
-  // This also refuses a viewer, before ssh asks anything.
-  const { rows } = await client.call('listCertificates', {}, { signal });
-  const trusted = rows.filter(
+  // This also refuses a viewer, before ssh asks anything. A cluster without TLS has no certificates.
+  const certificates = await client.call('listCertificates', {}, { signal }).catch(unless('InvalidRequest'));
+  const trusted = (certificates?.rows ?? []).filter(
     ({ roles, revokedAt }) => (roles.includes('cell') || roles.includes('server')) && revokedAt === undefined,
   );
   const names = await hostNames(cli, status, trusted);

@@ -6,7 +6,7 @@ import type { QuorumChange } from '../../model/quorum.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { follow } from '../follow.ts';
+import { follow, whenChanged } from '../follow.ts';
 
 const lookEveryMs = 500;
 /** Longer than the leader's own deadline. */
@@ -19,8 +19,9 @@ export async function followChange(cli: Cli, change: QuorumChange): Promise<numb
   cli.note(`${kind === 'add' ? 'Adding' : 'Removing'} ${escapeText(server)}; skep server ls shows it too.`);
   const ask = async () => {
     try {
-      const { last } = (await client.call('listServers', {}, { signal })).quorum;
-      return { end: last?.at === at && last.server === server ? last : undefined };
+      const { last, next, change: current } = (await client.call('listServers', {}, { signal })).quorum;
+      const why = current?.at === at ? next?.text : undefined;
+      return { end: last?.at === at && last.server === server ? last : undefined, why };
     } catch (error) {
       const isAway = error instanceof SkepError && error.code === 'Unavailable';
       if (kind === 'remove' && isAway && !(await answers(cli))) return { silence: messageOf(error) };
@@ -36,6 +37,7 @@ export async function followChange(cli: Cli, change: QuorumChange): Promise<numb
     everyMs: lookEveryMs,
     ask,
     isDone: (now) => now.end !== undefined || now.silence !== undefined,
+    news: whenChanged(({ why }) => (why === undefined ? '' : escapeText(`${server}: ${why}`))),
   });
   if (end !== undefined) return await ended(cli, end);
   cli.warn(`This server no longer answers (${escapeText(silence)}).`);

@@ -18,10 +18,21 @@ export interface ChangeInput {
   readonly members: readonly MemberView[];
   readonly hosts: readonly HostView[];
   readonly now: Millis;
+  /** Why the last step failed. */
+  readonly failure?: string | undefined;
 }
 
 export function nextMove(input: ChangeInput): ChangeMove {
-  return input.change.kind === 'add' ? addMove(input) : removeMove(input);
+  const { change, now, failure } = input;
+  const move = change.kind === 'add' ? addMove(input) : removeMove(input);
+  const isLate = now - change.at >= defaults.serverChangeDeadlineMs;
+  return isLate && failure !== undefined && move.do !== 'end' ? failed(failure) : move;
+}
+
+/** The record with what its change waits for. */
+export function withReason(record: Quorum, move: ChangeMove, failure: string | undefined): Quorum {
+  const text = move.do === 'wait' ? move.why : failure;
+  return text === undefined ? record : { ...record, next: { text } };
 }
 
 const failed = (outcome: string): ChangeMove => ({ do: 'end', isDone: false, outcome });
@@ -84,7 +95,7 @@ export function endedChange(
   { isDone, outcome }: { readonly isDone: boolean; readonly outcome: string },
   now: Millis,
 ): Quorum {
-  const { change: _over, ...kept } = record;
+  const { change: _over, next: _reason, ...kept } = record;
   return {
     ...kept,
     last: { ...change, endedAt: now, isDone, outcome },

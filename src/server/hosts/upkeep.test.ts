@@ -17,6 +17,7 @@ import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
+import { systemClock } from '../../base/node/system-clock.ts';
 import { cellWords, wordsOf } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -129,10 +130,10 @@ test('a service that would be down forbids the reboot, unless the operator accep
   expect(drain()?.upkeep).toEqual({ kind: 'reboot', hostBoot: 'first' });
 });
 
-async function startSkep(words: string) {
+async function startSkep(words: string, clock = systemClock) {
   const leader = encode('leader', { v: 1, server: 'host-a', raftTerm: 1, since: 0 });
   await server.seed({ puts: [{ key: leaderKey, value: leader }] });
-  return runCli(words.split(' '), { server: server.socketPath });
+  return runCli(words.split(' '), { server: server.socketPath, clock });
 }
 
 test('a command on the host itself ends when that host goes down', async () => {
@@ -152,6 +153,16 @@ test.each([
   await eventually(words, 30_000, async () => expect(err.text).toContain(words));
   signal('SIGINT');
   expect([await code, err.text]).toEqual([130, expect.stringContaining(advice)]);
+});
+
+test('no other host is rebooted after one that does not come back', async () => {
+  let skippedMs = 0;
+  const clock = { ...systemClock, monotonic: () => systemClock.monotonic() + skippedMs };
+  const { code, err } = await startSkep('host reboot --all --yes --anyway', clock);
+  await eventually('it waits for a', 60_000, async () => expect(err.text).toContain('has not gone down'));
+  skippedMs = 15 * 60_000;
+  expect([await code, orders], err.text).toEqual([6, ['a']]);
+  expect(err.text).toContain('a has not come back');
 });
 
 test('a host stays while it has the only copy of an image that a stopped LRP needs', async () => {

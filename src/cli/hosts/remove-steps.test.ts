@@ -1,0 +1,50 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { startApiServer } from '../../../test/kit/api-server.ts';
+import { runCli } from '../../../test/kit/cli/cli-run.ts';
+import { eventually } from '../../../test/kit/e2e-cluster.ts';
+import { fakeMembers } from '../../../test/kit/store/fake-members.ts';
+import { emptyQuorum, type Quorum } from '../../model/quorum.ts';
+import { encode } from '../../store/core/codec.ts';
+import { quorumKey } from '../../store/core/keys.ts';
+
+/** The test plays the leader. */
+async function removing(...words: string[]) {
+  const members = fakeMembers('host-a', 'host-b', 'host-c');
+  members.silent.add('host-c');
+  const api = await startApiServer({ members, memberStatuses: () => members.statuses() });
+  const run = runCli([...words, 'host-c', '--yes'], { server: api.socketPath });
+  onTestFinished(async () => {
+    run.signal('SIGINT');
+    await run.code;
+    await api.close();
+  });
+  const request = () =>
+    eventually('the request is stored', 60_000, async () => {
+      const change = api.replica.state.quorum?.value.change;
+      if (change === undefined) throw new Error(run.err.text);
+      return change;
+    });
+  const store = (record: Partial<Quorum>) =>
+    api.seed({ puts: [{ key: quorumKey, value: encode('quorum', { ...emptyQuorum, ...record }) }] });
+  return { run, request, store };
+}
+
+test('host rm repeats a request that an older leader has dropped', async () => {
+  const { request, store } = await removing('host', 'rm', '--no-uninstall');
+  const first = await request();
+  await store({});
+  expect((await request()).at).toBeGreaterThan(first.at);
+});
+
+test.each(['host rm --no-uninstall', 'server remove'])(
+  '%s says what the leader waits for, and why it gave up',
+  async (command) => {
+    const { run, request, store } = await removing(...command.split(' '));
+    const change = await request();
+    await store({ change, next: { text: 'etcd says no' } });
+    await eventually('it says why', 60_000, async () => expect(run.err.text).toContain('etcd says no'));
+    await store({ last: { ...change, endedAt: change.at, isDone: false, outcome: 'it still says no' } });
+    expect(await run.code).toBe(4);
+    expect(run.err.text).toContain('host-c is still a server: it still says no');
+  },
+);
