@@ -7,7 +7,8 @@ import type { CellId } from '../../model/ids.ts';
 import type { Put } from '../../store/bbs.ts';
 import { keyOf, revokedKey, userPrefix } from '../../store/core/keys.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { removeServer } from '../quorum/servers.ts';
+import { refuseCuttingOff } from '../quorum/core/quorum-refusals.ts';
+import { removeServer, seenServers } from '../quorum/servers.ts';
 import { journal, put, write } from '../write.ts';
 import { makerOf } from './issue.ts';
 import { allCertificates, hostKey, listRecords, readAuthorities } from './records.ts';
@@ -135,6 +136,8 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
 async function leavesStore(context: ApiContext, name: CellId, force: boolean, call: Call): Promise<boolean> {
   const members = (await context.members?.list({ signal: call.signal })) ?? [];
   if (!members.some(({ server }) => server === name)) return false;
+  if (context.mesh !== undefined)
+    refuseCuttingOff(name, (await seenServers(context, context.replica.state, call)).voters);
   await removeServer(context, { params: { server: name }, body: { force } }, call);
   return true;
 }

@@ -47,6 +47,7 @@ export const playMeshUpkeep = (): Promise<Played> =>
     await type(notes, 'skep host reboot h4 --yes');
     await served(notes, 'after a reboot', ['h1', 'h2', 'h3', 'h4']);
     await remove(notes);
+    await revokeOneOfTwo(notes);
   });
 
 async function served(notes: Notes, when: string, hosts: readonly string[]): Promise<void> {
@@ -98,4 +99,15 @@ async function remove(notes: Notes): Promise<void> {
   const contexts = await rig.must(laptop, 'cat .config/skep/contexts/*.json | grep :7400');
   const isOuter = !contexts.includes('198.18.') && !contexts.includes(`${rig.addressOf('h1')}:`);
   notes.holds('the context has only outer addresses of the other servers', isOuter, contexts);
+}
+
+/** Each removal restarts the etcd of the others, so a command may have to wait for that. */
+async function revokeOneOfTwo(notes: Notes): Promise<void> {
+  const onLast = (words: string, status = 0): Promise<string> =>
+    eventually(words, 120_000, () => type(notes, `ssh root@host-d skep ${words} --yes`, status));
+  await onLast('server remove h2 --force');
+  const said = await onLast('cert revoke h3', 5);
+  notes.holds('one of two servers must leave before it is revoked', said.includes('skep server remove h3'));
+  await onLast('server remove h3');
+  await onLast('cert revoke h3');
 }

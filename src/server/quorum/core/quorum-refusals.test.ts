@@ -1,10 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { lastChangeLine, quorumLine } from '../../../api/status/status-text.ts';
-import { refuseAdding, refuseRemoving, refuseWhileChanging } from './quorum-refusals.ts';
+import { refuseAdding, refuseCuttingOff, refuseRemoving, refuseWhileChanging } from './quorum-refusals.ts';
 
 const voters = (...answers: boolean[]) =>
   answers.map((isReachable, at) => ({ server: `h${at + 1}`, isReachable }));
 const removal = { server: 'h1', isLearner: false, force: false, isCovered: false };
+
+it('a mesh drops no server whose vote its own removal needs', () => {
+  for (const there of [voters(true, true), voters(true, true, true, false)])
+    expect(() => refuseCuttingOff('h1', there)).toThrow('no majority without its vote');
+  for (const there of [voters(true, true, true), voters(false, true, true)])
+    expect(() => refuseCuttingOff('h1', there)).not.toThrow();
+});
 
 describe('removing', () => {
   it.each([
@@ -69,8 +76,8 @@ it('tells what is done and what comes', () => {
   expect(quorumLine({ next }, 40_000)).toBe('h4 replaces h2 in 6 min');
   expect(quorumLine({ next }, 400_001)).toBe('h4 replaces h2 now');
   expect(quorumLine({ next: { text: 'waits' } }, 0)).toBe('waits');
-  expect(quorumLine({ change, next }, 2_000)).toBe(
-    'h4 is being made a server (server 3 of 3; automatic, for 2 s)',
+  expect(quorumLine({ change, next: { text: 'it starts' } }, 2_000)).toBe(
+    'h4 is being made a server (server 3 of 3; automatic, for 2 s): it starts',
   );
   expect(quorumLine({}, 0)).toBeUndefined();
   const last = { ...change, endedAt: 1_000, isDone: false, outcome: 'no etcd' };

@@ -94,6 +94,17 @@ export function refuseRemoving({ server, voters, isLearner, force, isCovered }: 
   });
 }
 
+/** A mesh drops a revoked host at once. Throws when the others need its vote to remove it. */
+export function refuseCuttingOff(server: string, voters: readonly Voter[]): void {
+  const { reachable, isSafe } = withoutVoter(voters, server);
+  // `refuseRemoving` has the better reason for a removal that is not safe.
+  if (!isSafe || reachable >= majorityOf(voters.length)) return;
+  const message = `nothing was revoked: the mesh would drop ${server} at once, and the servers have no majority without its vote`;
+  throw new SkepError('InsufficientResources', message, {
+    hint: `first type skep server remove ${server}, and then this command again`,
+  });
+}
+
 /** How many more servers can fail while the rest is a majority. */
 export function lossesNow(voters: readonly Voter[]): number {
   const reachable = voters.filter(({ isReachable }) => isReachable).length;
