@@ -4,6 +4,7 @@ import { eventually } from '../../kit/e2e-cluster.ts';
 import { checkout } from '../../kit/install/install.ts';
 import type { Notes } from '../notes.ts';
 import type { Played } from '../session.ts';
+import { followUnderSystemd } from './follow.ts';
 import { threeHosts } from './page.ts';
 import { checkCluster, fileOn, inWorld, laptop, loadImages, rig, type, usePebble } from './world.ts';
 
@@ -35,6 +36,7 @@ export const playHostAdd = (): Promise<Played> =>
     await addOverBadLine(notes);
     await loseLaptop(notes);
     await removeLastKeeper(notes);
+    await followUnderSystemd(notes);
   });
 
 /** At a terminal, as the reader does. */
