@@ -12,6 +12,9 @@ const violationsMax = 20;
 /** Nobody needs such depth, and a very deep value would overflow the stack. */
 const depthMax = 64;
 
+/** A message quotes no value at or below these. */
+const secretFields = 'env base64 login password s3 ssh setup main token key secret url variables'.split(' ');
+
 /**
  * Checks `input` and returns it with defaults filled in. Throws `InvalidRequest`: `field` is the first wrong field, and
  * the message names all of them. Unknown fields are wrong too, at any depth.
@@ -71,9 +74,7 @@ function violationsOf(issue: z.core.$ZodIssue, input: unknown, schema: z.ZodType
     return issue.keys.map((key) => unknownField(field, key, known));
   }
   const value = valueAt(input, issue.path);
-  const isSecret = ['env', 'base64', 'login', 'password', 's3', 'ssh', 'setup', 'main'].some((name) =>
-    issue.path.includes(name),
-  );
+  const isSecret = secretFields.some((name) => issue.path.includes(name));
   const shown =
     value === undefined || typeof value === 'object' || isSecret
       ? ''

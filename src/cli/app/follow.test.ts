@@ -20,8 +20,11 @@ test.each([
   [['--every', '1s'], '--every: must be 5 s or more'],
   [['--branch', 'a b'], '--branch: must be'],
   [['../x'], 'PATH: must be'],
-])('an error about %j names what was typed', async (words, said) => {
-  expect(await follow(url, ...words)).toMatchObject({ code: 2, err: expect.stringContaining(said) });
+])('an error about %j names what was typed, before any question', async (words, said) => {
+  expect(await follow('git@other.test:shop', ...words)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining(said),
+  });
 });
 
 test('skep apps points to an application that has no commit in force', async () => {
@@ -47,4 +50,13 @@ test('a sync names the commit that is being applied already', async () => {
   await expect.poll(() => run.err.text).toContain('commit aaaaaaa is being applied');
   run.signal('SIGINT');
   await run.code;
+});
+
+test('an error about a token does not print it', async () => {
+  const run = scene.start(['app', 'follow', 'shop', url, '--token-stdin']);
+  run.stdin.type('Bearer hunter2');
+  run.stdin.type(undefined);
+  expect(await run.code).toBe(2);
+  expect(run.err.text).toContain('the token: must be one line');
+  expect(run.err.text).not.toContain('hunter2');
 });

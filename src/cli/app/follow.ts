@@ -1,8 +1,10 @@
 /** `skep app follow`: makes a push the deployment. */
 import { Command } from 'commander';
+import { followRoutes } from '../../api/follow/follow-routes.ts';
 import type { FollowView } from '../../api/follow/follow-shapes.ts';
 import { sourceText } from '../../api/follow/follow-text.ts';
 import { isSameServer, parseGitUrl } from '../../api/follow/git-url.ts';
+import { validate } from '../../api/validation.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { withFollowFlags } from '../applications/follow-flags.ts';
 import { textAt } from '../applications/project-files.ts';
@@ -130,6 +132,11 @@ async function trustedKeys(cli: Cli, url: string, wanted: readonly string[] | un
   );
 }
 
+async function check(name: string, settings: object): Promise<void> {
+  validate(followRoutes.setFollow.params, { name }, 'the name');
+  validate(followRoutes.setFollow.body, settings, 'the settings');
+}
+
 async function setUp(
   cli: Cli,
   { name, url, paths }: Pick<FollowView, 'name' | 'url' | 'paths'>,
@@ -141,7 +148,7 @@ async function setUp(
   const [key, ca] = [fileText('--key', flags.key), fileText('--ca', flags.ca)];
   const before = (await followsOf(cli)).find((one) => one.name === name);
   const isKnown = before !== undefined && isSameServer(before.url, url);
-  const body = {
+  const settings = {
     url,
     branch: flags.branch,
     paths: paths.length > 0 ? paths : undefined,
@@ -151,6 +158,11 @@ async function setUp(
     rehearse: flags.rehearse,
     key,
     ca,
+  };
+  // Nobody should compare host keys or type a token for a command that has a typo.
+  await inFlags(check(name, settings), fieldFlags);
+  const body = {
+    ...settings,
     token: flags.tokenStdin
       ? { user: flags.user ?? 'git', value: await readPassword(cli, 'Token') }
       : undefined,
