@@ -16,7 +16,7 @@ export interface Finding extends Place {
   readonly text: string;
   /** It is about a variable that nobody has set. */
   readonly isUnset?: true;
-  /** Its name. Absent: that may be a piece of a password. */
+  /** The variable that lacks a value. Absent where the name may be a piece of a password. */
   readonly variable?: string;
 }
 

@@ -124,7 +124,8 @@ function braced(inside: string, filling: Filling): Part[] {
   if (isSet) return [partOf(name, value)];
   if (sign === '?') {
     const why = rest === '' ? '' : ` (${rest.slice(0, 200)})`;
-    report.refuse(place, path, `The variable ${name} needs a value${why}. Set it in .env or in the shell.`);
+    const text = `The variable ${name} needs a value${why}. Set it in .env or in the shell.`;
+    report.refuse(place, path, text, { variable: name });
     return [];
   }
   const parts = rest === '' ? [{ text: '' }] : other();

@@ -15,9 +15,9 @@ export class Report {
   readonly #said = new Set<string>();
   #weight = 0;
 
-  refuse(place: Place, path: Path, text: string): undefined {
+  refuse(place: Place, path: Path, text: string, more: Pick<Finding, 'variable'> = {}): undefined {
     this.refusals += 1;
-    this.say('refused', place, path, text);
+    this.say('refused', place, path, text, more);
     if (this.findings.length < 2 * maxFindings) return undefined;
     return this.giveUp(place, 'There are too many mistakes to list. Correct these first.');
   }

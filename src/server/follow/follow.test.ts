@@ -171,6 +171,15 @@ test('a commit has the rights of a user for its application, and viewers get no 
   expect(JSON.stringify([await view(), world.server.bbs.store.list('/')])).not.toContain('hunter2');
 });
 
+test('a refusal calls the top of the repository by that name', async () => {
+  const { push } = await begin();
+  const head = await push([{ severity: 'refused', file: '.', line: 0, key: '', text: 'no file' }]);
+  expect(head).toMatchObject({
+    text: 'Skep cannot use the top of the repository',
+    details: ['the top of the repository: refused: no file'],
+  });
+});
+
 test('a repository that is gone becomes a problem, a slow one holds up no other, and a huge one is fetched once', async () => {
   const { world, push, problems } = await begin();
   world.git.delay = () => Promise.reject(new SkepError('Unavailable', 'it is gone'));

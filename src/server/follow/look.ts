@@ -13,7 +13,17 @@ import { nounOf, put, write } from '../write.ts';
 import { isNoNews, needsRehearsal, outcomeOf, verdictOf } from './core/decide.ts';
 import { baselineOf, isBusy, rehearsalOf } from './core/view.ts';
 import type { ReadCommit } from './git.ts';
-import { detailsOf, digestOf, findingLines, gitOf, planOf, requestOf, sourceOf, wishOf } from './read.ts';
+import {
+  detailsOf,
+  digestOf,
+  findingLines,
+  gitOf,
+  placeText,
+  planOf,
+  requestOf,
+  sourceOf,
+  wishOf,
+} from './read.ts';
 import { followKey, followLine } from './records.ts';
 
 export interface Looking {
@@ -117,7 +127,7 @@ async function lookAtHead(looking: Looking): Promise<void> {
   const known = { commit: read.commit, subject: read.subject, details: detailsOf(findingLines(read)) };
   if (read.spec === undefined) {
     const { file = '', line = 0 } = read.findings.find(({ severity }) => severity === 'refused') ?? {};
-    const text = cleanLine(`Skep cannot use ${file}${line === 0 ? '' : `:${line}`}`, 300);
+    const text = cleanLine(`Skep cannot use ${placeText(file, line)}`, 300);
     return void (await conclude(looking, { ...known, state: 'refused', text }));
   }
   try {

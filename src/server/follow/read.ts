@@ -77,12 +77,17 @@ export async function planOf(context: ApiContext, name: string, spec: Applicatio
 export const detailsOf = (lines: readonly string[]): string[] =>
   someLines(lines, 12).map((line) => cleanLine(line, 600));
 
+export function placeText(file: string, line: number): string {
+  if (file === '.') return 'the top of the repository';
+  return line === 0 ? file : `${file}:${line}`;
+}
+
 /** Refusals come first. */
 export const findingLines = ({ findings }: CheckoutAnswer): string[] =>
   (['refused', 'warning'] as const).flatMap((wanted) =>
     findings
       .filter(({ severity }) => severity === wanted)
       .map(({ file, line, key, text }) =>
-        [line === 0 ? file : `${file}:${line}`, wanted, key, text].filter(Boolean).join(': '),
+        [placeText(file, line), wanted, key, text].filter(Boolean).join(': '),
       ),
   );

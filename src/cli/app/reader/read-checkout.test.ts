@@ -96,11 +96,20 @@ test('finds the files of a directory, or takes those that are named, under the n
   expect(await lrpOf({ paths: ['a'] })).toMatchObject({ guid: 'shop_web', image: 'web:2' });
   expect(await lrpOf({ paths: ['a'], envFiles: ['live.env'] })).toMatchObject({ image: 'web:3' });
   expect(await lrpOf({ paths: ['a/compose.yaml'] })).toMatchObject({ image: 'web:1' });
-  expect((await read(files)).refused).toContain('has no compose.yaml');
+  expect((await read(files)).refused).toMatch(/has no compose.yaml.* skep app follow shop URL PATH/);
   expect((await read(files, { paths: ['gone'] })).refused).toContain('does not exist');
 });
 
 test('a refusal names the env file of a directory by its path in the repository', async () => {
   const files = { 'a/compose.yaml': web(), 'a/.env': { link: '../../private' } };
   expect((await read(files, { paths: ['a'] })).findings).toMatchObject([{ file: 'a/.env' }]);
+});
+
+test.each([
+  ['is required', 'environment: { A: "${DB_PASSWORD:?}" }'],
+  ['stands beside another mistake', 'environment: { A: "${DB_PASSWORD}" }\n    env_file: gone'],
+])('a variable that %s points to its secret, and not to a shell', async (_what, service) => {
+  const { refused, findings } = await read({ 'compose.yaml': web(service) });
+  expect(refused).toContain('skep secret set shop_DB_PASSWORD');
+  expect(JSON.stringify(findings)).not.toContain('shell');
 });

@@ -92,7 +92,7 @@ const refusal = (file: string, text: string): Finding => ({
   text,
 });
 
-function filesOf(checkout: Checkout, { paths, envFiles }: CheckoutJob) {
+function filesOf(checkout: Checkout, { name, paths, envFiles }: CheckoutJob) {
   const [folder = '.'] = paths;
   if (paths.length > 1 || checkout.kindOf(folder) !== 'folder') return { files: paths, refusals: [] };
   // As if somebody typed `skep up` in that directory.
@@ -102,7 +102,10 @@ function filesOf(checkout: Checkout, { paths, envFiles }: CheckoutJob) {
     directories: ['.'],
     shell: {},
   });
-  const none = refusal(folder, 'This directory has no compose.yaml or docker-compose.yml.');
+  const none = refusal(
+    folder,
+    `This directory has no compose.yaml or docker-compose.yml. To read another path: skep app follow ${name} URL PATH`,
+  );
   return {
     files: files.map((file) => joinPath(folder, file)),
     refusals:
@@ -163,11 +166,11 @@ function clientFindings({ project, sources }: Reading, { builds, backups = [] }:
 /** Nobody watches this apply, so an empty password or tag must not pass as a warning. */
 function strictly(name: string, finding: Finding): Finding {
   const { isUnset, variable } = finding;
-  if (isUnset !== true) return finding;
+  if (isUnset !== true && variable === undefined) return finding;
   const text =
     variable === undefined
       ? finding.text
-      : `The variable ${variable} is not set. Set it in an env file of the repository, or store it: skep secret set ${name}_${variable}`;
+      : `The variable ${variable} has no value. Set it in an env file of the repository, or store it: skep secret set ${name}_${variable}`;
   return { ...finding, severity: 'refused', text };
 }
 
@@ -178,7 +181,7 @@ export async function readCheckout(job: CheckoutJob): Promise<CheckoutAnswer> {
   const sorted = sortFiles(files, checkout.read);
   if (isRefused(sorted.findings)) return { findings: [...sorted.findings] };
   const { reading, findings: read } = projectOf(checkout, job, sorted.compose);
-  if (reading === undefined) return { findings: [...read] };
+  if (reading === undefined) return { findings: read.map((one) => strictly(job.name, one)) };
   // A user for one application does not see the middlewares of others.
   const routing = routingOf(reading, { files: sorted.settings, applications: new Map() });
   const translation = translate(routing.reading, await diskOf(checkout, routing.reading), job.earlier);
