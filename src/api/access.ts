@@ -87,11 +87,15 @@ export function closedTo({
   roles,
   application,
 }: Pick<Caller, 'name' | 'roles' | 'application'>): SkepError {
-  const what = roles.includes('deployer')
+  const mayApply = roles.includes('deployer');
+  const what = mayApply
     ? 'plan, rehearse, apply and roll back this application, push its images, and read its state and its logs'
     : 'read the state and the logs of this application';
+  const more = mayApply
+    ? 'Another application, or another command, needs another user'
+    : `To plan or apply it, an admin types: skep user add NAME --app ${application} --role operator`;
   return new SkepError('Unauthorized', `${name} is a user for ${application}, and may only ${what}`, {
-    hint: `\`skep apps ${application}\` shows it. Anything else needs a user without --app`,
+    hint: `\`skep apps ${application}\` shows it. ${more}`,
   });
 }
 

@@ -18,3 +18,8 @@ test('a context that is named counts in spite of an empty variable', async () =>
   const chosen = chosenContext({ context: 'prod' }, { env: { [contextVariable]: '' }, contexts });
   await expect(chosen).rejects.toMatchObject({ message: 'there is no context prod' });
 });
+
+test('a line that was cut off asks for the whole line', async () => {
+  const chosen = chosenContext({}, { env: { [contextVariable]: btoa('{"servers":[') }, contexts });
+  await expect(chosen).rejects.toMatchObject({ hint: expect.stringContaining('the whole line') });
+});

@@ -17,11 +17,12 @@ export function loadContext(files: ContextFiles, name: string): NamedContext {
 
 /** @param data the JSON of a context, or that in base64 */
 export function contextIn(variable: string, data: string): NamedContext {
+  const hint = 'store the whole line of skep user add NAME --app APP in this secret of your CI system';
   // CI systems give an empty text for a missing secret. The job must not deploy with the runner's own context then.
   if (data.trim() === '')
     throw new SkepError('InvalidConfig', `${variable} is set, but empty`, {
-      hint: 'store the line of skep user add NAME --app APP in this secret of your CI system, or unset the variable',
+      hint: `${hint}, or unset the variable`,
     });
   const text = data.trimStart().startsWith('{') ? data : Buffer.from(data, 'base64').toString();
-  return { name: variable, context: parseContext(text, variable) };
+  return { name: variable, context: parseContext(text, variable, hint) };
 }

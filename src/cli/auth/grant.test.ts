@@ -40,3 +40,16 @@ test.skipIf(because(noRoot))('the terminal UI ends at once for such a user', asy
       err: expect.stringContaining('ci is a user for shop'),
     });
 });
+
+test.skipIf(because(noRoot))('the doctor refuses such a user, and blames no agent', async () => {
+  const { skep, env } = await withUser();
+  expect(await skep(['doctor'], false, env)).toMatchObject({ code: 8, out: '' });
+});
+
+test.skipIf(because(noRoot))('a refusal names the smallest user that would do', async () => {
+  const { skep, env } = await withUser();
+  expect((await skep(['export', 'shpo'], false, env)).err).toContain('Another application');
+  const { out } = await skep(['user', 'add', 'eye', '--app', 'shop', '--role', 'viewer'], true);
+  const { err } = await skep(['export', 'shop'], false, { SKEP_CONTEXT_DATA: out });
+  expect(err).toContain('--app shop --role operator');
+});

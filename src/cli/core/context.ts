@@ -31,7 +31,11 @@ export const contextSchema = z.object({
 export type Context = z.infer<typeof contextSchema>;
 
 /** Throws `InvalidConfig`. The error does not repeat the content, because the file holds a key. */
-export function parseContext(text: string, from: string): Context {
+export function parseContext(
+  text: string,
+  from: string,
+  hint = 'a context is the file that `skep user add NAME --role ROLE --file FILE` writes',
+): Context {
   let json: unknown;
   try {
     json = JSON.parse(text);
@@ -42,9 +46,7 @@ export function parseContext(text: string, from: string): Context {
   if (parsed.success) return parsed.data;
   const field = parsed.error.issues[0]?.path.join('.');
   const reason = field ? `"${field}" is missing or wrong` : 'it is not a JSON object';
-  throw new SkepError('InvalidConfig', `${from} is not a context: ${reason}`, {
-    hint: 'a context is the file that `skep user add NAME --role ROLE --file FILE` writes',
-  });
+  throw new SkepError('InvalidConfig', `${from} is not a context: ${reason}`, { hint });
 }
 
 /** Throws `InvalidRequest` for a name that is not safe as a file name. */

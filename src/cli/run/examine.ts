@@ -133,7 +133,7 @@ interface ClusterAnswer {
   readonly isCellOnly: boolean;
 }
 
-async function askCluster({ client, io, signal }: Cli): Promise<ClusterAnswer> {
+async function askCluster({ client, context, io, signal }: Cli): Promise<ClusterAnswer> {
   try {
     const asked = io.clock.now();
     const status = await client.call('status', {}, { signal });
@@ -153,6 +153,8 @@ async function askCluster({ client, io, signal }: Cli): Promise<ClusterAnswer> {
     return { status, cells, offsetMs, errorMs: (answered - asked) / 2, failure: '', isCellOnly: false };
   } catch (error) {
     signal.throwIfAborted();
+    // The cluster works, and refuses this user. That is no fault of this host.
+    if (context !== undefined && error instanceof SkepError && error.code === 'Unauthorized') throw error;
     const isCellOnly = error instanceof SkepError && error.field === cellOnlyField;
     const hint = isCellOnly ? `; ${error.hint}` : '';
     const failure = messageOf(error) + hint;
