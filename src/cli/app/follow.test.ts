@@ -60,3 +60,14 @@ test('an error about a token does not print it', async () => {
   expect(run.err.text).toContain('the token: must be one line');
   expect(run.err.text).not.toContain('hunter2');
 });
+
+test('a repeated command asks before it drops a setting', async () => {
+  const stored = () => scene.api.replica.state.follows.get('shop')?.value;
+  await follow(url, 'a', '--branch', 'live', '--env-file', 'b', '--profile', 'c', '--every', '9s');
+  const { code, err } = await follow(url, '--every', '20s');
+  expect(err).toContain('leaves out what shop has now: a --branch live --env-file b --profile c\n');
+  expect([code, stored()?.branch]).toEqual([2, 'live']);
+  expect((await follow(url, '--yes')).code).toBe(0);
+  expect(stored()?.branch).toBe('main');
+  expect((await follow(url)).code).toBe(0);
+});

@@ -11,6 +11,7 @@ import { textAt } from '../applications/project-files.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -137,6 +138,25 @@ async function check(name: string, settings: object): Promise<void> {
   validate(followRoutes.setFollow.body, settings, 'the settings');
 }
 
+/** A forgotten --branch or --rehearse would apply the wrong thing at once. */
+async function confirmDefaults(cli: Cli, before: FollowView, settings: Readonly<Record<string, unknown>>) {
+  const usual = followRoutes.setFollow.body.parse({ url: before.url });
+  const typed = [
+    ['paths', before.paths],
+    ['branch', [`--branch ${before.branch}`]],
+    ['envFiles', before.envFiles.map((path) => `--env-file ${path}`)],
+    ['profiles', before.profiles.map((name) => `--profile ${name}`)],
+    ['everyMs', [`--every ${formatDuration(before.everyMs)}`]],
+    ['rehearse', ['--rehearse']],
+  ] as const;
+  const dropped = typed.flatMap(([field, words]) =>
+    settings[field] === undefined && String(before[field]) !== String(usual[field]) ? words : [],
+  );
+  if (dropped.length === 0) return;
+  cli.warn(escapeText(`This command leaves out what ${before.name} has now: ${dropped.join(' ')}`));
+  await confirm(cli, 'Return to the defaults for that?');
+}
+
 async function setUp(
   cli: Cli,
   { name, url, paths }: Pick<FollowView, 'name' | 'url' | 'paths'>,
@@ -161,6 +181,7 @@ async function setUp(
   };
   // Nobody should compare host keys or type a token for a command that has a typo.
   await inFlags(check(name, settings), fieldFlags);
+  if (before !== undefined) await confirmDefaults(cli, before, settings);
   const body = {
     ...settings,
     token: flags.tokenStdin
