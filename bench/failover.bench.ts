@@ -1,14 +1,15 @@
 /**
- * The leader is lost → the next placement: three hosts of test/rig, for Skep, Swarm and Nomad each alone. Its processes
- * are killed (Skep: agent and etcd; Swarm: dockerd; Nomad: its agent), asked to end, or its host loses power. Then something
+ * The leader is lost → the next placement: three hosts of test/rig, and Swarm on the same hosts, in turns. Its processes
+ * are killed (Skep: agent and etcd; Swarm: dockerd), asked to end, or its host loses power. At that moment something
  * new is asked for at a survivor, again and again until it is acknowledged. Clock: from the fault until that is
- * acknowledged, until it has a host, and until it runs. Without hosts it measures the kill on loopback, without peers.
+ * acknowledged, until it has a host, and until it runs. Without hosts it measures the kill on loopback, without Swarm.
  */
 import { whyNoHosts } from '../test/kit/rig.ts';
-import { measureEachAlone } from './hosts/alone.ts';
 import { type Contender, insist, when, whenWhole } from './hosts/contender.ts';
 import { measureOnLoopback } from './hosts/loopback-failover.ts';
-import { isOnHosts, rig } from './hosts/rig.ts';
+import { isOnHosts, measureOnHosts, rig } from './hosts/rig.ts';
+import { skepOnHosts } from './hosts/skep.ts';
+import { swarmOnHosts } from './hosts/swarm.ts';
 import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
 
 /** Kill → has a host. */
@@ -48,31 +49,35 @@ interface Failover {
 }
 
 export async function measure(options: BenchOptions): Promise<Measured> {
-  const reason = isOnHosts() ? undefined : await whyNoHosts();
-  if (reason === undefined) return measureEachAlone('failover', hosts, options, measureOne);
-  options.say(`on loopback and without peers, because ${reason}`);
+  if (isOnHosts()) return measureHere(options);
+  const reason = await whyNoHosts();
+  if (reason === undefined) return measureOnHosts('failover', hosts.length, options);
+  options.say(`on loopback and without Swarm, because ${reason}`);
   return measureOnLoopback(options);
 }
 
-async function measureOne(contender: Contender, samples: number, say: BenchOptions['say']): Promise<Figures> {
-  // A peer needs up to a minute for each of the other faults, so it gets them once.
-  const others = contender.name === 'skep' ? samples : 1;
-  const plan = (Object.keys(faults) as Fault[]).flatMap((fault) =>
-    Array.from({ length: fault === 'killed' ? samples : others }, () => fault),
-  );
-  const found: Record<Fault, Failover[]> = { killed: [], ended: [], 'without power': [] };
-  for (const [round, fault] of plan.entries()) {
-    await whenWhole([contender]);
-    const { took, mend } = await failOver(contender, fault, `web-${round}`);
-    say(`${contender.name}: leader ${fault}: ${shown(took)}`);
-    found[fault].push(took);
-    if (round < plan.length - 1) await mend();
+async function measureHere({ quick, say }: BenchOptions): Promise<Measured> {
+  const samples = quick ? 1 : 5;
+  const contenders = [await skepOnHosts(hosts), await swarmOnHosts(hosts)];
+  const found = new Map<string, Failover[]>();
+  for (let round = 0; round < samples; round++) {
+    // Swarm needs a minute for each of the other faults, so they get fewer rounds.
+    for (const fault of round < 2 ? (Object.keys(faults) as Fault[]) : ['killed' as const]) {
+      for (const contender of contenders) {
+        await whenWhole(contenders);
+        const took = await failOver(contender, fault, `${fault.replace(' ', '-')}-${round}`);
+        say(`${contender.name}: leader ${fault}: ${shown(took)}`);
+        const key = `${contender.name} ${fault}`;
+        found.set(key, [...(found.get(key) ?? []), took]);
+      }
+    }
   }
-  return summary(found);
+  const figures = (name: string): Figures => summary((fault) => found.get(`${name} ${fault}`) ?? []);
+  return { ours: figures('skep'), peers: { swarm: figures('swarm') }, samples };
 }
 
-function summary(found: Record<Fault, readonly Failover[]>): Figures {
-  const each = (fault: Fault, what: keyof Failover): number[] => found[fault].map((took) => took[what]);
+function summary(of: (fault: Fault) => readonly Failover[]): Figures {
+  const each = (fault: Fault, what: keyof Failover): number[] => of(fault).map((took) => took[what]);
   return {
     seconds: median(each('killed', 'placed')),
     max_seconds: Math.max(...each('killed', 'placed')),
@@ -90,11 +95,7 @@ function summary(found: Record<Fault, readonly Failover[]>): Figures {
 const shown = ({ acknowledged, placed, running }: Failover): string =>
   `acknowledged after ${acknowledged.toFixed(2)} s, placed ${placed.toFixed(2)} s, runs ${running.toFixed(2)} s`;
 
-async function failOver(
-  contender: Contender,
-  fault: Fault,
-  service: string,
-): Promise<{ took: Failover; mend(): Promise<void> }> {
+async function failOver(contender: Contender, fault: Fault, service: string): Promise<Failover> {
   const [survivor = ''] = contender.servers;
   const leader = await contender.leader(survivor);
   const [at = ''] = contender.servers.filter((host) => host !== leader);
@@ -102,9 +103,7 @@ async function failOver(
   await faults[fault].strike(contender, leader);
   // Who was asked to end may still lead for a moment, and well: what counts is the next one.
   if (fault === 'ended') await when('another one leads', async () => (await contender.leader(at)) !== leader);
-  const acknowledgedAt = await insist(`${service} is acknowledged`, () =>
-    contender.desire(service, 1, at, leader),
-  );
+  const acknowledgedAt = await insist(`${service} is acknowledged`, () => contender.desire(service, 1, at));
   const placedAt = await when(
     `${service} has a host`,
     async () => (await contender.slots(service, at)).length === 1,
@@ -112,12 +111,8 @@ async function failOver(
   const runningAt = await when(`${service} runs`, async () =>
     (await contender.slots(service, at)).some((slot) => slot.running && slot.host !== leader),
   );
+  await faults[fault].mend(contender, leader);
+  await insist(`${service} is removed`, () => contender.remove(service, at));
   const seconds = (until: number): number => (until - startedAt) / 1_000;
-  return {
-    took: { acknowledged: seconds(acknowledgedAt), placed: seconds(placedAt), running: seconds(runningAt) },
-    async mend() {
-      await faults[fault].mend(contender, leader);
-      await insist(`${service} is removed`, () => contender.remove(service, at));
-    },
-  };
+  return { acknowledged: seconds(acknowledgedAt), placed: seconds(placedAt), running: seconds(runningAt) };
 }

@@ -71,10 +71,8 @@ export async function* withContainerOwners(
       at += padded(size);
     }
     const done = Math.min(at, rest.length);
-    const ready = rest.subarray(0, done);
-    // A copy, because the reader may free what it gets.
-    [rest, at] = [Buffer.from(rest.subarray(done)), at - done];
-    if (done > 0) yield ready;
+    if (done > 0) yield rest.subarray(0, done);
+    [rest, at] = [rest.subarray(done), at - done];
   }
   if (rest.length > 0) yield rest;
 }

@@ -87,7 +87,8 @@ export function packFrame(channel: ChannelName, payload: Uint8Array): Uint8Array
 }
 
 /**
- * Like `packFrame`, but each frame lasts only until the next. base/buffers.ts says why.
+ * Like `packFrame`, but each frame lasts only until the next. For gigabytes: V8 collects its whole heap after every
+ * 50 MB or so of new buffers.
  */
 export function framePacker(channel: ChannelName): (payload: Uint8Array) => Uint8Array {
   let frame: Uint8Array = new Uint8Array();

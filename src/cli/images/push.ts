@@ -165,8 +165,7 @@ async function pushFitting(
         refusal = error;
         if (!(error instanceof SkepError) || cli.signal.aborted) throw error;
         if (error.field === 'platform') break;
-        // The server stops waiting when the engine needs long for a layer that was left out. By now it is read.
-        if (!['Unavailable', 'Timeout'].includes(error.code) || tries >= triesMax) throw error;
+        if (error.code !== 'Unavailable' || tries >= triesMax) throw error;
         cli.note(`Trying again: ${escapeText(error.message)}`);
         await cli.io.clock.sleep(retryMs, cli.signal);
       }

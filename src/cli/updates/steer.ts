@@ -1,5 +1,4 @@
 /** `--watch`, `--pause`, `--continue` and `--abort` of an update in progress, from any terminal. */
-
 import { type Command, Option } from 'commander';
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -8,13 +7,12 @@ import { type Cli, isData, printData } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
-import { skipsWatch, type UntilFlag } from './until-flag.ts';
 import { watchUpdate } from './watch.ts';
 
 const orders = ['watch', 'pause', 'continue', 'abort'] as const;
 type Order = (typeof orders)[number];
 
-export interface SteerFlags extends UntilFlag, Partial<Readonly<Record<Order, boolean>>> {
+export interface SteerFlags extends Partial<Readonly<Record<Order, boolean>>> {
   readonly detach?: boolean;
 }
 
@@ -59,17 +57,13 @@ export async function steer(
       },
     );
   }
-  if (order === 'watch') return await join(cli, guid, flags);
+  if (order === 'watch') return await join(cli, guid);
   requireWholeName(name, guid);
   const { client, signal } = cli;
   const { rollout, notes = [] } = await client.call('steerUpdate', { params: { guid, order } }, { signal });
   for (const note of notes) cli.warn(escapeText(note));
   if (order !== 'pause' && flags.detach !== true) {
-    return await watchUpdate(cli, guid, {
-      id: rollout.id,
-      wasAborted: order === 'abort',
-      skipsWatch: skipsWatch(cli, flags),
-    });
+    return await watchUpdate(cli, guid, { id: rollout.id, wasAborted: order === 'abort' });
   }
   if (isData(cli)) await printData(cli, { guid, ...rollout });
   cli.note(steeredText(guid, order, rollout));
@@ -83,10 +77,9 @@ function steeredText(guid: string, order: Order, { done, of, from, to }: Rollout
 }
 
 /** An update that has just ended counts, too: the answer is how it ended. */
-async function join(cli: Cli, guid: ProcessGuid, { until }: UntilFlag): Promise<number> {
+async function join(cli: Cli, guid: ProcessGuid): Promise<number> {
   const { rollout } = await findLrp(cli, guid);
-  if (rollout?.to !== undefined)
-    return await watchUpdate(cli, guid, { id: rollout.id, skipsWatch: until === 'healthy' });
+  if (rollout?.to !== undefined) return await watchUpdate(cli, guid, { id: rollout.id });
   throw new SkepError('ResourceNotFound', `no update of ${guid} is in progress`, {
     hint: `what ran before: skep history ${guid}`,
   });

@@ -173,12 +173,7 @@ test.each(['a', 'b'] as const)(
     knows[older] = ['volumes'];
     const send = vi.spyOn(a.copier, 'send');
     await copy();
-    expect(send.mock.calls[0]?.[1]).toEqual({
-      byContent: true,
-      isLive: true,
-      hasLinks: false,
-      content: expect.anything(),
-    });
+    expect(send.mock.calls[0]?.[1]).toEqual({ byContent: true, isLive: true, hasLinks: false });
   },
 );
 
