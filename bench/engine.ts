@@ -83,7 +83,7 @@ export const sleeper = {
 };
 
 /** The same container that a cell asks for. Its log, open input and dropped rights cost the engine time, too. */
-function sleeperOptions(): unknown {
+function sleeperOptions() {
   const lrp = desireLrp(
     desiredLrpSpecSchema.parse({ ...sleeper, guid: 'by-hand', instances: 1 }),
     0,
@@ -98,8 +98,10 @@ function sleeperOptions(): unknown {
 const sleeperBody = sleeperOptions();
 
 /** Creates and starts a container. Returns its id. */
-export async function startByHand(name: string): Promise<string> {
-  const { Id } = (await engine('POST', `/containers/create?name=${name}`, sleeperBody)) as { Id: string };
+export async function startByHand(name: string, network?: string): Promise<string> {
+  const HostConfig = { ...sleeperBody.HostConfig, ...(network && { NetworkMode: network }) };
+  const body = { ...sleeperBody, HostConfig };
+  const { Id } = (await engine('POST', `/containers/create?name=${name}`, body)) as { Id: string };
   await engine('POST', `/containers/${Id}/start`);
   return Id;
 }

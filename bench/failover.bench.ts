@@ -1,15 +1,14 @@
 /**
- * The leader is lost → the next placement: three hosts of test/rig, and Swarm on the same hosts, in turns. Its processes
- * are killed (Skep: agent and etcd; Swarm: dockerd), asked to end, or its host loses power. At that moment something
+ * The leader is lost → the next placement: three hosts of test/rig, for Skep, Swarm and Nomad each alone. Its processes
+ * are killed (Skep: agent and etcd; Swarm: dockerd; Nomad: its agent), asked to end, or its host loses power. Then something
  * new is asked for at a survivor, again and again until it is acknowledged. Clock: from the fault until that is
- * acknowledged, until it has a host, and until it runs. Without hosts it measures the kill on loopback, without Swarm.
+ * acknowledged, until it has a host, and until it runs. Without hosts it measures the kill on loopback, without peers.
  */
 import { whyNoHosts } from '../test/kit/rig.ts';
+import { measureEachAlone } from './hosts/alone.ts';
 import { type Contender, insist, when, whenWhole } from './hosts/contender.ts';
 import { measureOnLoopback } from './hosts/loopback-failover.ts';
-import { isOnHosts, measureOnHosts, rig } from './hosts/rig.ts';
-import { skepOnHosts } from './hosts/skep.ts';
-import { swarmOnHosts } from './hosts/swarm.ts';
+import { isOnHosts, rig } from './hosts/rig.ts';
 import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
 
 /** Kill → has a host. */
@@ -49,35 +48,31 @@ interface Failover {
 }
 
 export async function measure(options: BenchOptions): Promise<Measured> {
-  if (isOnHosts()) return measureHere(options);
-  const reason = await whyNoHosts();
-  if (reason === undefined) return measureOnHosts('failover', hosts.length, options);
-  options.say(`on loopback and without Swarm, because ${reason}`);
+  const reason = isOnHosts() ? undefined : await whyNoHosts();
+  if (reason === undefined) return measureEachAlone('failover', hosts, options, measureOne);
+  options.say(`on loopback and without peers, because ${reason}`);
   return measureOnLoopback(options);
 }
 
-async function measureHere({ quick, say }: BenchOptions): Promise<Measured> {
-  const samples = quick ? 1 : 5;
-  const contenders = [await skepOnHosts(hosts), await swarmOnHosts(hosts)];
-  const found = new Map<string, Failover[]>();
-  for (let round = 0; round < samples; round++) {
-    // Swarm needs a minute for each of the other faults, so they get fewer rounds.
-    for (const fault of round < 2 ? (Object.keys(faults) as Fault[]) : ['killed' as const]) {
-      for (const contender of contenders) {
-        await whenWhole(contenders);
-        const took = await failOver(contender, fault, `${fault.replace(' ', '-')}-${round}`);
-        say(`${contender.name}: leader ${fault}: ${shown(took)}`);
-        const key = `${contender.name} ${fault}`;
-        found.set(key, [...(found.get(key) ?? []), took]);
-      }
-    }
+async function measureOne(contender: Contender, samples: number, say: BenchOptions['say']): Promise<Figures> {
+  // A peer needs up to a minute for each of the other faults, so it gets them once.
+  const others = contender.name === 'skep' ? samples : 1;
+  const plan = (Object.keys(faults) as Fault[]).flatMap((fault) =>
+    Array.from({ length: fault === 'killed' ? samples : others }, () => fault),
+  );
+  const found: Record<Fault, Failover[]> = { killed: [], ended: [], 'without power': [] };
+  for (const [round, fault] of plan.entries()) {
+    await whenWhole([contender]);
+    const { took, mend } = await failOver(contender, fault, `web-${round}`);
+    say(`${contender.name}: leader ${fault}: ${shown(took)}`);
+    found[fault].push(took);
+    if (round < plan.length - 1) await mend();
   }
-  const figures = (name: string): Figures => summary((fault) => found.get(`${name} ${fault}`) ?? []);
-  return { ours: figures('skep'), peers: { swarm: figures('swarm') }, samples };
+  return summary(found);
 }
 
-function summary(of: (fault: Fault) => readonly Failover[]): Figures {
-  const each = (fault: Fault, what: keyof Failover): number[] => of(fault).map((took) => took[what]);
+function summary(found: Record<Fault, readonly Failover[]>): Figures {
+  const each = (fault: Fault, what: keyof Failover): number[] => found[fault].map((took) => took[what]);
   return {
     seconds: median(each('killed', 'placed')),
     max_seconds: Math.max(...each('killed', 'placed')),
@@ -95,7 +90,11 @@ function summary(of: (fault: Fault) => readonly Failover[]): Figures {
 const shown = ({ acknowledged, placed, running }: Failover): string =>
   `acknowledged after ${acknowledged.toFixed(2)} s, placed ${placed.toFixed(2)} s, runs ${running.toFixed(2)} s`;
 
-async function failOver(contender: Contender, fault: Fault, service: string): Promise<Failover> {
+async function failOver(
+  contender: Contender,
+  fault: Fault,
+  service: string,
+): Promise<{ took: Failover; mend(): Promise<void> }> {
   const [survivor = ''] = contender.servers;
   const leader = await contender.leader(survivor);
   const [at = ''] = contender.servers.filter((host) => host !== leader);
@@ -103,7 +102,9 @@ async function failOver(contender: Contender, fault: Fault, service: string): Pr
   await faults[fault].strike(contender, leader);
   // Who was asked to end may still lead for a moment, and well: what counts is the next one.
   if (fault === 'ended') await when('another one leads', async () => (await contender.leader(at)) !== leader);
-  const acknowledgedAt = await insist(`${service} is acknowledged`, () => contender.desire(service, 1, at));
+  const acknowledgedAt = await insist(`${service} is acknowledged`, () =>
+    contender.desire(service, 1, at, leader),
+  );
   const placedAt = await when(
     `${service} has a host`,
     async () => (await contender.slots(service, at)).length === 1,
@@ -111,8 +112,12 @@ async function failOver(contender: Contender, fault: Fault, service: string): Pr
   const runningAt = await when(`${service} runs`, async () =>
     (await contender.slots(service, at)).some((slot) => slot.running && slot.host !== leader),
   );
-  await faults[fault].mend(contender, leader);
-  await insist(`${service} is removed`, () => contender.remove(service, at));
   const seconds = (until: number): number => (until - startedAt) / 1_000;
-  return { acknowledged: seconds(acknowledgedAt), placed: seconds(placedAt), running: seconds(runningAt) };
+  return {
+    took: { acknowledged: seconds(acknowledgedAt), placed: seconds(placedAt), running: seconds(runningAt) },
+    async mend() {
+      await faults[fault].mend(contender, leader);
+      await insist(`${service} is removed`, () => contender.remove(service, at));
+    },
+  };
 }

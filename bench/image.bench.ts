@@ -1,7 +1,7 @@
 /**
- * Sends an image of 500 MB from the engine of one host to four others, then again with its small top layer changed. Beside
- * `skep image push`: `docker save | docker load` and a registry, both to all four hosts at
- * once. Skep and the registry use TLS and the network. The pipe uses neither, which is in its favour.
+ * Sends an image of 500 MB from the engine of one host to four others, then twice with its small top layer changed. Beside
+ * `skep image push`: `docker save | ssh HOST docker load` and a registry with TLS, both to all four hosts at once.
+ * Only Skep syncs what has arrived.
  */
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -10,6 +10,7 @@ import { foundCluster } from '../test/kit/host-cluster.ts';
 import { addLayer, registryOn } from '../test/kit/images/host-images.ts';
 import type { Rig } from '../test/kit/rig.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere, rootOf } from './hosts/rig.ts';
+import { sshBetween } from './hosts/ssh.ts';
 import type { BenchOptions, Figures, Measured } from './report.ts';
 
 export const ratioOf = { figure: 'seconds', better: 'less' } as const;
@@ -25,10 +26,8 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   const hosts = [builder, ...cells];
   const cluster = await foundCluster({ rig, hosts, servers: 1, program: programOnHosts() });
   const { address } = await registryOn(rig, builder, hosts);
-  const [first, second] = await build(rig, `${address}/app`, options.quick ? 20e6 : 500e6);
-  const [from, ...others] = await Promise.all(
-    hosts.map(async (host) => (await rig.run(['sock', host])).trim()),
-  );
+  const [first, second, third] = await build(rig, `${address}/app`, options.quick ? 20e6 : 500e6);
+  await sshBetween(rig, builder, cells);
   const onCells = (command: string) => Promise.all(cells.map((cell) => rig.must(cell, command)));
 
   async function contend(name: string, send: (image: string) => Promise<unknown>): Promise<Figures> {
@@ -44,7 +43,11 @@ export async function measure(options: BenchOptions): Promise<Measured> {
       options.say(`${name}: ${image} in ${seconds.toFixed(1)} s`);
       return seconds;
     };
-    const figures = { seconds: await timed(first), changed_layer_seconds: await timed(second) };
+    const figures = {
+      seconds: await timed(first),
+      changed_layer_seconds: await timed(second),
+      changed_again_seconds: await timed(third),
+    };
     await onCells(`docker rmi -f $(docker images -q ${address}/app | sort -u)`);
     return figures;
   }
@@ -53,7 +56,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
     cluster.insist(['image', 'push', image, ...cells.flatMap((cell) => ['--cell', cell])]),
   );
   const docker = await contend('docker', (image) =>
-    Promise.all(others.map((to) => shell(`docker -H ${from} save ${image} | docker -H ${to} load`))),
+    Promise.all(cells.map((to) => rig.must(builder, `docker save ${image} | ssh ${to} docker load`))),
   );
   const registry = await contend('registry', async (image) => {
     await rig.must(builder, `docker push -q ${image}`);
@@ -67,8 +70,8 @@ async function shell(command: string): Promise<void> {
   if (code !== 0) throw new Error(`${command}: ${stderr}`);
 }
 
-/** Two images that differ in a top layer of 1 MB. */
-async function build(rig: Rig, name: string, bytes: number): Promise<[string, string]> {
+/** Three images that differ in a top layer of 1 MB. */
+async function build(rig: Rig, name: string, bytes: number): Promise<[string, string, string]> {
   const add = async (from: string, to: string, file: string, size: number): Promise<string> => {
     // It compresses to half, about as programs do.
     const data = randomBytes(size);
@@ -80,5 +83,6 @@ async function build(rig: Rig, name: string, bytes: number): Promise<[string, st
   let base = testImage;
   for (let layer = 0; layer < largeLayers; layer++)
     base = await add(base, `${name}:base`, `large-${layer}`, bytes / largeLayers);
-  return [await add(base, `${name}:1`, 'small', 1e6), await add(base, `${name}:2`, 'small', 1e6)];
+  const version = (tag: number) => add(base, `${name}:${tag}`, 'small', 1e6);
+  return [await version(1), await version(2), await version(3)];
 }

@@ -1,14 +1,14 @@
 /**
  * A host is lost: five hosts of test/rig, ten web servers on them, and one host without a vote that loses its power.
  * Clock: from the power cut (the cable goes first, so that nobody gets a FIN) until the loss is known, until every
- * replacement has a host, and until every one of them answers HTTP. Then the same host loses only its cable for 16 s,
- * and gets it back: until exactly one container of each index runs. Swarm on the same hosts, in turns.
+ * replacement has a host, and until every one of them answers HTTP. A host also loses only its cable, until
+ * its instances are replaced, and gets it back: until exactly one container of each index runs. Skep, Swarm and Nomad
+ * each run alone.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { measureEachAlone } from './hosts/alone.ts';
 import { answers, type Contender, insist, type Slot, when, whenWhole } from './hosts/contender.ts';
-import { addressOf, isOnHosts, measureOnHosts, rig } from './hosts/rig.ts';
-import { skepOnHosts } from './hosts/skep.ts';
-import { swarmOnHosts } from './hosts/swarm.ts';
+import { addressOf, rig } from './hosts/rig.ts';
 import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
 
 export const ratioOf = { figure: 'running_s', better: 'less' } as const;
@@ -18,7 +18,7 @@ const hosts = ['h1', 'h2', 'h3', 'h4', 'h5'] as const;
 const victims = ['h4', 'h5'] as const;
 const instances = 10;
 const asked = 'h1';
-/** The same for both: after a cut, the way back depends on how long it was. */
+/** The shortest cut: the way back depends on how long it was. */
 const cutMs = 16_000;
 
 interface Loss {
@@ -27,42 +27,32 @@ interface Loss {
   readonly running: number;
 }
 
-interface Samples {
-  readonly power: Loss[];
-  readonly returned: number[];
-}
-
 export function measure(options: BenchOptions): Promise<Measured> {
-  return isOnHosts() ? measureHere(options) : measureOnHosts('lost-host', hosts.length, options);
+  return measureEachAlone('lost-host', hosts, options, measureOne);
 }
 
-async function measureHere({ quick, say }: BenchOptions): Promise<Measured> {
-  const samples = quick ? 1 : 5;
-  const contenders = [await skepOnHosts(hosts), await swarmOnHosts(hosts)];
-  const found = new Map<string, Samples>();
+async function measureOne(contender: Contender, samples: number, say: BenchOptions['say']): Promise<Figures> {
+  await whenWhole([contender]);
+  const returned = await loseCable(contender, victims[1], 'cable');
+  say(`${contender.name}: ${victims[1]} is back: one of each index after ${returned.toFixed(2)} s`);
+  const power: Loss[] = [];
   for (let round = 0; round < samples; round++) {
-    const victim = victims[round % victims.length] ?? victims[0];
-    for (const contender of contenders) {
-      await whenWhole(contenders);
-      const mine = found.get(contender.name) ?? { power: [], returned: [] };
-      found.set(contender.name, mine);
-      const power = await losePower(contender, victim, `power-${round}`);
-      say(`${contender.name}: ${victim} without power: ${shown(power)}`);
-      mine.power.push(power);
-      await whenWhole(contenders);
-      const returned = await loseCable(contender, victim, `cable-${round}`);
-      say(`${contender.name}: ${victim} is back: one of each index after ${returned.toFixed(2)} s`);
-      mine.returned.push(returned);
-    }
+    const [victim, service] = [victims[round % victims.length] ?? victims[0], `power-${round}`];
+    await whenWhole([contender]);
+    const loss = await losePower(contender, victim, service);
+    say(`${contender.name}: ${victim} without power: ${shown(loss)}`);
+    power.push(loss);
+    if (round === samples - 1) break;
+    await rig(['start', victim], 180_000);
+    await removeAll(contender, service);
   }
-  const figures = (name: string): Figures => summary(found.get(name) ?? { power: [], returned: [] });
-  return { ours: figures('skep'), peers: { swarm: figures('swarm') }, samples };
+  return summary(power, returned);
 }
 
 const shown = ({ noticed, placed, running }: Loss): string =>
   `known after ${noticed.toFixed(2)} s, placed anew ${placed.toFixed(2)} s, all answer ${running.toFixed(2)} s`;
 
-function summary({ power, returned }: Samples): Figures {
+function summary(power: readonly Loss[], returned: number): Figures {
   const running = power.map((loss) => loss.running);
   return {
     noticed_s: median(power.map((loss) => loss.noticed)),
@@ -70,8 +60,8 @@ function summary({ power, returned }: Samples): Figures {
     placed_s: median(power.map((loss) => loss.placed)),
     running_s: median(running),
     max_running_s: Math.max(...running),
-    returned_s: median(returned),
-    max_returned_s: Math.max(...returned),
+    returned_s: returned,
+    max_returned_s: returned,
   };
 }
 
@@ -81,8 +71,6 @@ async function losePower(contender: Contender, victim: string, service: string):
   const cut = rig(['kill', victim]);
   const loss = await watchLoss(contender, victim, service, cutAt);
   await cut;
-  await rig(['start', victim], 180_000);
-  await removeAll(contender, service);
   return loss;
 }
 

@@ -1,12 +1,11 @@
 /**
  * A stream from one host to a service on another over Skep's mesh, and to a program there over a WireGuard that is set
- * up by hand. Both tunnels have the same driver and the same MTU, and they take short turns.
+ * up by hand. Both tunnels have the same driver and the same MTU, and they take turns of a second.
  */
 import { meshMtu } from '../src/model/mesh.ts';
 import { eventually } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
 import { spotsOf } from '../test/kit/services/spots.ts';
-import type { Way } from '../test/kit/services/stream-talk.ts';
 import { idler } from '../test/kit/services/web-lrps.ts';
 import { programOnHosts, rigHere } from './hosts/rig.ts';
 import { type BenchOptions, type Figures, median } from './report.ts';
@@ -62,9 +61,16 @@ export async function compareTunnels(
       rig.must(near, `echo p | busybox nc -w 2 ${address} ${port} | grep -q !`),
     );
   const turns: { mesh: number; plain: number }[] = [];
-  for (let round = 0; round < (options.quick ? 3 : 9); round++) {
-    const client = await spots.start(near, 'stream-talk', 'measure', String(port), service, plainAddress(1));
-    const [mesh = 0, plain = 0] = (JSON.parse(await client.stop()) as Way[]).map((way) => way.gbitPerSecond);
+  for (let round = 0; round < (options.quick ? 4 : 12); round++) {
+    const inOrder = <T>(pair: T[]): T[] => (round % 2 === 0 ? pair : pair.toReversed());
+    const client = await spots.start(
+      near,
+      'stream-talk',
+      'flow',
+      String(port),
+      ...inOrder([service, plainAddress(1)]),
+    );
+    const [mesh = 0, plain = 0] = inOrder(JSON.parse(await client.stop()) as number[]);
     turns.push({ mesh, plain });
     options.say(`mesh: ${mesh.toFixed(2)} Gbit/s, plain WireGuard: ${plain.toFixed(2)} Gbit/s`);
   }

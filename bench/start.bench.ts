@@ -1,10 +1,11 @@
 /**
- * 0 → 40 real containers on one host: Skep and Swarm by one call of their APIs, Docker by its own API at its best
- * concurrency. All take turns on the same daemon. Clock: from the call until Docker's events say that all 40 have started.
+ * 0 → 40 real containers on one host of test/rig: Skep, Swarm and Nomad by one call of their APIs, Docker by its own API
+ * at its best concurrency. All take turns on the same daemon. Clock: from the call until Docker's events say that all 40
+ * have started.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type E2eCluster, e2eCluster, eventually, run, testImage } from '../test/kit/e2e-cluster.ts';
-import { buildBundle } from './bundle.ts';
+import { eventually, testImage } from '../test/kit/e2e-cluster.ts';
+import { foundCluster } from '../test/kit/host-cluster.ts';
 import {
   containersNamed,
   type EngineEvents,
@@ -14,10 +15,15 @@ import {
   sleeper,
   startByHand,
 } from './engine.ts';
+import { whenWhole } from './hosts/contender.ts';
+import { nomadOnHosts, nomadProgram, runJob } from './hosts/nomad.ts';
+import { isOnHosts, measureOnHosts, programOnHosts, rigHere, rootOf } from './hosts/rig.ts';
+import { swarmOnHosts } from './hosts/swarm.ts';
 import { type BenchOptions, type Measured, median } from './report.ts';
 
 export const ratioOf = { figure: 'rate_per_s', better: 'more' } as const;
 
+const host = 'h1';
 const count = 40;
 /** How many containers Docker's own API starts at a time. */
 const widths = [8, 16, 40];
@@ -30,32 +36,34 @@ interface Contender {
   down(): Promise<unknown>;
 }
 
-export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
-  const samples = quick ? 1 : 12;
-  const bundle = await buildBundle();
-  const cluster = await e2eCluster({ cells: 1, servers: 1, program: bundle.program });
+export async function measure(options: BenchOptions): Promise<Measured> {
+  if (!isOnHosts()) return measureOnHosts('start', 1, options);
+  const { quick, say } = options;
+  const samples = quick ? 1 : 8;
+  process.env['DOCKER_HOST'] = `unix://${rootOf(host)}/run/docker.sock`;
+  if (nomadProgram === undefined) say('nomad is not on the PATH, so it is left out');
+  const skep = await skepHere();
+  const others = [await swarmHere(), ...(nomadProgram ? [await nomadHere()] : [])];
+  // Skep gives each application a network, which costs the engine more than its default bridge.
+  await engine('POST', '/networks/create', { Name: name });
   const events = await followEngine();
-  const swarm = await swarmHere(say);
   try {
-    const skep = await skepHere(cluster);
     const turn = (one: Contender): Promise<number> => takeTurn(one, events, say);
     const docker = byHand(quick ? 8 : await bestWidth(turn));
-    const rates = new Map([skep, docker, ...(swarm ? [swarm] : [])].map((one) => [one, [] as number[]]));
+    const rates = new Map([skep, docker, ...others].map((one) => [one, [] as number[]]));
     for (let round = 0; round < samples; round++) {
       // The speed of a machine drifts, so Skep and Docker run back to back. They take turns to go first.
       const pair = round % 2 === 0 ? [skep, docker] : [docker, skep];
-      for (const one of swarm && round % 4 === 0 ? [...pair, swarm] : pair)
-        rates.get(one)?.push(await turn(one));
+      for (const one of round % 5 === 0 ? [...pair, ...others] : pair) rates.get(one)?.push(await turn(one));
     }
     const rateOf = (one: Contender) => ({ rate_per_s: median(rates.get(one) ?? []) });
-    const peers = { docker: rateOf(docker), ...(swarm && { swarm: rateOf(swarm) }) };
+    const peers = {
+      docker: rateOf(docker),
+      ...Object.fromEntries(others.map((one) => [one.who, rateOf(one)])),
+    };
     return { ours: rateOf(skep), peers, samples };
   } finally {
     events.stop();
-    if (swarm) await run('docker', ['swarm', 'leave', '--force'], { deadlineMs: 60_000 });
-    await cluster.stop();
-    await removeNamed(name);
-    bundle.remove();
   }
 }
 
@@ -87,12 +95,19 @@ async function takeTurn(
   return count / seconds;
 }
 
-async function skepHere(cluster: E2eCluster): Promise<Contender> {
+async function skepHere(): Promise<Contender> {
+  const cluster = await foundCluster({
+    rig: rigHere(),
+    hosts: [host],
+    servers: 1,
+    program: programOnHosts(),
+  });
   const call = () => ({ signal: AbortSignal.timeout(120_000), deadlineMs: 60_000 });
-  const body = { ...sleeper, guid: name, instances: 0 };
-  await cluster.client().call('desireLrp', { body }, call());
+  // With the default, 40 would not fit on the disk of the host.
+  const body = { ...sleeper, guid: name, instances: 0, diskMb: 16 };
+  await cluster.api().call('desireLrp', { body }, call());
   const scale = (instances: number) =>
-    cluster.client().call('updateLrp', { params: { guid: name }, body: { instances } }, call());
+    cluster.api().call('updateLrp', { params: { guid: name }, body: { instances } }, call());
   return { who: 'skep', up: () => scale(count), down: () => scale(0) };
 }
 
@@ -101,23 +116,15 @@ function byHand(width: number): Contender {
   const up = (): Promise<unknown> => {
     let next = 0;
     const worker = async (): Promise<void> => {
-      while (next < count) await startByHand(`${name}-${next++}`);
+      while (next < count) await startByHand(`${name}-${next++}`, name);
     };
     return Promise.all(Array.from({ length: width }, worker));
   };
   return { who: `docker ×${width}`, up, down: () => removeNamed(name) };
 }
 
-/** Undefined, with the reason, where Swarm cannot run or somebody uses it. */
-async function swarmHere(say: BenchOptions['say']): Promise<Contender | undefined> {
-  const address = ['--advertise-addr', '127.0.0.1', '--listen-addr', '127.0.0.1:23770'];
-  const made = await run('docker', ['swarm', 'init', ...address, '--task-history-limit', '0'], {
-    deadlineMs: 60_000,
-  });
-  if (made.code !== 0) {
-    say(`no swarm to compare with: ${made.stderr.trim()}`);
-    return undefined;
-  }
+async function swarmHere(): Promise<Contender> {
+  await whenWhole([await swarmOnHosts([host])]);
   const specOf = (Replicas: number) => ({
     Name: name,
     TaskTemplate: {
@@ -130,5 +137,15 @@ async function swarmHere(say: BenchOptions['say']): Promise<Contender | undefine
     who: 'swarm',
     up: () => engine('POST', '/services/create', specOf(count)),
     down: () => engine('DELETE', `/services/${name}`),
+  };
+}
+
+async function nomadHere(): Promise<Contender> {
+  const nomad = await nomadOnHosts([host]);
+  await whenWhole([nomad]);
+  return {
+    who: 'nomad',
+    up: () => runJob({ name, instances: count, args: sleeper.action.args }, host),
+    down: () => nomad.remove(name, host),
   };
 }

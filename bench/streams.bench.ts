@@ -9,16 +9,16 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, statSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { ensureTestImage, eventually, run, testImage } from '../test/kit/e2e-cluster.ts';
 import { freePorts } from '../test/kit/ports.ts';
 import { type TlsCluster, tlsCluster } from '../test/kit/tls-cluster.ts';
 import { buildBundle } from './bundle.ts';
+import { makeSshKeys, runSshd } from './hosts/ssh.ts';
 import { type BenchOptions, type Measured, median } from './report.ts';
 
 export const ratioOf = { figure: 'worst_mb_s', better: 'more' } as const;
@@ -134,24 +134,9 @@ async function startSkep(
 
 async function startSsh(folder: string, address: string): Promise<{ sshd: ChildProcess; ssh: Contender }> {
   const [port] = await freePorts(1, ['127.0.0.1']);
-  await must(`cd ${folder}; for key in host user; do ssh-keygen -q -t ed25519 -N '' -f $key; done`);
-  writeFileSync(
-    join(folder, 'known'),
-    `[127.0.0.1]:${port} ${readFileSync(join(folder, 'host.pub'), 'utf8')}`,
-  );
-  mkdirSync('/run/sshd', { recursive: true });
-  const settings = [
-    `ListenAddress=127.0.0.1:${port}`,
-    `HostKey=${folder}/host`,
-    `AuthorizedKeysFile=${folder}/user.pub`,
-    'StrictModes=no',
-    'PasswordAuthentication=no',
-    'PidFile=none',
-  ];
-  const sshd = spawn('/usr/sbin/sshd', ['-D', '-f', '/dev/null', ...settings.map((one) => `-o${one}`)], {
-    stdio: 'ignore',
-  });
-  const ssh = `ssh -F none -i ${folder}/user -o UserKnownHostsFile=${folder}/known -o BatchMode=yes -p ${port} ${userInfo().username}@127.0.0.1`;
+  await must(makeSshKeys(folder));
+  const sshd = spawn('sh', ['-c', runSshd(folder, `127.0.0.1:${port}`)], { stdio: 'ignore' });
+  const ssh = `ssh -F ${folder}/config -p ${port} 127.0.0.1`;
   await eventually('sshd answers', 20_000, () => must(`${ssh} true`));
   return {
     sshd,

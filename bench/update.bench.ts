@@ -4,7 +4,7 @@
  * before the next one. Clock: from the request until all ten are new and serve.
  */
 import { startHttpLoad } from '../test/kit/routes/http-load.ts';
-import { type Contender, insist, when, whenWhole } from './hosts/contender.ts';
+import { insist, type Updater, when, whenWhole } from './hosts/contender.ts';
 import { isOnHosts, measureOnHosts } from './hosts/rig.ts';
 import { skepOnHosts } from './hosts/skep.ts';
 import { swarmOnHosts } from './hosts/swarm.ts';
@@ -41,7 +41,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   return { ours: figures('skep'), peers: { swarm: figures('swarm') }, samples };
 }
 
-async function updateOne(contender: Contender, service: string, say: BenchOptions['say']): Promise<Updated> {
+async function updateOne(contender: Updater, service: string, say: BenchOptions['say']): Promise<Updated> {
   const [at = ''] = contender.servers;
   await insist(`${service} is acknowledged`, () => contender.desire(service, instances, at));
   await when(`${service} serves`, async () => (await contender.served(service, at)).length === instances);

@@ -4,12 +4,13 @@
  *
  * Beside `skep volume move`: rsync, `docker stop`, rsync again, `docker run`, with the same container and hosts, and with
  * the data on the disk before the start. Skep's bytes pass through a third host with TLS. Those of rsync go straight to
- * its daemon without encryption, which is in its favour.
+ * the other host over ssh.
  */
 import { eventually, testImage } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
 import type { Rig } from '../test/kit/rig.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere } from './hosts/rig.ts';
+import { sshBetween } from './hosts/ssh.ts';
 import type { BenchOptions, Figures, Measured } from './report.ts';
 
 export const ratioOf = { figure: 'away_s', better: 'less' } as const;
@@ -57,13 +58,9 @@ export async function measure(options: BenchOptions): Promise<Measured> {
 async function byHand(rig: Rig, script: string): Promise<Figures> {
   const folder = '/var/lib/by-hand';
   const start = `docker run -d --name db -m 1024m -v ${folder}:/data ${testImage} sh -c '${script}'`;
-  const config = `[data]\npath = ${folder}\nread only = no\nuid = 0\ngid = 0\nreverse lookup = no`;
-  await rig.must(to, `mkdir ${folder}; echo '${config}' >rsyncd.conf`);
-  await rig.run(['spawn', to, 'rsyncd', 'rsync', '--daemon', '--no-detach', '--config=/root/rsyncd.conf']);
-  const target = `${rig.addressOf(to)}::data/`;
-  await until(rig, from, `rsync ${target}`);
+  await sshBetween(rig, from, [to]);
   await rig.must(from, start);
-  const rsync = `rsync -aHAXS --numeric-ids --delete --inplace --no-whole-file --modify-window=-1 ${folder}/ ${target}`;
+  const rsync = `rsync -aHAXS --numeric-ids --delete --inplace --no-whole-file --modify-window=-1 ${folder}/ ${to}:${folder}/`;
   const on = (host: string, command: string) => rig.run(['exec', host, 'sh', '-ec', command], longMs);
   return await timed(rig, folder, async () => {
     await on(from, `sync -f ${folder}; ${rsync}`);

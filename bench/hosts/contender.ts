@@ -1,5 +1,5 @@
 /**
- * What a benchmark asks of a cluster manager on the hosts: the same of Skep and of Swarm, so that both are measured by
+ * What a benchmark asks of a cluster manager on the hosts: the same of Skep and its peers, so that all are measured by
  * the same clock and the same questions. `at` names the host that is asked, one that is alive.
  */
 import { systemClock } from '../../src/base/node/system-clock.ts';
@@ -15,20 +15,17 @@ export interface Slot {
 }
 
 export interface Contender {
-  readonly name: 'skep' | 'swarm';
+  readonly name: 'skep' | 'swarm' | 'nomad';
   /** Hosts that vote. */
   readonly servers: readonly string[];
-  /** Asks for so many web servers; resolves when that is acknowledged. Asking again is fine. */
-  desire(service: string, instances: number, at: string): Promise<void>;
+  /**
+   * Asks for so many web servers; resolves when that is acknowledged. Asking again is fine.
+   * @param lost a leader that is gone. Only Nomad is told to avoid it: its next leader trusts every host for 5 minutes
+   */
+  desire(service: string, instances: number, at: string, lost?: string): Promise<void>;
   /** Removing what is gone is fine. */
   remove(service: string, at: string): Promise<void>;
   slots(service: string, at: string): Promise<readonly Slot[]>;
-  /** What a proxy would send requests to now. */
-  served(service: string, at: string): Promise<readonly Served[]>;
-  /** Replaces all instances by ones with another environment: one at a time, the new one first, a second apart. */
-  update(service: string, at: string): Promise<void>;
-  /** How many instances are new and serve. */
-  renewed(service: string, at: string): Promise<number>;
   /** Whether the loss of `host` is known. */
   isLost(host: string, at: string): Promise<boolean>;
   leader(at: string): Promise<string>;
@@ -39,6 +36,15 @@ export interface Contender {
   containers(service: string, host: string): Promise<readonly number[]>;
   /** Throws while a vote, a host or a leader is missing. */
   checkWhole(): Promise<void>;
+}
+
+export interface Updater extends Contender {
+  /** What a proxy would send requests to now. */
+  served(service: string, at: string): Promise<readonly Served[]>;
+  /** Replaces all instances by ones with another environment: one at a time, the new one first, a second apart. */
+  update(service: string, at: string): Promise<void>;
+  /** How many instances are new and serve. */
+  renewed(service: string, at: string): Promise<number>;
 }
 
 /** Between the moment when a new instance serves and the next replacement, the same for all. */

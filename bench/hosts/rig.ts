@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Rig, rigOf, whyNoHosts } from '../../test/kit/rig.ts';
-import { buildBundle } from '../bundle.ts';
+import { type Bundle, buildBundle } from '../bundle.ts';
 import type { BenchOptions, Measured } from '../report.ts';
 
 const checkout = fileURLToPath(new URL('../../', import.meta.url)).replace(/\/$/, '');
@@ -40,12 +40,20 @@ export function rootOf(host: string): string {
   return root;
 }
 
-/** Runs the benchmark `name` once more on `hosts` fresh hosts; nothing of them is left when it returns. */
-export async function measureOnHosts(name: string, hosts: number, options: BenchOptions): Promise<Measured> {
+/**
+ * Runs the benchmark `name` once more on `hosts` fresh hosts; nothing of them is left when it returns.
+ * @param built the caller's bundle, for several runs
+ */
+export async function measureOnHosts(
+  name: string,
+  hosts: number,
+  options: BenchOptions,
+  built?: Bundle,
+): Promise<Measured> {
   const reason = await whyNoHosts();
   if (reason !== undefined) throw new Error(`${name} needs several hosts on this machine: ${reason}`);
   const interrupt = interruption();
-  const bundle = await buildBundle();
+  const bundle = built ?? (await buildBundle());
   const program = bundle.program[1] ?? '';
   const rigName = `b${process.pid % 100_000}`;
   process.env['RIG'] = rigName;
@@ -59,7 +67,7 @@ export async function measureOnHosts(name: string, hosts: number, options: Bench
     return await inClient(name, options, { ...process.env, [programVariable]: program }, interrupt.signal);
   } finally {
     await rig(['down'], downDeadlineMs);
-    bundle.remove();
+    if (built === undefined) bundle.remove();
     interrupt.release();
     await rig(['leftovers']);
   }

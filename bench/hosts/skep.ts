@@ -10,13 +10,13 @@ import { testImage } from '../../test/kit/e2e-cluster.ts';
 import { foundCluster, type HostCluster } from '../../test/kit/host-cluster.ts';
 import { readyOf } from '../../test/kit/routes/http-load.ts';
 import { engineAt } from '../engine.ts';
-import { type Contender, desireMs, newEnvironment, updateDelayMs } from './contender.ts';
+import { desireMs, newEnvironment, type Updater, updateDelayMs } from './contender.ts';
 import { addressOf, programOnHosts, rigHere, rootOf } from './rig.ts';
 
 const limits = (ms: number) => ({ signal: AbortSignal.timeout(ms), deadlineMs: ms });
 
 /** Founds the cluster and waits until all hosts are in it. */
-export async function skepOnHosts(hosts: readonly string[]): Promise<Contender> {
+export async function skepOnHosts(hosts: readonly string[]): Promise<Updater> {
   const cluster = await foundCluster({ rig: rigHere(), hosts, servers: 3, program: programOnHosts() });
   const { servers } = cluster;
   const [first = ''] = hosts;
@@ -34,7 +34,7 @@ export async function skepOnHosts(hosts: readonly string[]): Promise<Contender> 
   return { name: 'skep', servers, ...questions(client), ...processes(cluster, client) };
 }
 
-type Questions = Omit<Contender, 'name' | 'servers' | 'stopProcesses' | 'startProcesses' | 'checkWhole'>;
+type Questions = Omit<Updater, 'name' | 'servers' | 'stopProcesses' | 'startProcesses' | 'checkWhole'>;
 
 function questions(client: (host: string) => Client): Questions {
   return {
@@ -95,7 +95,7 @@ function questions(client: (host: string) => Client): Questions {
   };
 }
 
-type Processes = Pick<Contender, 'stopProcesses' | 'startProcesses' | 'checkWhole'>;
+type Processes = Pick<Updater, 'stopProcesses' | 'startProcesses' | 'checkWhole'>;
 
 function processes(
   { hosts, servers, signalAgent, startAgent }: HostCluster,

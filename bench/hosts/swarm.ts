@@ -1,7 +1,7 @@
 /** Docker Swarm on the same hosts: the first three are managers, all are workers. Asked through each Docker's socket. */
 import { testImage } from '../../test/kit/e2e-cluster.ts';
 import { engineAt } from '../engine.ts';
-import { type Contender, desireMs, newEnvironment, type Slot, updateDelayMs } from './contender.ts';
+import { desireMs, newEnvironment, type Slot, type Updater, updateDelayMs } from './contender.ts';
 import { addressOf, rig, rootOf } from './rig.ts';
 
 interface SwarmNode {
@@ -39,7 +39,7 @@ const filtered = (path: string, filters: unknown): string =>
 const nodes = async (at: string): Promise<SwarmNode[]> => (await ask(at, 'GET', '/nodes')) as SwarmNode[];
 
 /** Makes the Swarm and waits for nothing: `checkWhole` tells. */
-export async function swarmOnHosts(hosts: readonly string[]): Promise<Contender> {
+export async function swarmOnHosts(hosts: readonly string[]): Promise<Updater> {
   const servers = hosts.slice(0, 3);
   const [first, ...others] = hosts as [string, ...string[]];
   await rig(['exec', first, 'docker', 'swarm', 'init', '--advertise-addr', addressOf(first)]);
@@ -71,7 +71,7 @@ export async function swarmOnHosts(hosts: readonly string[]): Promise<Contender>
   };
 }
 
-const services: Omit<Contender, 'name' | 'servers' | 'stopProcesses' | 'startProcesses' | 'checkWhole'> = {
+const services: Omit<Updater, 'name' | 'servers' | 'stopProcesses' | 'startProcesses' | 'checkWhole'> = {
   async desire(service, instances, at) {
     const body = {
       Name: service,

@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import { promisify } from 'node:util';
-import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
+import { constants, zstdCompress, zstdDecompressSync } from 'node:zlib';
 import { z } from 'zod';
 import {
   bytesOf,
@@ -197,11 +197,14 @@ export const offered = ({ config, sizes }: WireMessage<'offer'>): ImageContent =
 const chunkSize = pieceBytes + 1_024;
 const fastest = { chunkSize, params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-export async function unpackPiece(packed: Uint8Array, { digest, bytes }: Piece): Promise<Uint8Array> {
-  const data = await promisify(zstdDecompress)(packed, { chunkSize, maxOutputLength: bytes }).catch(
-    () => undefined,
-  );
-  if (data?.length === bytes) return data;
+/** It takes less time than the way through the thread pool. */
+export function unpackPiece(packed: Uint8Array, { digest, bytes }: Piece): Uint8Array {
+  try {
+    const data = zstdDecompressSync(packed, { chunkSize, maxOutputLength: bytes });
+    if (data.length === bytes) return data;
+  } catch {
+    // The error below names the layer.
+  }
   throw new SkepError('Unavailable', `a piece of layer ${digest.slice(7, 19)} arrived damaged`);
 }
 

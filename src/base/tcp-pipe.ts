@@ -1,9 +1,11 @@
 /** One end of a forwarded connection. Each direction ends by itself, as in TCP. */
 import type { Socket } from 'node:net';
+import { freeing, gathered } from './buffers.ts';
 import { SkepError } from './core/errors.ts';
 
 /** A reset by the peer is thrown as `Cancelled`. */
 export interface Pipe {
+  /** Each chunk lasts only until the next. */
   readonly output: AsyncIterable<Uint8Array>;
   /** Resolves when the kernel has taken the data. */
   write(data: Uint8Array): Promise<void>;
@@ -22,7 +24,7 @@ export function tcpPipe(socket: Socket): Pipe {
   socket.on('error', () => undefined);
   async function* output(): AsyncGenerator<Uint8Array> {
     try {
-      yield* socket.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>;
+      yield* freeing(gathered(socket));
     } catch (error) {
       throw wasReset(error);
     }

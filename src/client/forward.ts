@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { freeing } from '../base/buffers.ts';
 import { type Clock, untilAborted } from '../base/clock.ts';
 import { errnoOf } from '../base/core/errno.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
@@ -138,7 +139,7 @@ class RunningForward implements Forward {
       const stream = await this.#openPatiently(signal);
       this.#report('', stream.opened.instance);
       const receive = async (): Promise<void> => {
-        for await (const chunk of stream.read()) await pipe.write(chunk);
+        for await (const chunk of freeing(stream.read())) await pipe.write(chunk);
         pipe.end();
         await stream.done();
       };

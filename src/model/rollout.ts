@@ -170,6 +170,12 @@ export function phaseOf({ ended, change }: Rollout): RolloutPhase {
   return change?.replacedAt === undefined ? 'replacing' : 'watching';
 }
 
+/** When the watch of an update ends. Undefined: more than the watch is left of it, or nothing. */
+export function watchEndOf(rollout: Rollout | undefined): number | undefined {
+  if (rollout?.change?.replacedAt === undefined || rollout.turns.length > 0) return undefined;
+  return phaseOf(rollout) === 'watching' ? rollout.change.replacedAt + rollout.change.watchMs : undefined;
+}
+
 /** What an instance gets as its `rollout` when it is claimed while this one is in progress. */
 export function markOf({ id, change }: Rollout): string {
   return change?.round === undefined ? id : `${id}/${change.round}`;

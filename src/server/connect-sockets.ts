@@ -3,6 +3,7 @@ import { type ExecProcess, execProcessSchema } from '../api/cells/exec-process.t
 import { channels, controlSchema, packFrame } from '../api/cells/stream-frames.ts';
 import type { StreamQuery } from '../api/endpoints.ts';
 import { validate } from '../api/validation.ts';
+import { free } from '../base/buffers.ts';
 import { withDeadline } from '../base/clock.ts';
 import { errorBodyOf, messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
@@ -39,7 +40,10 @@ async function pass(
   change = (message: Message) => message,
 ): Promise<void> {
   try {
-    for await (const message of from.messages) await to.send(change(message));
+    for await (const message of from.messages) {
+      await to.send(change(message));
+      if (typeof message !== 'string') free(message);
+    }
     const { code, reason } = await from.closed;
     to.close(code, reason);
   } catch (error) {

@@ -13,7 +13,7 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/base/durable.ts': ['open rename writeFile', 'the one way'],
   'src/agent/copy/spool.ts': ['open', 'a temporary file without a name'],
   'src/cli/copy/unpack.ts': ['open rename writeFile', 'a copy, as cp makes one; the original stays'],
-  'src/agent/docker/image-archive.ts': ['open', 'a temporary file without a name'],
+  'src/agent/docker/archive-files.ts': ['open', 'a temporary file without a name'],
   'src/agent/host/host-probe.ts': ['open', 'measures the disk'],
   'src/agent/host/host-watch.ts': ['open', 'tries the disk'],
   'src/agent/host/image-files.ts': ['open', 'only reads, and follows no link'],
@@ -34,6 +34,7 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/base/node/line-file.ts': ['appendFile rename', 'a log'],
   'src/base/node/prove-user.ts': ['open', 'the proof for one connection'],
   'src/base/processor-share.ts': ['writeFile', '/proc'],
+  'src/cli/run/known-layers.ts': ['writeFile', 'a cache; a damaged one counts as empty'],
   'src/cli/run/local-cluster.ts': [
     'open writeFile',
     'logs and settings of `skep dev`, written at each start',

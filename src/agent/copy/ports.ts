@@ -14,8 +14,11 @@ export interface ContainerFiles {
   stat(path: string, signal: AbortSignal): Promise<PathStat | undefined>;
   /** The paths of the mounts. The engine sees the empty directory below a tmpfs, and not its files. */
   mounts(signal: AbortSignal): Promise<{ readonly tmpfs: string[]; readonly others: string[] }>;
-  /** A tar whose first entry is the path. */
+  /** A tar whose first entry is the path. The reader may free its chunks. */
   read(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
-  /** Unpacks a tar with its owners. It replaces no directory by a file, and no file by a directory. */
+  /**
+   * Unpacks a tar with its owners. It replaces no directory by a file, and no file by a directory.
+   * @param tar each chunk lasts only until the next
+   */
   write(directory: string, tar: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
 }

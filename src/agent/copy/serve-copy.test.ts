@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
+import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { CopyRequest } from '../../api/cells/copy-forward.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { readStream, sendControl, sendInput } from '../../client/stream.ts';
@@ -36,18 +36,21 @@ function copy(
     stat: async (path) => stats[path],
     mounts: async () => ({ tmpfs: [inMemory, '/var/cache/'], others: ['/run/data', '/site.conf'] }),
     async *read() {
-      yield* pieces;
+      for (const piece of pieces) yield Buffer.from(piece);
       stats['/var/log'] = { kind: 'file', size: whole.length + growsBy, modifiedAt: '' };
       engine.hasRead = true;
     },
     async write(_directory, tar) {
-      if (engine.written.push(await buffer(tar)) > 1 && refusal) throw refusal;
+      const parts = [];
+      for await (const chunk of tar) parts.push(Buffer.from(chunk));
+      if (engine.written.push(Buffer.concat(parts)) > 1 && refusal) throw refusal;
     },
   };
   const pair = socketPair({ maxQueued: 2 });
   const { signal } = new AbortController();
-  const free = async () => freeBytes;
-  const served = serveCopy({ files, socket: pair.right, spoolDirectory, free, signal, agentSignal: signal }, {
+  const [free, clock] = [vi.fn(async () => freeBytes), virtualClock()];
+  const parts = { files, socket: pair.right, clock, spoolDirectory, free, signal, agentSignal: signal };
+  const served = serveCopy(parts, {
     kind: 'copyIn',
     instanceGuid: 'i',
     path: '/var',
@@ -62,11 +65,28 @@ function copy(
       else controls.push(one.control);
     return { isWhole: Buffer.concat(data).equals(whole), controls };
   }
-  return { engine, pair, served, received };
+  return { engine, pair, served, received, clock, free };
 }
 
+test('a client that keeps up needs no disk of the cell', async () => {
+  const { received, clock, free } = copy({ kind: 'copyOut' });
+  expect(await received()).toMatchObject({ isWhole: true });
+  await clock.advance(5_000);
+  expect(free).not.toHaveBeenCalled();
+});
+
+test('a slow client gets everything from a cell without room', async () => {
+  const { pair, received, clock, free } = copy({ kind: 'copyOut' }, { freeBytes: 0 });
+  await expect.poll(() => pair.right.pendingBytes).toBeGreaterThan(1_000);
+  await clock.advance(1_000);
+  await expect.poll(() => free).toHaveBeenCalled();
+  expect(await received()).toMatchObject({ isWhole: true });
+});
+
 test('the engine is done with a container before a slow client reads', async () => {
-  const { engine, received } = copy({ kind: 'copyOut' });
+  const { engine, pair, received, clock } = copy({ kind: 'copyOut' });
+  await expect.poll(() => pair.right.pendingBytes).toBeGreaterThan(1_000);
+  await clock.advance(1_000);
   await expect.poll(() => engine.hasRead).toBe(true);
   expect(readdirSync(spoolDirectory)).toEqual([]);
   expect(await received()).toEqual({

@@ -9,6 +9,8 @@ import {
 } from '../../api/cells/copy-forward.ts';
 import { framePacker } from '../../api/cells/stream-frames.ts';
 import { dataOf } from '../../api/volumes/backup-asks.ts';
+import { free } from '../../base/buffers.ts';
+import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { patientIncoming } from '../../base/incoming.ts';
 import type { Socket } from '../../base/socket.ts';
@@ -21,6 +23,7 @@ import { withContainerOwners } from './tar-owners.ts';
 export interface Copy {
   readonly files: ContainerFiles;
   readonly socket: Socket;
+  readonly clock: Clock;
   readonly spoolDirectory: string;
   readonly free?: FreeBytes;
   /** With `userns-remap`: who root of a container is on this host. */
@@ -34,6 +37,8 @@ export interface Copy {
 /** The kernel fills these in every container. */
 const kernelMounts = ['/dev', '/proc', '/sys'];
 const writeChunkBytes = 2 ** 20;
+/** At half the rate of a slow disk, a spool would free the container only a little sooner. */
+const [keepUpBytes, keepUpMs] = [50e6, 1_000];
 
 export async function serveCopy(copy: Copy, request: CopyRequest): Promise<void> {
   const follows = request.kind === 'copyIn' || request.followLink;
@@ -90,16 +95,39 @@ async function copyOut(copy: Copy, typed: string, found: FoundPath, before?: Pat
     yield* copy.remappedTo === undefined ? tar : withContainerOwners(tar, copy.remappedTo);
     after = await files.stat(found.path, signal);
   }
-  const spool = new Spool(copy.spoolDirectory, archive(), copy.free);
-  try {
-    const [buffer, pack] = [Buffer.allocUnsafe(dataFrameBytes), framePacker('stdout')];
-    for await (const chunk of spool.read(() => buffer)) await socket.send(pack(chunk));
-  } finally {
-    await spool.close();
-  }
+  await sendArchive(copy, archive());
   if (before.kind === 'file' && (after?.size !== before.size || after.modifiedAt !== before.modifiedAt)) {
     const message = `${found.path} changed while it was copied`;
     await sendControl(socket, { kind: 'notice', code: copyNotices.changed, message });
+  }
+}
+
+/** A client that keeps up gets the archive straight from the engine. When it falls behind, the spool takes the rest. */
+async function sendArchive(copy: Copy, archive: AsyncGenerator<Uint8Array>): Promise<void> {
+  const { socket, clock } = copy;
+  const pack = framePacker('stdout');
+  let spool: Spool | undefined;
+  let sentBytes = 0;
+  const look = (): void => {
+    if (sentBytes < keepUpBytes) spool = new Spool(copy.spoolDirectory, archive, copy.free);
+    else timer = clock.after(keepUpMs, look);
+    sentBytes = 0;
+  };
+  let timer = clock.after(keepUpMs, look);
+  try {
+    for (;;) {
+      // A generator answers in the order of the questions, so the spool begins after this chunk.
+      const next = await archive.next();
+      if (next.done === true) return;
+      await socket.send(pack(next.value));
+      sentBytes += next.value.length;
+      free(next.value);
+      if (spool !== undefined) break;
+    }
+    for await (const chunk of spool.read(dataFrameBytes)) await socket.send(pack(chunk));
+  } finally {
+    timer.cancel();
+    await spool?.close();
   }
 }
 
@@ -136,7 +164,7 @@ async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
       await sendControl(socket, { kind: 'notice', code: copyNotices.direct, message });
     }
     // What has come whole is written whole, also when the client leaves now.
-    const tar = spool.read(() => Buffer.allocUnsafe(writeChunkBytes));
+    const tar = spool.read(writeChunkBytes);
     await files.write(directory, tar, copy.agentSignal).catch((error: unknown) => {
       throw notWritten(error, directory);
     });

@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, mkdir, open, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { free } from '../../base/buffers.ts';
 
 const batchBytes = 2 ** 20;
 /** The store of a server may be on the same disk. */
@@ -34,10 +35,10 @@ export class Spool {
   #isClosed = false;
   #wake = (): void => undefined;
 
-  /** Begins to read the source at once. */
-  constructor(directory: string, source: AsyncIterable<Uint8Array>, free: FreeBytes = freeOnDisk) {
+  /** Begins to read the source at once. It frees the chunks that it has stored. */
+  constructor(directory: string, source: AsyncIterable<Uint8Array>, freeBytes: FreeBytes = freeOnDisk) {
     this.#directory = directory;
-    this.#free = free;
+    this.#free = freeBytes;
     this.#source = source[Symbol.asyncIterator]();
     this.filled = this.#fillAndWake();
     this.filled.catch(() => undefined);
@@ -45,15 +46,16 @@ export class Spool {
 
   /**
    * All bytes of the source, for one reader, which need not wait for `filled`.
-   * @param nextBuffer gives the memory for a chunk
+   * A chunk lasts only until the next.
    */
-  async *read(nextBuffer: () => Uint8Array): AsyncGenerator<Uint8Array> {
+  async *read(chunkBytes: number): AsyncGenerator<Uint8Array> {
+    const buffer = Buffer.allocUnsafe(chunkBytes);
     for (let at = 0; this.#isFilling || at < this.#written; ) {
       if (this.#file === undefined || at === this.#written) {
         await new Promise<void>((resolve) => (this.#wake = resolve));
         continue;
       }
-      const chunk = nextBuffer().subarray(0, this.#written - at);
+      const chunk = buffer.subarray(0, this.#written - at);
       const { bytesRead } = await this.#file.read(chunk, 0, chunk.length, at);
       if (bytesRead === 0) throw new Error(`a file in ${this.#directory} has lost its end`);
       at += bytesRead;
@@ -89,7 +91,8 @@ export class Spool {
       // A copy must work on a host whose disk is full or broken, because people then rescue their files.
       if (this.#isClosed || !(await this.#store(bytes).catch(() => false))) return false;
       this.#written += bytes;
-      [this.#batch, bytes] = [[], 0];
+      for (const chunk of this.#batch.splice(0)) free(chunk);
+      bytes = 0;
       this.#wake();
     }
     return true;

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import { afterAll, expect, test } from 'vitest';
+import { freeing } from '../../base/buffers.ts';
 import { withContainerOwners } from './tar-owners.ts';
 
 const cwd = mkdtempSync(join(tmpdir(), 'skep-owners-'));
@@ -15,15 +15,18 @@ const tar = (args: string[], input?: Buffer): Buffer =>
 const packed = (uid: number, gid: number, ...names: string[]): Buffer =>
   tar(['-c', '--format=posix', `--owner=${uid}`, `--group=${gid}`, ...names]);
 
-function shifted(archive: Buffer, uid: number, chunkBytes: number): Promise<Buffer> {
+async function shifted(archive: Buffer, uid: number, chunkBytes: number): Promise<Buffer> {
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for (let at = 0; at < archive.length; at += chunkBytes) yield archive.subarray(at, at + chunkBytes);
   }
-  return buffer(withContainerOwners(chunks(), { uid, gid: uid + 100_000 }));
+  const changed = freeing(withContainerOwners(chunks(), { uid, gid: uid + 100_000 }));
+  const parts = [];
+  for await (const chunk of changed) parts.push(Buffer.from(chunk));
+  return Buffer.concat(parts);
 }
 
 const long = 'n'.repeat(200);
-writeFileSync(join(cwd, long), 'text');
+writeFileSync(join(cwd, long), 'text'.repeat(20_000));
 writeFileSync(join(cwd, 'empty'), '');
 
 test.each([
@@ -40,7 +43,7 @@ test.each([
       .toString()
       .match(/ \d+\/\d+ /g),
   ).toEqual(Array(3).fill(' 100/102 '));
-  expect(tar(['-xO'], archive).equals(Buffer.concat([Buffer.from('text'), inner]))).toBe(true);
+  expect(tar(['-xO'], archive).equals(Buffer.concat([Buffer.from('text'.repeat(20_000)), inner]))).toBe(true);
 });
 
 test('other owners stay, and an archive that is cut stays cut', async () => {

@@ -71,8 +71,10 @@ export async function* withContainerOwners(
       at += padded(size);
     }
     const done = Math.min(at, rest.length);
-    if (done > 0) yield rest.subarray(0, done);
-    [rest, at] = [rest.subarray(done), at - done];
+    const ready = rest.subarray(0, done);
+    // A copy, because the reader may free what it gets.
+    [rest, at] = [Buffer.from(rest.subarray(done)), at - done];
+    if (done > 0) yield ready;
   }
   if (rest.length > 0) yield rest;
 }

@@ -1,8 +1,11 @@
 /** Copies files from and to a container. The agent loads this at its first use. */
-import type { IncomingMessage } from 'node:http';
-import { Readable } from 'node:stream';
+import { once } from 'node:events';
+import { type IncomingMessage, request } from 'node:http';
+import { json } from 'node:stream/consumers';
 import type Docker from 'dockerode';
 import { z } from 'zod';
+import { dataFrameBytes } from '../../api/cells/copy-forward.ts';
+import { gatheredBody } from '../../base/buffers.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ContainerFiles } from '../copy/ports.ts';
 import { isGvisor } from '../core/isolation.ts';
@@ -51,7 +54,7 @@ export function containerFiles(engine: Engine, id: string, lock: () => () => voi
         archive.once('close', unlock);
         signal.addEventListener('abort', stop, { once: true });
         if (signal.aborted) stop();
-        yield* archive as AsyncIterable<Uint8Array>;
+        yield* gatheredBody(archive as IncomingMessage, dataFrameBytes);
       } catch (error) {
         throw engine.translate(error, what);
       } finally {
@@ -60,8 +63,9 @@ export function containerFiles(engine: Engine, id: string, lock: () => () => voi
     },
     async write(path, tar, signal) {
       const call = { what: `write to ${path}`, signal, deadlineMs: writeDeadlineMs };
+      const query = new URLSearchParams({ path, noOverwriteDirNonDir: 'true', copyUIDGID: 'false' });
       await engine
-        .call(call, (docker, inner) => write(docker.getContainer(id), path, tar, inner))
+        .call(call, (_, inner) => put(engine, `/containers/${id}/archive?${query}`, tar, inner))
         .finally(lock());
     },
   };
@@ -86,21 +90,30 @@ async function stat(docker: Docker, id: string, path: string, abortSignal: Abort
   }
 }
 
-async function write(
-  container: Docker.Container,
+/** dockerode does not say when it has written a chunk, so each would need new memory. */
+async function put(
+  { address }: Engine,
   path: string,
   tar: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): Promise<void> {
-  const body = Readable.from(tar, { objectMode: false });
-  const broken = new AbortController();
-  body.on('error', (error) => broken.abort(error));
-  const abortSignal = AbortSignal.any([signal, broken.signal]);
+  const to = address.kind === 'socket' ? { socketPath: address.path } : address;
+  // Without keep-alive, an engine that refuses would close before its reason can be read.
+  const headers = { 'content-type': 'application/x-tar', connection: 'keep-alive' };
+  const upload = request({ ...to, method: 'PUT', path, headers, signal, agent: false });
+  upload.on('error', () => undefined);
+  const send = async (): Promise<void> => {
+    for await (const chunk of tar) if (await new Promise((ended) => upload.write(chunk, ended))) return;
+    upload.end();
+  };
+  send().catch((error: unknown) => upload.destroy(error as Error));
   try {
-    await container.putArchive(body, { path, noOverwriteDirNonDir: true, copyUIDGID: false, abortSignal });
-  } catch (error) {
-    throw broken.signal.aborted ? (broken.signal.reason as Error) : error;
+    const [answer] = (await once(upload, 'response')) as [IncomingMessage];
+    const { statusCode } = answer;
+    if (statusCode === 200) return;
+    const said = await json(answer).catch(() => undefined);
+    throw Object.assign(new Error(`HTTP status ${statusCode}`), { statusCode, json: said });
   } finally {
-    body.destroy();
+    upload.destroy();
   }
 }

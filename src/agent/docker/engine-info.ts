@@ -28,6 +28,7 @@ const limitingDrivers: ReadonlySet<string> = new Set(['btrfs', 'zfs']);
 const overlayDrivers: ReadonlySet<string> = new Set(['overlay2', 'overlay', 'vfs']);
 
 interface InfoAnswer extends IsolationInfo {
+  readonly Name?: string;
   readonly ServerVersion?: string;
   readonly MemTotal?: number;
   readonly NCPU?: number;
@@ -59,7 +60,7 @@ const lastAnswers = new WeakMap<Engine, InfoAnswer>();
  * A Swarm manager answers `/info` only after 20 s when its leader is lost. It can still run containers. So we use its
  * last answer as long as it lists them.
  */
-async function askInfo(engine: Engine, signal: AbortSignal): Promise<InfoAnswer> {
+export async function askInfo(engine: Engine, signal: AbortSignal): Promise<InfoAnswer> {
   const last = lastAnswers.get(engine);
   const isManager = last?.Swarm?.ControlAvailable === true;
   try {
@@ -155,6 +156,9 @@ export async function containersPath(info: InfoAnswer, settings = containerdSett
   const [beforeSections = ''] = text.split(/^\s*\[/m);
   return /^\s*root\s*=\s*["'](.+?)["']/m.exec(beforeSections)?.[1] ?? '/var/lib/containerd';
 }
+
+export const hasContainerdStore = ({ DriverStatus }: InfoAnswer): boolean =>
+  JSON.stringify(DriverStatus ?? []).includes('io.containerd.snapshotter');
 
 /** A slow disk needs minutes for a large image. */
 const syncDeadlineMs = 30 * 60_000;

@@ -2,107 +2,38 @@
  * Reads what `docker save` writes, in its old layout or in that of OCI. The list of images may come last, so all files go
  * into one temporary file first. Layers are found by their hash, so no path of the archive is ever opened.
  */
-import { createHash, randomUUID } from 'node:crypto';
-import { type FileHandle, mkdir, open, rm } from 'node:fs/promises';
-import { join, posix } from 'node:path';
+import { posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
 import { z } from 'zod';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { contentOf, readJson } from '../../base/image-wire.ts';
-import { configMaxBytes, type ImageArchive, type SavedImage } from '../../model/image-content.ts';
-import { isZstd, unpackZstd } from './zstd-frames.ts';
-
-type Bytes = AsyncIterable<Uint8Array>;
-
-const filesMax = 100_000;
-const writeBytes = 1_048_576;
-
-interface Stored {
-  readonly at: number;
-  readonly bytes: number;
-  readonly digest: string;
-}
-
-/** The files of an archive, no longer compressed. */
-class Files {
-  readonly byPath = new Map<string, Stored>();
-  readonly byDigest = new Map<string, Stored>();
-  readonly #file: FileHandle;
-  #end = 0;
-
-  constructor(file: FileHandle) {
-    this.#file = file;
-  }
-
-  async add(path: string, source: Bytes): Promise<void> {
-    if (this.byPath.size >= filesMax) throw new Error(`it has more than ${filesMax} files`);
-    const at = this.#end;
-    const hash = createHash('sha256');
-    const waiting: Uint8Array[] = [];
-    let written = at;
-    const flush = async (): Promise<void> => {
-      written = this.#end;
-      await this.#file.appendFile(Buffer.concat(waiting.splice(0)));
-    };
-    for await (const data of unpacked(source)) {
-      hash.update(data);
-      waiting.push(data);
-      this.#end += data.length;
-      if (this.#end - written >= writeBytes) await flush();
-    }
-    await flush();
-    const stored = { at, bytes: this.#end - at, digest: `sha256:${hash.digest('hex')}` };
-    this.byPath.set(posix.normalize(path), stored);
-    this.byDigest.set(stored.digest, stored);
-  }
-
-  async read({ at, bytes }: Omit<Stored, 'digest'>): Promise<Buffer> {
-    return (await this.#file.read(Buffer.alloc(bytes), 0, bytes, at)).buffer;
-  }
-
-  async json<T>(stored: Stored | undefined, schema: z.ZodType<T>): Promise<T | undefined> {
-    if (stored === undefined || stored.bytes > configMaxBytes) return undefined;
-    return readJson(schema, (await this.read(stored)).toString());
-  }
-
-  async image(config: Stored | undefined, names: readonly string[]): Promise<SavedImage> {
-    if (config === undefined || config.bytes > configMaxBytes)
-      throw new Error('the config of the image is missing or damaged');
-    return { ...contentOf(await this.read(config), (digest) => this.byDigest.get(digest)?.bytes), names };
-  }
-}
+import type { ImageArchive, SavedImage } from '../../model/image-content.ts';
+import { ArchiveFiles, type Bytes, blobAt, type KnownLayers, NoFile, unpacked } from './archive-files.ts';
 
 /**
  * Throws `InvalidRequest` when the archive is broken.
  * @param what the archive, for messages
- * @param folder for the temporary file. The file has no name, so nothing stays when this process is killed
+ * @param folder for the temporary file
+ * @param known these layers of an OCI archive are passed over. The others are added to it
  */
-export async function readArchive(source: Bytes, what: string, folder: string): Promise<ImageArchive> {
-  let file: FileHandle | undefined;
+export async function readArchive(
+  source: Bytes,
+  what: string,
+  folder: string,
+  known: KnownLayers = new Map(),
+): Promise<ImageArchive> {
+  const files = new ArchiveFiles(folder, known);
   try {
-    await mkdir(folder, { recursive: true, mode: 0o700 });
-    const path = join(folder, `skep-image-${randomUUID()}`);
-    file = await open(path, 'ax+', 0o600);
-    await rm(path);
-    const files = new Files(file);
-    await addAll(files, source);
-    return {
-      images: await imagesOf(files).catch((error: unknown) => {
+    await addAll(files, source, known);
+    return files.archive(
+      await imagesOf(files).catch((error: unknown) => {
         throw new NoImage(messageOf(error));
       }),
-      async read({ digest, at, bytes }) {
-        const layer = files.byDigest.get(digest);
-        if (layer === undefined) throw new SkepError('ResourceNotFound', `${what} has no layer ${digest}`);
-        return await files.read({ at: layer.at + at, bytes });
-      },
-      close: file.close.bind(file),
-    };
+    );
   } catch (error) {
-    await file?.close();
-    if (errnoOf(error) === 'ENOSPC' || file === undefined) {
+    await files.close();
+    if (errnoOf(error) === 'ENOSPC' || error instanceof NoFile) {
       const hint = 'make room there, or name another directory in TMPDIR';
       throw new SkepError(
         'InsufficientResources',
@@ -131,34 +62,16 @@ function plainly(reason: string): string {
     : reason;
 }
 
-async function addAll(files: Files, source: Bytes): Promise<void> {
+async function addAll(files: ArchiveFiles, source: Bytes, known: KnownLayers): Promise<void> {
   const tar = extract();
   // The loop gets the same error.
   pipeline(unpacked(source), tar).catch(() => undefined);
   for await (const entry of tar) {
-    if (entry.header.type === 'file') await files.add(entry.header.name, entry);
+    const { type, name } = entry.header;
+    const layer = known.get(blobAt(name) ?? '');
+    if (type === 'file' && !(layer && known.has(layer.digest))) await files.add(name, entry);
     else entry.resume();
   }
-}
-
-/** The same bytes, or what they hold if they are compressed. */
-async function* unpacked(source: Bytes): AsyncGenerator<Uint8Array> {
-  const rest = source[Symbol.asyncIterator]();
-  let head = Buffer.alloc(0);
-  while (head.length < 4) {
-    const next = await rest.next();
-    if (next.done === true) return yield head;
-    head = Buffer.concat([head, next.value]);
-  }
-  async function* all(): AsyncGenerator<Uint8Array> {
-    yield head;
-    yield* { [Symbol.asyncIterator]: () => rest };
-  }
-  if (isZstd(head)) return yield* unpackZstd(all());
-  if (head.toString('hex', 0, 3) !== '1f8b08') return yield* all();
-  const unpacker = createGunzip({ chunkSize: writeBytes });
-  pipeline(all(), unpacker).catch(() => undefined);
-  yield* unpacker;
 }
 
 const dockerManifestSchema = z.array(
@@ -176,7 +89,7 @@ const ociSchema = z.object({
 });
 
 /** Docker writes both lists. Only that of OCI has all platforms of an image, and only its own is always complete. */
-async function imagesOf(files: Files): Promise<SavedImage[]> {
+async function imagesOf(files: ArchiveFiles): Promise<SavedImage[]> {
   const images: SavedImage[] = [];
   for (const { Config, RepoTags } of (await files.json(
     files.byPath.get('manifest.json'),
@@ -202,7 +115,7 @@ async function imagesOf(files: Files): Promise<SavedImage[]> {
 
 /** An index lists all platforms, also those whose layers were not saved. So one whole image is enough. */
 async function ociImages(
-  files: Files,
+  files: ArchiveFiles,
   digest: string,
   names: readonly string[],
   depth = 0,

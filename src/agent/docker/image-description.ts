@@ -16,6 +16,7 @@ export interface ImageAnswer {
   readonly RepoDigests?: readonly string[] | null;
   readonly RepoTags?: readonly string[] | null;
   readonly RootFS?: { readonly Layers?: readonly string[] | null };
+  readonly Size?: number;
   readonly Created?: string;
   readonly Parent?: string;
   readonly Comment?: string;

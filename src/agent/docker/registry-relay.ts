@@ -2,42 +2,28 @@
  * An engine takes a private CA or plain HTTP only from its own settings, which belong to the operator of the host. But it
  * talks to loopback without TLS. So the agent listens there for one pull, and passes the requests on.
  */
-import { randomUUID, timingSafeEqual } from 'node:crypto';
-import { once } from 'node:events';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { Source } from '../../model/registry.ts';
-import { basicHeader, RegistryClient } from './registry-client.ts';
+import { type LoopbackRegistry, listenOnLoopback } from './loopback-registry.ts';
+import { RegistryClient } from './registry-client.ts';
 
-const connectionsMax = 64;
 const passedHeaders = ['content-type', 'content-length', 'content-range', 'docker-content-digest'];
 
 type Listener = (line: object) => void;
 
-export interface Relay {
-  /** `127.0.0.1:PORT` */
-  readonly host: string;
-  /** Made up for this relay, so that other users of the host cannot read from the registry. */
-  readonly login: NonNullable<Source['login']>;
+export interface Relay extends LoopbackRegistry {
   /** Why the registry last gave no answer. The engine knows only that the relay failed. */
   failure(): unknown;
   /** Tells how far each layer is, in the lines that Docker sends during a pull. */
   watch(listener: Listener): void;
-  close(): void;
 }
 
 export async function openRelay(source: Source): Promise<Relay> {
   const client = new RegistryClient(source);
-  const login = { username: 'skep', password: randomUUID() };
-  const expected = Buffer.from(basicHeader(login));
   let failure: unknown;
   let listener: Listener | undefined;
-  const server = createServer((request, response) => {
-    const shown = Buffer.from(request.headers.authorization ?? '');
-    response.setHeader('docker-distribution-api-version', 'registry/2.0');
-    if (shown.length !== expected.length || !timingSafeEqual(shown, expected))
-      return void response.writeHead(401, { 'www-authenticate': 'Basic realm="skep"' }).end();
+  const registry = await listenOnLoopback((request, response) => {
     if (!/^(?:GET|HEAD) \/v2\//.test(`${request.method} ${request.url}`))
       return void response.writeHead(404).end();
     passOn(client, request, response, listener).catch((error: unknown) => {
@@ -46,16 +32,12 @@ export async function openRelay(source: Source): Promise<Relay> {
       response.writeHead(502).end();
     });
   });
-  server.maxConnections = connectionsMax;
-  await once(server.listen(0, '127.0.0.1'), 'listening');
   return {
-    host: `127.0.0.1:${(server.address() as AddressInfo).port}`,
-    login,
+    ...registry,
     failure: () => failure,
     watch(next) {
       listener = next;
     },
-    close: () => server.close().closeAllConnections(),
   };
 }
 

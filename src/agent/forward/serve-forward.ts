@@ -2,6 +2,7 @@
 import type { ForwardRequest } from '../../api/cells/copy-forward.ts';
 import { framePacker } from '../../api/cells/stream-frames.ts';
 import { dataOf } from '../../api/volumes/backup-asks.ts';
+import { freeing } from '../../base/buffers.ts';
 import { untilAborted } from '../../base/clock.ts';
 import { patientIncoming } from '../../base/incoming.ts';
 import type { Socket } from '../../base/socket.ts';
@@ -33,7 +34,7 @@ export async function serveForward(
     await sendControl(socket, { kind: 'endInput' });
   };
   const toContainer = async (): Promise<void> => {
-    for await (const chunk of dataOf(patientIncoming(socket, 'the client'))) await pipe.write(chunk);
+    for await (const chunk of freeing(dataOf(patientIncoming(socket, 'the client')))) await pipe.write(chunk);
     pipe.end();
   };
   try {

@@ -1,17 +1,35 @@
 /** Reads files that a container may swap at any moment, and hashes their content. */
-import { createHash, type Hash } from 'node:crypto';
+import { createCipheriv } from 'node:crypto';
 import { closeSync, constants, fstatSync, open, read } from 'node:fs';
 import { promisify } from 'node:util';
+import { deflateRawSync } from 'node:zlib';
+import { free } from '../../base/buffers.ts';
 import { errnoOf } from '../../base/core/errno.ts';
+import type { Spot } from '../volumes/core/copy-content.ts';
 
 /** Linux's O_PATH. It opens neither a device nor a pipe that has taken the place of the file. */
 const onlyPath = 0o10_000_000;
 const chunkBytes = 2 ** 20;
+const sampleBytes = 32 * 1024;
 const [openFile, readBytes] = [promisify(open), promisify(read)];
 
-export const contentHash = (): Hash => createHash('sha256');
-/** As much of it as a number holds. */
-export const digestOf = (hash: Hash): number => hash.digest().readUIntBE(0, 6);
+/**
+ * A checksum against accidents: GMAC with a key of zeros, which is several times as fast as SHA-256. Whoever could forge
+ * it can write to the files anyway. Both cells of a copy must use the same.
+ */
+export class Checksum {
+  readonly #gmac = createCipheriv('aes-128-gcm', Buffer.alloc(16), Buffer.alloc(12));
+
+  update(bytes: Uint8Array): void {
+    this.#gmac.setAAD(bytes);
+  }
+
+  /** As much of it as a number holds. */
+  digest(): number {
+    this.#gmac.final();
+    return this.#gmac.getAuthTag().readUIntBE(0, 6);
+  }
+}
 
 /** @param path relative, with one character for each byte */
 export const pathIn = (folder: string, path: string): Buffer =>
@@ -20,10 +38,28 @@ export const pathIn = (folder: string, path: string): Buffer =>
 /** Undefined: no regular file with this size and inode is there. */
 export async function fileDigest(
   path: Buffer,
-  { size, inode }: { readonly size: number; readonly inode?: string | undefined },
+  wanted: { readonly size: number; readonly inode?: string | undefined },
   signal: AbortSignal,
 ): Promise<number | undefined> {
   signal.throwIfAborted();
+  return await withFile(path, wanted, (file) => readAll(file, wanted.size, signal));
+}
+
+/** Which part of the bytes around the spot is left after compression. Undefined: they are gone. */
+export function compressedShare(folder: string, { path, inode, at }: Spot): Promise<number | undefined> {
+  return withFile(pathIn(folder, path), { inode }, async (file) => {
+    const from = Math.max(0, at - sampleBytes / 2);
+    const { buffer, bytesRead } = await readBytes(file, Buffer.alloc(sampleBytes), 0, sampleBytes, from);
+    if (bytesRead === 0) return undefined;
+    return Math.min(1, deflateRawSync(buffer.subarray(0, bytesRead), { level: 1 }).length / bytesRead);
+  });
+}
+
+async function withFile<T>(
+  path: Buffer,
+  { size, inode }: { readonly size?: number; readonly inode?: string | undefined },
+  work: (file: number) => Promise<T>,
+): Promise<T | undefined> {
   const place = await openFile(path, constants.O_RDONLY | onlyPath | constants.O_NOFOLLOW).catch(
     (error: unknown) => {
       if (!['ENOENT', 'ENOTDIR', 'ELOOP'].includes(errnoOf(error) ?? '')) throw error;
@@ -33,16 +69,19 @@ export async function fileDigest(
   try {
     const facts = fstatSync(place, { bigint: true });
     const isSame =
-      facts.isFile() && Number(facts.size) === size && (inode ?? `${facts.ino}`) === `${facts.ino}`;
-    return isSame ? await readAll(`/proc/self/fd/${place}`, size, signal) : undefined;
+      facts.isFile() &&
+      (size === undefined || Number(facts.size) === size) &&
+      (inode ?? `${facts.ino}`) === `${facts.ino}`;
+    if (!isSame) return undefined;
+    const file = await openFile(`/proc/self/fd/${place}`, 'r');
+    return await work(file).finally(() => closeSync(file));
   } finally {
     closeSync(place);
   }
 }
 
-async function readAll(path: string, size: number, signal: AbortSignal): Promise<number | undefined> {
-  const [hash, buffer] = [contentHash(), Buffer.allocUnsafe(Math.min(size, chunkBytes))];
-  const file = await openFile(path, 'r');
+async function readAll(file: number, size: number, signal: AbortSignal): Promise<number | undefined> {
+  const [hash, buffer] = [new Checksum(), Buffer.allocUnsafe(Math.min(size, chunkBytes))];
   try {
     for (let at = 0; at < size; signal.throwIfAborted()) {
       const { bytesRead } = await readBytes(file, buffer, 0, Math.min(buffer.length, size - at), at);
@@ -50,9 +89,9 @@ async function readAll(path: string, size: number, signal: AbortSignal): Promise
       hash.update(buffer.subarray(0, bytesRead));
       at += bytesRead;
     }
-    return digestOf(hash);
+    return hash.digest();
   } finally {
-    closeSync(file);
+    free(buffer);
   }
 }
 

@@ -7,12 +7,15 @@ import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex, Readable, Writable } from 'node:stream';
+import { freeing, gathered } from '../../base/buffers.ts';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { yieldToContainers } from '../../base/processor-share.ts';
 import type { Copier, Line } from '../volumes/copier.ts';
+import { isWorthCompressing } from '../volumes/core/copy-content.ts';
 import { type CopyRun, coarseTickMs, entryFormat, Surveyor } from '../volumes/core/copy-survey.ts';
+import { compressedShare, forEachFile } from './file-digest.ts';
 import { folderProver, mappedBy, onlyVanished } from './folder-prover.ts';
 
 const [partial, vanished] = [23, 24];
@@ -20,10 +23,12 @@ const [partial, vanished] = [23, 24];
 const raced =
   /^$|vanished|failed verification|^rsync error: some files|^rsync: \[sender\] .*: (No data available|No such file or directory|Not a directory|Is a directory|Too many levels of symbolic links|Invalid argument) \(\d+\)$/;
 const complaintMaxChars = 8_192;
+/** rsync writes 32 KB at a time, and each frame costs time in three agents. */
+const frameBytes = 256 * 1024;
 
 /** Without `--modify-window=-1` rsync misses a file that changes twice in one second. */
 const always = [
-  '-lptgoDAXS',
+  '-lptgoDAX',
   '--numeric-ids',
   '--force',
   '--no-whole-file',
@@ -32,8 +37,6 @@ const always = [
   // Otherwise `cat` fails as soon as checksums arrive faster than rsync reads them.
   '--blocking-io',
 ];
-/** It costs far less than passing the same bytes through two agents and a server. */
-const compressed = ['--compress', '--compress-level=1'];
 /** In place of ssh: joins rsync to descriptor 3. Like ssh it ends with the receiver, because rsync waits for that. */
 const shell = `--rsh=sh -c 'exec 4<&0 2>&-; cat <&4 >&3 & exec cat <&3' sh`;
 
@@ -81,7 +84,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
     prover: folderProver(clock),
     send: (path, run, line, signal) =>
       withFlags(run, async (flags) => {
-        const args = [...flags, ...compressed, shell, `${path}/`, 'cell::set/'];
+        const args = [...flags, ...(await compression(path, run)), shell, `${path}/`, 'cell::set/'];
         const { child, ended } = start(
           'rsync',
           args,
@@ -89,7 +92,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
           signal,
         );
         const pipe = child.stdio[3] as Duplex;
-        const end = await connect(line, { input: pipe, output: pipe, child, ended }, signal);
+        const end = await connect(line, { input: pipe, output: pipe, child, ended }, clock, signal);
         if (!(run.isLive && hasRaced(end))) requireSuccess(end);
       }),
     receive: (path, line, signal) =>
@@ -112,6 +115,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
         await connect(
           line,
           { input: child.stdin as Writable, output: child.stdout as Readable, child, ended: checked },
+          clock,
           signal,
         );
       }),
@@ -139,7 +143,7 @@ function withFlags(run: CopyRun, work: (flags: string[]) => Promise<void>): Prom
     // rsync would take a name that begins with "#" or ";" for a comment.
     if (run.paths !== undefined)
       await fs.writeFile(list, run.paths.map((one) => `./${one}\0`).join(''), 'latin1');
-    await work([...always, ...flagsOf(run, list)]);
+    await work([...always, ...flagsOf(run, list), ...holeFlags(run)]);
   });
 }
 
@@ -152,6 +156,28 @@ function flagsOf({ paths, byContent, hasLinks, isLive }: CopyRun, list: string):
     ...(byContent ? ['--ignore-times'] : []),
     hasLinks ? '--hard-links' : '--inplace',
   ];
+}
+
+/**
+ * A huge file with holes may appear after the survey of a live pass, and would fill the disk. It has changed then, so
+ * the next pass sends it.
+ */
+function holeFlags({ content, isLive }: CopyRun): string[] {
+  if (content === undefined || content.hasHoles) return ['--sparse'];
+  return isLive ? [`--max-size=${2 * content.largestBytes + 2 ** 24}`] : [];
+}
+
+/**
+ * Compression costs far less than passing the same bytes through two agents and a server, unless they do not shrink.
+ * Only a live run over everything takes the time to find that out.
+ */
+async function compression(path: string, { content, paths, isLive }: CopyRun): Promise<string[]> {
+  const shares: number[] = [];
+  await forEachFile(isLive && paths === undefined ? (content?.spots ?? []) : [], async (spot) => {
+    const share = await compressedShare(path, spot);
+    if (share !== undefined) shares.push(share);
+  });
+  return isWorthCompressing(shares) ? ['--compress', '--compress-level=1'] : [];
 }
 
 interface End {
@@ -232,18 +258,19 @@ function requireSuccess({ program, status, complaint }: End): void {
 async function connect(
   line: Line,
   { input, output, child, ended }: Started & { readonly input: Writable; readonly output: Readable },
+  clock: Clock,
   signal: AbortSignal,
 ): Promise<End> {
   // The status of the program says why a pipe broke.
   for (const pipe of [input, output]) pipe.on('error', () => undefined);
   const out = async (): Promise<End> => {
-    for await (const chunk of untilBroken(output)) await line.write(chunk);
+    for await (const chunk of untilBroken(output, clock)) await line.write(chunk);
     const end = await ended;
     await line.end();
     return end;
   };
   const into = async (): Promise<void> => {
-    for await (const chunk of line.chunks) await new Promise((taken) => input.write(chunk, taken));
+    for await (const chunk of freeing(line.chunks)) await new Promise((taken) => input.write(chunk, taken));
     input.end();
   };
   const { promise: givenUp, reject } = Promise.withResolvers<never>();
@@ -262,9 +289,9 @@ async function connect(
   }
 }
 
-async function* untilBroken(output: Readable): AsyncGenerator<Uint8Array> {
+async function* untilBroken(output: Readable, clock: Clock): AsyncGenerator<Uint8Array> {
   try {
-    yield* output as AsyncIterable<Uint8Array>;
+    yield* freeing(gathered(output, frameBytes, clock));
   } catch {
     // The program has ended with input unread.
   }

@@ -2,7 +2,6 @@
  * Unpacks an archive with GNU tar, and compares the files with it. The archive passes only once, so a second tar reads it
  * at the same time, and prints the name and content of each entry.
  */
-import type { Hash } from 'node:crypto';
 import { once } from 'node:events';
 import { lstat } from 'node:fs/promises';
 import { PassThrough, pipeline, Readable } from 'node:stream';
@@ -11,7 +10,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { inLines, runProgram } from '../../base/run-program.ts';
 import { archiveRefusal, listedEntry, programFailure, tarFlags } from '../volumes/core/tar-text.ts';
-import { contentHash, digestOf, fileDigest, forEachFile, pathIn } from './file-digest.ts';
+import { Checksum, fileDigest, forEachFile, pathIn } from './file-digest.ts';
 
 interface Call {
   readonly clock: Clock;
@@ -86,7 +85,7 @@ class SentEntries {
   /** The last entry of each name counts. Undefined: it is no regular file. */
   readonly entries = new Map<string, { readonly size: number; readonly digest: number } | undefined>();
   #line = '';
-  #file: { readonly name: string; readonly size: number; readonly hash: Hash; left: number } | undefined;
+  #file: { readonly name: string; readonly size: number; readonly hash: Checksum; left: number } | undefined;
 
   take(chunk: Buffer): void {
     for (let rest = chunk; rest.length > 0; ) {
@@ -95,12 +94,12 @@ class SentEntries {
       );
       if (this.#file?.left !== 0) continue;
       const { name, size, hash } = this.#file;
-      this.entries.set(name, { size, digest: digestOf(hash) });
+      this.entries.set(name, { size, digest: hash.digest() });
       this.#file = undefined;
     }
   }
 
-  #takeContent(file: { readonly hash: Hash; left: number }, bytes: Buffer): number {
+  #takeContent(file: { readonly hash: Checksum; left: number }, bytes: Buffer): number {
     const part = bytes.subarray(0, file.left);
     file.hash.update(part);
     file.left -= part.length;
@@ -114,7 +113,7 @@ class SentEntries {
     const { name, size, sameAs } = listedEntry(this.#line) ?? {};
     this.#line = '';
     if (name === undefined) return end + 1;
-    if (size !== undefined) this.#file = { name, size, hash: contentHash(), left: size };
+    if (size !== undefined) this.#file = { name, size, hash: new Checksum(), left: size };
     else this.entries.set(name, sameAs === undefined ? undefined : this.entries.get(sameAs));
     return end + 1;
   }

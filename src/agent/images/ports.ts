@@ -30,12 +30,14 @@ export interface ImageEngine {
   /**
    * Returns the engine's id.
    * @param layers those of the base image may be left out, but not every engine accepts that
+   * @param onTaken runs before the disk is synced, so files that it deletes need never be written
    */
   load(
     content: ImageContent,
     names: ImageNames,
     layers: readonly LayerData[],
     signal: AbortSignal,
+    onTaken?: () => Promise<void>,
   ): Promise<string>;
 }
 

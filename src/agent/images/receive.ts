@@ -48,7 +48,7 @@ export class Arrival {
         wire.signal.aborted || error instanceof DamagedLayer || causeOf(error).code === 'disk-full';
       if (base === undefined || isFinal) throw error;
     }
-    // Podman and Docker's containerd store want every layer. What this host cannot supply is asked for.
+    // Docker's containerd store wants the layers that it has only in compressed form. What this host cannot supply is asked for.
     await this.#takeFrom(base).catch((error: unknown) =>
       log.warn('image.base_unread', { image: base.image, reason: messageOf(error) }),
     );
@@ -57,7 +57,9 @@ export class Arrival {
 
   /** @param keep what has arrived, for the next try */
   async close(keep: boolean): Promise<void> {
-    await Promise.all([...this.#files.values()].map((file) => file.close(keep)));
+    const files = [...this.#files.values()];
+    this.#files.clear();
+    await Promise.all(files.map((file) => file.close(keep)));
   }
 
   /** Tries twice, because a power cut may have damaged what an earlier transfer left. */
@@ -66,7 +68,7 @@ export class Arrival {
     await this.#fetch(await this.#missing(layers));
     const files = [...this.#files.values()].map((file) => ({ ...file, read: () => checked(file) }));
     try {
-      return await engine.load(content, names, files, wire.signal);
+      return await engine.load(content, names, files, wire.signal, () => this.close(false));
     } catch (error) {
       if (isLastTry || !(error instanceof DamagedLayer)) throw error;
       return await this.#fetchAndLoad(layers, true);
@@ -94,7 +96,7 @@ export class Arrival {
       await wire.send({ kind: 'want', parts });
       for (const piece of piecesOf(parts)) {
         const file = this.#files.get(piece.digest);
-        await file?.write(await unpackPiece(await wire.receivePiece(), piece), piece.at);
+        await file?.write(unpackPiece(await wire.receivePiece(), piece), piece.at);
         progress.bytes += piece.bytes;
         if (piece.at + piece.bytes === file?.bytes) progress.layersDone += 1;
         onProgress?.({ ...progress });

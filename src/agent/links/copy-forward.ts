@@ -40,7 +40,10 @@ export function copyForwardStreams(
     if (files === undefined || spoolDirectory === undefined)
       throw new SkepError('InvalidConfig', `cell ${config.cellId} cannot copy files`);
     const { remappedTo } = cell.engine.status;
-    await serveCopy({ files, socket, spoolDirectory, remappedTo, signal, agentSignal: cell.signal }, request);
+    await serveCopy(
+      { files, socket, clock, spoolDirectory, remappedTo, signal, agentSignal: cell.signal },
+      request,
+    );
   }
 
   return {

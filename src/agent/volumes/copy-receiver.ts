@@ -4,7 +4,7 @@ import { sizeText } from '../../api/volumes/volume-text.ts';
 import type { CopyMessageOf } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Prover } from './copier.ts';
-import type { Copying } from './copy-sender.ts';
+import { beside, type Copying } from './copy-sender.ts';
 
 type Wanted = ReceiveAsk['sets'][number];
 type Target = Wanted & { readonly path: string; readonly prover: Prover };
@@ -31,8 +31,11 @@ export async function receiveVolumes(copying: Copying, { sets, images }: Receive
   for (; order.kind !== 'complete'; order = await next()) {
     if (order.kind === 'flush') {
       for (const { path, prover } of targets) {
-        await copier.flush(path, signal);
-        await prover.readAhead(undefined, signal);
+        await beside(
+          signal,
+          (inner) => copier.flush(path, inner),
+          (inner) => prover.readAhead(undefined, inner),
+        );
       }
       await wire.send({ kind: 'flushed' });
       continue;

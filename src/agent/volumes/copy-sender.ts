@@ -46,10 +46,10 @@ export function inAll<T, R>(
   return all.reduce((inner, one) => () => wrap(one, inner), work)();
 }
 
-/** Reads beside a run, which mostly waits for the other cell. When one of the two fails, the other is ended first. */
-async function beside<T>(
+/** Reads beside a run, which mostly waits. When one of the two fails, the other is ended first. */
+export async function beside<T>(
   signal: AbortSignal,
-  run: (signal: AbortSignal) => Promise<void>,
+  run: (signal: AbortSignal) => Promise<unknown>,
   read: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const failed = new AbortController();

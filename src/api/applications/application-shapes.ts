@@ -85,6 +85,8 @@ export const applicationViewSchema = applicationRowSchema.extend({
   ),
   /** The last `up`, `rollback` or `down`. Here `text` also says what a step does or waits for. */
   apply: applySchema,
+  /** Set while all is new and healthy, and the cluster only watches it: when that ends, in ms since 1970. */
+  watchedUntil: z.number().optional(),
   /** The newest first. */
   history: z.array(revisionFactsSchema),
 });

@@ -53,7 +53,7 @@ export const copyNotices = {
   direct: 'direct',
 } as const;
 
-/** A client on a slow line must get a whole frame before it counts its server as lost. */
-export const dataFrameBytes = 128 * 1024;
+/** Frames of a quarter of this size take half as much processor time again. */
+export const dataFrameBytes = 512 * 1024;
 
 export const tmpfsHint = 'use a program of the image instead: skep exec -i NAME -- tar …';

@@ -87,8 +87,7 @@ export function packFrame(channel: ChannelName, payload: Uint8Array): Uint8Array
 }
 
 /**
- * Like `packFrame`, but each frame lasts only until the next. For gigabytes: V8 collects its whole heap after every
- * 50 MB or so of new buffers.
+ * Like `packFrame`, but each frame lasts only until the next. base/buffers.ts says why.
  */
 export function framePacker(channel: ChannelName): (payload: Uint8Array) => Uint8Array {
   let frame: Uint8Array = new Uint8Array();

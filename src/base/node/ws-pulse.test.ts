@@ -1,5 +1,7 @@
+import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
@@ -7,6 +9,7 @@ import type { Socket } from '../socket.ts';
 import { wrapWebSocket } from './ws-socket.ts';
 
 let http: Server;
+let stream: Duplex;
 let peer: WebSocket;
 afterEach(() => {
   peer.terminate();
@@ -20,7 +23,7 @@ async function connected(options: { answers: boolean }): Promise<{ socket: Socke
   const clock = virtualClock();
   const acceptor = new WebSocketServer({ server: http });
   const accepted = new Promise<Socket>((resolve) =>
-    acceptor.on('connection', (ws) => resolve(wrapWebSocket(ws, clock))),
+    acceptor.on('connection', (ws, { socket }) => resolve(wrapWebSocket(ws, (stream = socket), clock))),
   );
   peer = new WebSocket(`ws://127.0.0.1:${(http.address() as AddressInfo).port}`, {
     autoPong: options.answers,
@@ -64,6 +67,17 @@ test('pings of the peer are as good as answers, and so the socket lives', async 
     await echo;
   }
   expect(ended).toBe(false);
+});
+
+test('a message may take half a minute while its parts arrive', async () => {
+  const { socket, clock } = await connected({ answers: false });
+  for (const part of 'slowly') {
+    peer.send(part, { fin: false });
+    await Promise.race([once(stream, 'data'), socket.closed]);
+    await clock.advance(5_000);
+  }
+  peer.send('!');
+  expect((await socket.messages[Symbol.asyncIterator]().next()).value).toBe('slowly!');
 });
 
 test.each([

@@ -1,9 +1,11 @@
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
+import { free } from '../buffers.ts';
 import { SkepError } from '../core/errors.ts';
 import type { Socket } from '../socket.ts';
 import { wsAccept, wsDial } from './ws-socket.ts';
@@ -76,6 +78,38 @@ test('a reader that does not ask stops the sender, and loses nothing when it goe
   expect(sent).toBeLessThan(total);
   expect(await take(server, total)).toHaveLength(total);
   await sending;
+});
+
+test.each(['client', 'server'] as const)(
+  'messages of any size that the %s keeps stay whole, also when it frees their neighbours',
+  async (name) => {
+    const ends = await pair();
+    const sender = name === 'client' ? ends.server : ends.client;
+    const sizes = [1, 5_000, 200_000, 0, 16_384, 65_536, 30_000];
+    const sent = Array.from({ length: 140 }, (_, place) => randomBytes(sizes[place % sizes.length] ?? 0));
+    const sending = sent.flatMap((bytes, place) => [
+      sender.send(bytes),
+      ...(place % 9 === 0 ? [sender.ping()] : []),
+    ]);
+    const got: Uint8Array[] = [];
+    for await (const message of ends[name].messages as AsyncIterable<Uint8Array>) {
+      if (got.push(message) % 2 === 0) free(message);
+      if (got.length === sent.length) break;
+    }
+    await Promise.all(sending);
+    expect(got.findIndex((bytes, place) => place % 2 === 0 && !sent[place]?.equals(bytes))).toBe(-1);
+  },
+);
+
+test('the reads of a large message are freed', async () => {
+  const { server, accepted } = await serve((http) => http.listen(0, '127.0.0.1'));
+  const reads: Buffer[] = [];
+  server.on('upgrade', (_request, stream) => stream.on('data', (read: Buffer) => reads.push(read)));
+  const client = await wsDial(`ws://127.0.0.1:${(server.address() as AddressInfo).port}/x`, { signal });
+  cleanups.push(() => client.close());
+  await Promise.all([client.send(new Uint8Array(2 ** 20)), take(await accepted, 1)]);
+  expect(reads.length).toBeGreaterThan(10);
+  expect(Buffer.concat(reads.filter(({ length }) => length > 0)).length).toBeLessThan(2 ** 17);
 });
 
 test('what the peer sent before it closed is still delivered', async () => {

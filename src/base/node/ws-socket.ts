@@ -2,13 +2,14 @@
  * Sockets over WebSockets, with the package `ws`.
  *
  * A slow reader slows the sender down: the socket pauses while too much waits for the reader, and `send` resolves
- * when the kernel has taken the data. Both ends send pings, and any message counts as a sign of life. An end that has
+ * when the kernel has taken the data. Both ends send pings, and any byte counts as a sign of life. An end that has
  * paused reads no answers, so it does not judge the other end.
  */
 import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
+import { free } from '../buffers.ts';
 import { tlsConnection } from '../certificates.ts';
 import { type Clock, type Timer, toNextBeat } from '../clock.ts';
 import { connectionError } from '../connection-error.ts';
@@ -24,15 +25,22 @@ const deadAfterMs = 10_000;
 /** Reading pauses above either limit, and continues when the reader has caught up. */
 const queueMaxMessages = 64;
 const queueMaxBytes = 256 * 1024;
+/** How many reads of one message are freed. V8 collects the others. */
+const readsMax = 256;
 const handshakeDeadlineMs = 15_000;
 const errorBodyMaxBytes = 64 * 1024;
 
 /** Makes a Socket from an open WebSocket. After that nobody else may use the WebSocket. */
-export function wrapWebSocket(ws: WebSocket, clock: Clock = systemClock, stream?: Duplex): Socket {
+export function wrapWebSocket(
+  ws: WebSocket,
+  stream: Duplex,
+  clock: Clock,
+  gather = (): void => undefined,
+): Socket {
   const inbox = createInbox(ws);
   const { promise: closed, resolve: resolveClosed } = Promise.withResolvers<SocketEnd>();
-  const gather = gathering(stream);
-  const watch = watchPeer(ws, clock, () => inbox.paused);
+  freeReads(ws, stream);
+  const watch = watchPeer(ws, stream, clock, () => inbox.paused);
   // 'close' always follows. Without this listener, the error would end the process.
   let failure = '';
   ws.on('error', (error) => {
@@ -72,10 +80,10 @@ export function wrapWebSocket(ws: WebSocket, clock: Clock = systemClock, stream?
  * Sends all messages of one turn of the event loop in one system call. With 1,250 peers this takes a fifth of the
  * work.
  */
-function gathering(stream: Duplex | undefined): () => void {
+function gathering(stream: Duplex): () => void {
   let isGathering = false;
   return () => {
-    if (stream === undefined || isGathering) return;
+    if (isGathering) return;
     isGathering = true;
     stream.cork();
     process.nextTick(() => {
@@ -83,6 +91,25 @@ function gathering(stream: Duplex | undefined): () => void {
       stream.uncork();
     });
   };
+}
+
+/**
+ * `ws` copies a large message together from many reads of the stream. This frees those reads. `ws` reports a message
+ * during its last read, so it is then done with all earlier ones.
+ */
+function freeReads(ws: WebSocket, stream: Duplex): void {
+  let reads: Buffer[] = [];
+  stream.prependListener('data', (read: Buffer) => {
+    if (reads.push(read) > readsMax) reads = [read];
+  });
+  ws.on('message', (data: Buffer) => {
+    // A small message is a view of a read, which must then stay.
+    const last = reads.pop();
+    for (const read of reads) if (read.buffer !== data.buffer) free(read);
+    reads = last === undefined || last.buffer === data.buffer ? [] : [last];
+  });
+  // The answer to a ping is a view too. And an idle socket keeps nothing.
+  for (const event of ['ping', 'pong'] as const) ws.on(event, () => (reads = []));
 }
 
 interface Inbox {
@@ -155,7 +182,7 @@ interface Watch {
 }
 
 /** Sends pings to the peer, and ends the socket when nothing comes back. */
-function watchPeer(ws: WebSocket, clock: Clock, isPaused: () => boolean): Watch {
+function watchPeer(ws: WebSocket, stream: Duplex, clock: Clock, isPaused: () => boolean): Watch {
   let heardAt = clock.monotonic();
   let sentAt = 0;
   let asking: ((isHeard: boolean) => void)[] = [];
@@ -168,6 +195,8 @@ function watchPeer(ws: WebSocket, clock: Clock, isPaused: () => boolean): Watch 
     heardAt = clock.monotonic();
     if (asking.length > 0) answer(true);
   };
+  // On a slow line, one message may take longer than the deadline.
+  stream.on('data', () => (heardAt = clock.monotonic()));
   for (const event of ['message', 'ping', 'pong'] as const) ws.on(event, heard);
   let timer: Timer | undefined;
   const beat = (): void => {
@@ -266,11 +295,13 @@ export const wsDial: Dial = (url, { signal, headers = {}, tls }) =>
     ws.on('unexpected-response', (_request, response) => {
       refusalOf(response, target.address).then(fail, fail);
     });
-    ws.on('open', () => {
-      settled();
-      ws.off('error', fail);
-      resolve(wrapWebSocket(ws));
-    });
+    ws.once('upgrade', ({ socket }) =>
+      ws.once('open', () => {
+        settled();
+        ws.off('error', fail);
+        resolve(wrapWebSocket(ws, socket, systemClock));
+      }),
+    );
   });
 
 /** The error that a server sent instead of accepting the connection. */
@@ -330,7 +361,7 @@ export function wsAccept(
     const acceptor = acceptorFor(Math.min(maxMessageBytes, maxPayloadBytes));
     acceptor.handleUpgrade(request, socket, head, (ws) => {
       socket.off('close', lost);
-      resolve(wrapWebSocket(ws, systemClock, socket));
+      resolve(wrapWebSocket(ws, socket, systemClock, gathering(socket)));
     });
   });
 }

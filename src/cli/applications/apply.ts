@@ -9,12 +9,14 @@ import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { whileAnswering } from '../feeds.ts';
 import { askPlan, confirm, confirmName } from '../prompt.ts';
+import { skipsWatch, type UntilFlag } from '../updates/until-flag.ts';
 import { applicationPlanLines, planQuestion, warningLines } from './application-prose.ts';
+import { applicationIfAny } from './find.ts';
 import { followApply, untilHealthy } from './follow.ts';
 import { applyTimeoutMs } from './follow-flags.ts';
 import { applicationInForce } from './in-force.ts';
 
-export interface ApplyFlags {
+export interface ApplyFlags extends UntilFlag {
   readonly plan?: boolean;
   readonly message?: string;
   readonly deleteData?: boolean;
@@ -53,7 +55,12 @@ export async function planAndApply(
   besides?: Besides,
 ): Promise<number> {
   const params = { name };
-  const waiting = { detach: flags.detach === true, timeout: flags.timeout ?? applyTimeoutMs };
+  const waiting = {
+    detach: flags.detach === true,
+    timeout: flags.timeout ?? applyTimeoutMs,
+    // A take-over must know the end, because it brings the old services back after a failure.
+    skipsWatch: flags.takeOver !== true && skipsWatch(cli, flags),
+  };
   const planned = (body: Wish) =>
     askPlan(cli, (limits) => cli.client.call('planApplication', { params, body }, limits));
   const first = await planned(wish).catch((error: unknown) => refuseOlderServer(cli, error));
@@ -75,6 +82,10 @@ export async function planAndApply(
   const inForce = async (): Promise<number> =>
     waiting.detach || flags.takeOver === true ? exitCodes.done : await applicationInForce(cli, plan);
   const unchanged = async (): Promise<number> => {
+    const { apply } = (await applicationIfAny(cli, name)) ?? {};
+    // The cluster still watches the last change, which may fail yet.
+    if (apply && apply.endedAt === undefined)
+      return await followApply(cli, name, apply.id, { ...waiting, inForce });
     const code = await untilHealthy(cli, name, waiting, touchedBy(wish));
     return code === exitCodes.done ? await inForce() : code;
   };

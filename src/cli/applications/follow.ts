@@ -1,4 +1,5 @@
 /** Watches an apply until it has ended. The cluster carries it out, so Ctrl-C only ends the watching. */
+
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData } from '../cli.ts';
@@ -6,6 +7,7 @@ import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import type { WaitFlags } from '../flags.ts';
 import { type Change, follow, whenChanged } from '../follow.ts';
+import { tellWatch } from '../updates/until-flag.ts';
 import { stepLines } from './application-prose.ts';
 import { failingChecks } from './failing-checks.ts';
 import { applicationIfAny, ifAny } from './find.ts';
@@ -38,6 +40,8 @@ const removedMeanwhile = (name: string): SkepError =>
 interface FollowFlags extends WaitFlags {
   /** Only `skep down` expects that the application may be gone at the end. */
   readonly isDown?: boolean;
+  /** It returns when all is new and healthy. */
+  readonly skipsWatch?: boolean;
   readonly reloading?: readonly string[];
   /** The last check before the application counts as up. Returns the exit status. */
   readonly inForce?: () => Promise<number>;
@@ -60,8 +64,11 @@ export async function followApply(cli: Cli, name: string, id: string, flags: Fol
       return now && (await withChecks(now));
     },
     isDone(now) {
-      if (now === undefined || now.apply.id === id)
-        return now === undefined || now.apply.endedAt !== undefined;
+      if (now === undefined) return true;
+      if (now.apply.id === id)
+        return (
+          now.apply.endedAt !== undefined || (flags.skipsWatch === true && now.watchedUntil !== undefined)
+        );
       throw new SkepError(
         'ResourceConflict',
         `another command by ${now.by} has replaced this change of ${name}`,
@@ -84,16 +91,20 @@ async function tellEnd(
   view: ApplicationView,
   { inForce, reloading }: FollowFlags,
 ): Promise<number> {
-  const { name, apply, revision, addresses, services, history } = view;
+  const { name, apply, revision, addresses, services, history, watchedUntil } = view;
+  const shown = apply.steps.map((step) =>
+    step.state === 'going' ? { ...step, state: 'done' as const } : step,
+  );
   if (isData(cli)) await printData(cli, view);
   else if (cli.format === 'name') cli.print(name);
-  else for (const line of stepLines(apply.steps, reloading)) cli.print(line);
+  else for (const line of stepLines(shown, reloading)) cli.print(line);
   const failed = apply.steps.find(({ state }) => state === 'failed');
   if (failed === undefined) {
     const code = (await inForce?.()) ?? exitCodes.done;
     if (code !== exitCodes.done) return code;
     const where = addresses.length === 0 ? '' : `, at ${escapeText(addresses.join(', '))}`;
     cli.note(apply.kind === 'down' ? `${name} is down.` : `${name} is up: revision ${revision}${where}.`);
+    if (watchedUntil !== undefined) tellWatch(cli, watchedUntil, `skep apps ${name}`);
     return exitCodes.done;
   }
   const what = apply.kind === 'down' ? `${name} is not down` : `revision ${revision} of ${name} failed`;

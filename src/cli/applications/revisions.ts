@@ -14,11 +14,12 @@ import { withData } from './undo.ts';
 
 export async function printRevisions(
   cli: Cli,
-  { name, history, state, revision, follow }: ApplicationView,
+  { name, history, state, revision, follow, watchedUntil }: ApplicationView,
 ): Promise<undefined> {
   const now = cli.io.clock.now();
   const stateOf = ({ number, outcome }: RevisionFacts): string => {
-    if (outcome !== 'done') return outcome ?? 'being applied';
+    if (outcome !== 'done')
+      return outcome ?? (watchedUntil === undefined ? 'being applied' : 'being watched');
     return number !== revision ? '' : state === 'up' ? 'runs now' : 'down';
   };
   await printListing<RevisionFacts>(cli, {

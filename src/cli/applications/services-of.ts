@@ -12,11 +12,11 @@ import { applicationIfAny } from './find.ts';
  */
 export async function servicesOf(
   cli: Cli,
-  { name, state, services }: ApplicationView,
+  { name, state, services, watchedUntil }: ApplicationView,
 ): Promise<DesiredLrp[]> {
   if (state === 'down')
     throw new SkepError('InvalidStateTransition', `${name} is down`, { hint: 'to run it again: skep up' });
-  if (state === 'changing' || state === 'stopping')
+  if ((state === 'changing' && watchedUntil === undefined) || state === 'stopping')
     throw new SkepError('InvalidStateTransition', `${name} is changing`, {
       hint: `wait until that has ended: skep apps ${name}. Or name its services`,
     });

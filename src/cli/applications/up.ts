@@ -8,6 +8,7 @@ import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect } from '../lrps/spec-flags.ts';
+import { untilOption } from '../updates/until-flag.ts';
 import type { UpFlags } from './bring-up.ts';
 import { printCheck } from './check.ts';
 import { applicationIfAny } from './find.ts';
@@ -26,7 +27,9 @@ const composeFlags = ['--build', '--wait', '--remove-orphans', '--quiet-pull'];
 const manual = `
 It prints what would change, asks, and waits until every service is healthy. Services change
 in the order of their dependencies. One that fails returns to its old version, and those that
-depend on it are not touched. After Ctrl-C the cluster continues. A second 'skep up' replaces it.
+depend on it keep theirs or return too. The cluster watches each updated service for a minute.
+On a terminal the command does not wait for that.
+After Ctrl-C the cluster continues. A second 'skep up' replaces it.
 Service db of the application shop is the LRP shop_db in every command.
 NAME means a service if there is no -f, the directory's application runs, and no application
 has that name. It accepts Compose's --build, --wait and --remove-orphans, which it does anyway.
@@ -81,6 +84,7 @@ export function upCommand(host: Host): Command {
     .option('--delete-data', 'agree that data goes which an image keeps outside of volumes; else Skep asks');
   for (const flag of composeFlags) command.addOption(new Option(flag).hideHelp());
   withFollowFlags(command)
+    .addOption(untilOption())
     .addHelpText('after', manual)
     .action((name: string | undefined, services: string[], flags: Flags) =>
       runCli(host, command, (cli) => up(cli, { ...flags, ...projectOf(cli, flags), name, services }), {

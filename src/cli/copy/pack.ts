@@ -77,7 +77,7 @@ class Packer {
   async *#content(file: FileHandle, path: string, { size, mtimeMs }: Stats): AsyncGenerator<Uint8Array> {
     const { tally } = this.#packing;
     for (let at = 0; at < size; ) {
-      const chunk = Buffer.allocUnsafe(Math.min(4 * dataFrameBytes, size - at));
+      const chunk = Buffer.allocUnsafe(Math.min(dataFrameBytes, size - at));
       const { bytesRead } = await file.read(chunk, 0, chunk.length, at);
       if (bytesRead === 0)
         throw new SkepError('ResourceConflict', `${path} became shorter while it was copied`, {

@@ -35,7 +35,7 @@ export async function readTar(source: AsyncIterable<Uint8Array>, reader: TarRead
     try {
       for await (const chunk of source) {
         bytes += chunk.length;
-        tail = chunk.length >= endBytes ? chunk : Buffer.concat([tail.subarray(-endBytes), chunk]);
+        tail = Buffer.concat([tail.subarray(-endBytes), chunk.subarray(-endBytes)]);
         yield chunk;
       }
     } catch (error) {

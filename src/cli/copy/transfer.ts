@@ -3,6 +3,7 @@ import { lstat, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { copyNotices, dataFrameBytes, type FoundPath, tmpfsHint } from '../../api/cells/copy-forward.ts';
 import { LostStream } from '../../api/volumes/backup-asks.ts';
+import { freeing } from '../../base/buffers.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type DataStream, type Notice, openDataStream } from '../../client/copy-forward.ts';
@@ -115,7 +116,7 @@ export async function copyIn(transfer: Transfer): Promise<string> {
     };
     const over = new AbortController();
     const tar = source
-      ? packTar(source.path, name, { owner, tally, admit })
+      ? freeing(packTar(source.path, name, { owner, tally, admit }))
       : fromInput(cli, { tally, admit, signal: over.signal });
     const onEnd = (): void => {
       tally.doing = 'the container engine writes them';
@@ -140,10 +141,13 @@ async function* inFrames(chunks: AsyncIterable<Uint8Array>, onEnd: () => void): 
   for await (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += dataFrameBytes) {
       const piece = chunk.subarray(at, at + dataFrameBytes);
-      rest.push(piece);
       bytes += piece.length;
-      if (bytes < dataFrameBytes / 2) continue;
-      yield rest.length === 1 ? piece : Buffer.concat(rest);
+      if (bytes < dataFrameBytes / 2) {
+        // A chunk lasts only until the next.
+        rest.push(Buffer.from(piece));
+        continue;
+      }
+      yield rest.length === 0 ? piece : Buffer.concat([...rest, piece]);
       [rest, bytes] = [[], 0];
     }
   }

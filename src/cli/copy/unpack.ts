@@ -3,7 +3,7 @@
  * There, each entry is made anew in a directory that an earlier entry has made. So nothing is written through a link,
  * also where the file system takes two names for the same.
  */
-import type { Stats } from 'node:fs';
+import { type Stats, writeFileSync } from 'node:fs';
 import {
   chmod,
   lchown,
@@ -17,10 +17,10 @@ import {
   rename,
   rm,
   symlink,
-  writeFile,
 } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { getSystemErrorMessage } from 'node:util';
+import { freeing } from '../../base/buffers.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type Placement, partsOf } from './core/paths.ts';
@@ -123,15 +123,13 @@ class Stage {
 
   async #write(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
     const { tally } = this.#unpacking;
-    async function* counted(): AsyncGenerator<Uint8Array> {
-      for await (const chunk of content) {
-        tally.bytes += chunk.length;
-        yield chunk;
-      }
-    }
     const file = await open(path, 'wx', 0o600);
     try {
-      await writeFile(file, counted());
+      for await (const chunk of freeing(content)) {
+        // The command has nothing else to do, and a turn through another thread costs more than the write.
+        writeFileSync(file.fd, chunk);
+        tally.bytes += chunk.length;
+      }
     } finally {
       await file.close();
     }

@@ -1,11 +1,14 @@
 /** From a file through a server to cells. */
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { constants, gzipSync, zstdCompressSync } from 'node:zlib';
 import { expect, test, vi } from 'vitest';
 import { digestOf, imageOf, ociLayout, oldLayout, tarOf } from '../../../test/kit/images/image-files.ts';
 import { imageWorld } from '../../../test/kit/images/image-world.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { ImageWire } from '../../base/image-wire.ts';
 import { pieceBytes } from '../../model/image-content.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -90,6 +93,23 @@ test('an interrupted push resumes within the layer, and the other cell does not 
   expect(a.engine.find('web:1')).toBeUndefined();
   expect(await load(first)).toEqual({ code: 0, said: expect.stringMatching(/a got \d+K of 2M/) });
   expect(a.engine.find('web:1')?.layers.map(digestOf)).toEqual(one.layers.map(digestOf));
+});
+
+test('a push begins again when the server has stopped waiting for a slow engine', async () => {
+  const { load } = await imageWorld();
+  const slow = vi.spyOn(ImageWire.prototype, 'receivePiece').mockImplementation(async function (
+    this: ImageWire,
+    deadlineMs,
+  ) {
+    // Only the server names a deadline. Cells wait until it hangs up.
+    if (deadlineMs === undefined) await once(this.signal, 'abort');
+    else slow.mockRestore();
+    throw new SkepError('Timeout', 'the client made no progress');
+  });
+  expect(await load(first)).toEqual({
+    code: 0,
+    said: expect.stringContaining('Trying again: the client made no progress'),
+  });
 });
 
 test('a damaged beginning from an earlier push is replaced', async () => {

@@ -165,7 +165,8 @@ async function pushFitting(
         refusal = error;
         if (!(error instanceof SkepError) || cli.signal.aborted) throw error;
         if (error.field === 'platform') break;
-        if (error.code !== 'Unavailable' || tries >= triesMax) throw error;
+        // The server stops waiting when the engine needs long for a layer that was left out. By now it is read.
+        if (!['Unavailable', 'Timeout'].includes(error.code) || tries >= triesMax) throw error;
         cli.note(`Trying again: ${escapeText(error.message)}`);
         await cli.io.clock.sleep(retryMs, cli.signal);
       }

@@ -1,19 +1,21 @@
 /** Opens what `skep image push` and `skep image load` send. */
 import { open, stat } from 'node:fs/promises';
 import { addAbortSignal, type Readable } from 'node:stream';
+import { connectEngine, findEngine } from '../../agent/docker/engine.ts';
 import { readArchive } from '../../agent/docker/image-archive.ts';
-import { imageEngine } from '../../agent/docker/image-engine.ts';
+import { readNewLayers } from '../../agent/docker/image-reading.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { silentLog } from '../../base/log.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
+import type { ImageArchive } from '../../model/image-content.ts';
 import type { Io } from '../io.ts';
+import { keepKnownLayers, readKnownLayers } from './known-layers.ts';
 
 export const openImages: Io['openImages'] = async (from, signal) => {
   // /tmp is often in memory.
   const folder = process.env['TMPDIR'] || '/var/tmp';
-  if ('image' in from)
-    return await imageEngine({ clock: systemClock, log: silentLog }, folder).save(from.image, signal);
+  if ('image' in from) return await fromEngine(from.image, folder, signal);
   const isInput = from.file === '-';
   const stream = isInput ? process.stdin : await openFile(from.file);
   // The reader gets the error too, but may not have begun.
@@ -24,6 +26,13 @@ export const openImages: Io['openImages'] = async (from, signal) => {
     stream.destroy();
   }
 };
+
+async function fromEngine(image: string, folder: string, signal: AbortSignal): Promise<ImageArchive> {
+  const engine = connectEngine({ address: findEngine(undefined), clock: systemClock, log: silentLog });
+  const known = await readKnownLayers();
+  const archive = await readNewLayers(engine, { image, folder, known, signal });
+  return { ...archive, close: () => archive.close().then(() => keepKnownLayers(known)) };
+}
 
 async function openFile(path: string): Promise<Readable> {
   try {

@@ -14,6 +14,7 @@ import { awaitLrp } from '../lrps/await-lrp.ts';
 import { inFlags } from '../lrps/spec-flags.ts';
 import { askPlan, confirm, confirmName, printPlan } from '../prompt.ts';
 import type { PolicyFlags } from './policy-flags.ts';
+import { skipsWatch } from './until-flag.ts';
 import { updatePlanLines } from './update-prose.ts';
 import { watchUpdate } from './watch.ts';
 
@@ -42,7 +43,8 @@ export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: P
   const { id, ...begun } = await inFlags(client.call('startUpdate', request, { signal }));
   for (const note of begun.notes ?? []) if (plan.warnings?.includes(note) !== true) cli.warn(note);
   if (cli.format === 'name') cli.print(guid);
-  if (id !== undefined && flags.detach !== true) return await watchUpdate(cli, guid, { id });
+  if (id !== undefined && flags.detach !== true)
+    return await watchUpdate(cli, guid, { id, skipsWatch: skipsWatch(cli, flags) });
   if (isData(cli)) await printData(cli, { guid, id, ...begun });
   if (id !== undefined) {
     cli.note(`The update of ${guid} continues by itself. To watch it: skep update --watch ${guid}`);

@@ -1,11 +1,13 @@
 /** The flags that say how carefully instances are replaced. `skep update` and `skep rollback` share them. */
+
 import { type Command, Option } from 'commander';
 import { defaults } from '../../model/defaults.ts';
 import { rolloutAtOnceMax } from '../../model/rollout.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, parseWhole } from '../core/quantity.ts';
+import { type UntilFlag, untilOption } from './until-flag.ts';
 
-export interface PolicyFlags {
+export interface PolicyFlags extends UntilFlag {
   readonly message?: string;
   readonly maxParallel?: number;
   readonly timeout?: number;
@@ -46,6 +48,7 @@ export function withPolicyFlags(command: Command): Command {
     .option('--stop-first', 'let the only instance stop before the new one starts, if both have no room')
     .option('--delete-data', 'agree that the data in volumes of the image goes; else Skep asks')
     .option('--take-over', 'continue from what another update of this LRP has reached')
+    .addOption(untilOption())
     .option('-d, --detach', 'return at once; the update continues');
 }
 

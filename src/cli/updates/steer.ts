@@ -1,4 +1,5 @@
 /** `--watch`, `--pause`, `--continue` and `--abort` of an update in progress, from any terminal. */
+
 import { type Command, Option } from 'commander';
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -7,12 +8,13 @@ import { type Cli, isData, printData } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
+import { skipsWatch, type UntilFlag } from './until-flag.ts';
 import { watchUpdate } from './watch.ts';
 
 const orders = ['watch', 'pause', 'continue', 'abort'] as const;
 type Order = (typeof orders)[number];
 
-export interface SteerFlags extends Partial<Readonly<Record<Order, boolean>>> {
+export interface SteerFlags extends UntilFlag, Partial<Readonly<Record<Order, boolean>>> {
   readonly detach?: boolean;
 }
 
@@ -57,13 +59,17 @@ export async function steer(
       },
     );
   }
-  if (order === 'watch') return await join(cli, guid);
+  if (order === 'watch') return await join(cli, guid, flags);
   requireWholeName(name, guid);
   const { client, signal } = cli;
   const { rollout, notes = [] } = await client.call('steerUpdate', { params: { guid, order } }, { signal });
   for (const note of notes) cli.warn(escapeText(note));
   if (order !== 'pause' && flags.detach !== true) {
-    return await watchUpdate(cli, guid, { id: rollout.id, wasAborted: order === 'abort' });
+    return await watchUpdate(cli, guid, {
+      id: rollout.id,
+      wasAborted: order === 'abort',
+      skipsWatch: skipsWatch(cli, flags),
+    });
   }
   if (isData(cli)) await printData(cli, { guid, ...rollout });
   cli.note(steeredText(guid, order, rollout));
@@ -77,9 +83,10 @@ function steeredText(guid: string, order: Order, { done, of, from, to }: Rollout
 }
 
 /** An update that has just ended counts, too: the answer is how it ended. */
-async function join(cli: Cli, guid: ProcessGuid): Promise<number> {
+async function join(cli: Cli, guid: ProcessGuid, { until }: UntilFlag): Promise<number> {
   const { rollout } = await findLrp(cli, guid);
-  if (rollout?.to !== undefined) return await watchUpdate(cli, guid, { id: rollout.id });
+  if (rollout?.to !== undefined)
+    return await watchUpdate(cli, guid, { id: rollout.id, skipsWatch: until === 'healthy' });
   throw new SkepError('ResourceNotFound', `no update of ${guid} is in progress`, {
     hint: `what ran before: skep history ${guid}`,
   });

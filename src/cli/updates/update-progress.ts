@@ -12,6 +12,7 @@ export function updateNews(
   before: RolloutView | undefined,
   now: RolloutView,
   at: number,
+  skipsWatch = false,
 ): string[] {
   const isSamePhase = now.phase === before?.phase;
   const known = before?.turns ?? [];
@@ -22,7 +23,7 @@ export function updateNews(
   const begun = now.turns.filter((index) => !known.includes(index));
   return [
     ...ended.map((index) => `${instanceName(guid, index)} is ${word} (${now.done} of ${now.of})`),
-    ...(isSamePhase ? [] : phaseNews(guid, now, at)),
+    ...(isSamePhase || (skipsWatch && now.phase === 'watching') ? [] : phaseNews(guid, now, at)),
     ...begun.map((index) => `${instanceName(guid, index)} is being replaced`),
   ];
 }
@@ -65,6 +66,7 @@ export function updateVerdict(
   guid: string,
   now: RolloutView,
   wasAborted: boolean,
+  skipsWatch = false,
 ): UpdateVerdict | undefined {
   const { phase, from, to, done, of, problem } = now;
   const steer = `To continue: skep update --continue ${guid}. To roll back to definition ${from}: skep update --abort ${guid}`;
@@ -78,7 +80,8 @@ export function updateVerdict(
     const result = `${guid}: the update is paused with ${done} of ${of} replaced: ${why}`;
     return { exit: exitCodes.partial, result, advice: [...data, steer] };
   }
-  if (now.endedAt === undefined) return undefined;
+  const isHealthy = phase === 'watching' && now.turns.length === 0;
+  if (now.endedAt === undefined && !(skipsWatch && isHealthy)) return undefined;
   if (problem === undefined) {
     return { exit: exitCodes.done, result: `${guid}: ${done} of ${of} run definition ${to}`, advice: [] };
   }

@@ -58,6 +58,34 @@ describe('an update', () => {
     expect(run.out.text).toBe('web: 2 of 2 run definition 2\n');
   });
 
+  async function watched(flags: string[], options: Parameters<typeof start>[1]) {
+    const run = start(['update', 'web', '-e', 'A=b', '-y', ...flags], options);
+    const asked = await begun();
+    await put({ ...asked, change: { ...asked.change, replacedAt: Date.now() } });
+    return { run, asked };
+  }
+
+  test.each([
+    [[], { terminal: true }],
+    [['--until', 'healthy'], {}],
+  ])('with %j and %j it leaves the watch to the cluster', async (flags, options) => {
+    const { run } = await watched(flags, options);
+    expect(await run.code).toBe(0);
+    expect(run.err.text).toMatch(/The cluster keeps watching .*: skep update --watch web/);
+  });
+
+  test.each([
+    [[], {}],
+    [[], { terminal: true, env: { CI: 'true' } }],
+    [['-o', 'json'], { terminal: true }],
+    [['--until', 'watched'], { terminal: true }],
+  ])('with %j and %j its status covers the watch', async (flags, options) => {
+    const { run, asked } = await watched(flags, options);
+    await until(() => expect(run.err.text).toContain('Skep watches them'));
+    await end(asked, 2, crash);
+    expect(await run.code).toBe(1);
+  });
+
   test('every option of run changes its field, and nothing else', async () => {
     const flags = ['-m', '64', '-p', '81', '--tag', 'edge', '--label', 'a=b', '--no-disk', '--user', 'www'];
     const more = ['--before', 'bin/migrate --all', '--canary', '1', '--message', 'smaller', '-n', '3'];

@@ -66,7 +66,8 @@ So do --watch-image and --auto-update. 'skep image watched' shows what the regis
 
 Shows what will happen and asks. Then Skep replaces one instance after another: a new one
 starts first, and the old one stops when the new one is healthy. If a new instance crashes,
-stays unhealthy or finds no place, all instances return to the old definition.
+stays unhealthy or finds no place, all instances return to the old definition. The cluster
+watches them for a minute after the last one. On a terminal the command does not wait for that.
 
 Ctrl-C ends only this command, not the update. --watch, --pause, --continue and --abort
 work from any terminal. 'skep history NAME' lists what ran before, and 'skep rollback NAME'

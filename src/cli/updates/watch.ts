@@ -5,6 +5,7 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { followRollout } from './follow-rollout.ts';
+import { tellWatch } from './until-flag.ts';
 import { type UpdateVerdict, updateNews, updateVerdict } from './update-progress.ts';
 
 export interface Watched {
@@ -12,29 +13,33 @@ export interface Watched {
   readonly id: string;
   /** Whoever watches has asked for the old definition, so the return is a success. */
   readonly wasAborted?: boolean;
+  /** It returns when all is new and healthy. */
+  readonly skipsWatch?: boolean;
 }
 
 /** Returns the exit status: 0 all is new, 1 the LRP has returned, 4 another update replaced it, 9 paused. */
 export async function watchUpdate(cli: Cli, guid: ProcessGuid, watched: Watched): Promise<number> {
-  const { id, wasAborted = false } = watched;
+  const { id, wasAborted = false, skipsWatch = false } = watched;
+  const howToWatch = `skep update --watch ${guid}`;
   let isReasonTold = false;
   const end = await followRollout(cli, {
     kind: 'update',
     guid,
     id,
-    howToWatch: `skep update --watch ${guid}`,
+    howToWatch,
     afterInterrupt: `To roll back to the old definition: skep update --abort ${guid}`,
-    isDone: (now) => updateVerdict(guid, now, wasAborted) !== undefined,
+    isDone: (now) => updateVerdict(guid, now, wasAborted, skipsWatch) !== undefined,
     news(last, now) {
       isReasonTold ||= now.phase === 'returning' && cli.flags.quiet !== true;
-      return updateNews(guid, last, now, cli.io.clock.now());
+      return updateNews(guid, last, now, cli.io.clock.now(), skipsWatch);
     },
   });
-  const verdict = end && updateVerdict(guid, end, wasAborted);
+  const verdict = end && updateVerdict(guid, end, wasAborted, skipsWatch);
   if (end === undefined || verdict === undefined) return exitCodeOf('ResourceConflict');
   const code = await tell(cli, guid, end, verdict);
   if (verdict.why !== undefined && !isReasonTold) cli.warn(`Why: ${verdict.why}`);
   for (const line of verdict.advice) cli.warn(line);
+  if (end.until !== undefined) tellWatch(cli, end.until, howToWatch);
   return code;
 }
 

@@ -12,13 +12,15 @@ import type { Versioned } from '../../store/core/versioned.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop } from '../leader-loop.ts';
 import { removeSecret } from '../secrets/handlers.ts';
+import { recallUpdate } from '../updates/steer-update.ts';
 import { foldersWithData } from '../volumes/image-data.ts';
 import { journal, put, write } from '../write.ts';
+import { afterReturns, afterSteps, failureOf } from './after-steps.ts';
 import { announceVolumes, beginStep, guardEarly } from './begin-step.ts';
-import { afterSteps, failureOf } from './next-record.ts';
-import { isGoing, ownLrp, readRevision } from './records.ts';
+import { type Applying, guidOf, isGoing, ownLrp, readRevision } from './records.ts';
 import { applySchedules } from './schedules.ts';
-import { type Applying, guidOf, nextSteps } from './steps.ts';
+import { nextSteps } from './steps.ts';
+import { hasReturned } from './watched.ts';
 
 /** Time alone ends some steps. */
 const tickMs = 500;
@@ -78,7 +80,9 @@ async function advance(
 ): Promise<void> {
   const { replica, clock } = context;
   const applying = (): Applying => ({ state: replica.state, application, revision, now: clock.now() });
-  const { steps, due } = nextSteps(applying());
+  const { steps, due, recalls } = nextSteps(applying());
+  for (const { rollout, cause } of recalls)
+    await recallUpdate(context, rollout, `it depends on ${cause}, whose update has failed`, call);
   for (const [place, step] of steps.entries()) {
     const hasEnded = step.state === 'done' && application.apply.steps[place]?.state === 'going';
     if (hasEnded && step.action === 'create')
@@ -105,7 +109,8 @@ async function advance(
   const short = (await applySchedules(context, application, revision, steps, call)).map((step) =>
     step.text && step.text.length > textMax ? { ...step, text: `${step.text.slice(0, textMax - 1)}…` } : step,
   );
-  const next = afterSteps(application, short, clock.now());
+  const returned = short.filter((step) => hasReturned(applying(), step));
+  const next = afterSteps(afterReturns(application, returned), short, clock.now());
   if (!isGoing(next)) await end(context, next, call);
   else if (JSON.stringify(next) !== JSON.stringify(application))
     await write(context, call, [], () => ({

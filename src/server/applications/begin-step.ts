@@ -18,9 +18,8 @@ import { beginUpdate } from '../updates/updates.ts';
 import { checkedRoute } from './compare-routes.ts';
 import { hasOtherNotes } from './compare-services.ts';
 import { withImagePorts } from './image-ports.ts';
-import { isOwnRoute, ownLrp } from './records.ts';
+import { type Applying, guidOf, isOwnRoute, ownLrp } from './records.ts';
 import { stuckIndexes, updateFor } from './service-change.ts';
-import { type Applying, guidOf } from './steps.ts';
 
 /** Returns the step as it is afterwards. It may be called again, because it first looks at what is there. */
 export async function beginStep(

@@ -6,7 +6,7 @@ import { changedFields } from '../../model/same-meaning.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ServiceChange } from './compare-services.ts';
 
-const hasCompleted = (state: ClusterState, guid: ServiceChange['guid']): boolean =>
+export const hasCompleted = (state: ClusterState, guid: ServiceChange['guid']): boolean =>
   [...(state.actual.get(guid)?.values() ?? [])].some((one) => one.ordinary?.value.state === 'COMPLETED');
 
 /** Those that an older release has run to their end, and that would now get Docker's defaults. */

@@ -1,4 +1,4 @@
-/** The record of an application after somebody has applied a plan or taken it down, and after its last step. */
+/** The record of an application after somebody has applied a plan or taken it down. */
 import { applicationLimits } from '../../model/application-names.ts';
 import type { Application, Apply, RevisionFacts, Step } from '../../model/application-record.ts';
 import { routeName } from '../../model/route.ts';
@@ -127,43 +127,5 @@ export function afterDown(application: Application, author: Author, forget: bool
     ...application,
     history: [{ outcome: 'overtaken', ...newest }, ...older],
     apply: { ...author, kind: 'down', steps, ...(forget && { forget }) },
-  };
-}
-
-export const isOver = ({ state }: Step): boolean => state !== 'waiting' && state !== 'going';
-
-/** Why it failed. Undefined: no step has failed. */
-export function failureOf(steps: readonly Step[]): string | undefined {
-  const failed = steps.find(({ state }) => state === 'failed');
-  return failed && `${failed.kind === 'route' ? 'route ' : ''}${failed.name}: ${failed.text}`;
-}
-
-/** What has been removed is no longer the application's. The last step ends the apply. */
-export function afterSteps(application: Application, steps: readonly Step[], now: number): Application {
-  const isRemoved = (kind: Step['kind'], name: string): boolean =>
-    steps.some(
-      (one) => one.kind === kind && one.name === name && one.action === 'remove' && one.state === 'done',
-    );
-  const next: Application = {
-    ...application,
-    services: application.services.filter(({ name }) => !isRemoved('service', name)),
-    routes: application.routes.filter((name) => !isRemoved('route', name)),
-    apply: { ...application.apply, steps: [...steps] },
-  };
-  if (!steps.every(isOver)) return next;
-  const apply = { ...next.apply, endedAt: now };
-  if (apply.kind === 'down') return { ...next, apply };
-  const [newest, ...older] = application.history;
-  const text = failureOf(steps);
-  const definitions = steps.flatMap(({ name, state, definition }) =>
-    state === 'done' && definition !== undefined ? [{ service: name, number: definition }] : [],
-  );
-  return {
-    ...next,
-    apply,
-    history: [
-      { ...newest, outcome: text === undefined ? 'done' : 'failed', text, ran: { at: now, definitions } },
-      ...older,
-    ],
   };
 }

@@ -48,6 +48,7 @@ import { compareSchedules, type ScheduleChange, scheduleDifference } from './sch
 import { type ComparedSecret, compareSecrets, secretsAfter, withVersions } from './secrets.ts';
 import { sidecarWarnings, withWholeSidecars } from './sidecars.ts';
 import { compareVolumes, outdatedWarnings, type VolumeChange, volumesAfter } from './volumes.ts';
+import { withoutWatch } from './watched.ts';
 
 type Wish = HandlerInput<'planApplication'>['body'];
 
@@ -79,7 +80,7 @@ export async function prepare(
   wish: Wish,
   signal: AbortSignal,
 ): Promise<Prepared> {
-  const { state, application, current } = await standing(context, name, signal);
+  const { state, application, current } = await standing(context, name, wish, signal);
   const { spec: file, earlier, updated } = await wished(context, name, wish, signal);
   refuseForm(state, name, file);
   const narrowing = { state, application, current, only: wish.only, keep: wish.keep };
@@ -153,7 +154,7 @@ const compareSparing: typeof compareKeepingData = async (context, comparing, ado
   return target ? await compareKeepingData(context, { ...comparing, target }, adoptions, signal) : first;
 };
 
-async function standing(context: ApiContext, name: string, signal: AbortSignal) {
+async function standing(context: ApiContext, name: string, { to }: Wish, signal: AbortSignal) {
   const state = await currentState(context, signal);
   // Another server may have stored an apply a moment ago.
   const stored = await readBeforeWrite(context, applicationKey(name), signal);
@@ -161,7 +162,10 @@ async function standing(context: ApiContext, name: string, signal: AbortSignal) 
   const application = state.applications.get(name)?.value;
   const current =
     application && (await readRevision(context, application, application.history[0].number, signal));
-  return { state, application, current };
+  // Whoever rolls back does not think that it has worked.
+  if (!application || !current || to !== undefined) return { state, application, current };
+  const now = context.clock.now();
+  return { state, application: withoutWatch({ state, application, revision: current, now }), current };
 }
 
 const emptyWarning = (id: VolumeId): string =>

@@ -1,7 +1,7 @@
 /** Finds an application, its revisions and what it owns. */
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
-import type { Application, Revision } from '../../model/application-record.ts';
+import type { Application, Revision, Step } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Route } from '../../model/route.ts';
@@ -52,3 +52,24 @@ export function isOwnRoute(route: Route, isListed: boolean, guids: ReadonlySet<s
 }
 
 export const isGoing = ({ apply }: Application): boolean => apply.endedAt === undefined;
+
+export interface Applying {
+  readonly state: ClusterState;
+  readonly application: Application;
+  readonly revision: Revision;
+  readonly now: number;
+}
+
+export const guidOf = ({ services }: Application, name: string) =>
+  services.find((one) => one.name === name)?.guid;
+
+/** It is meant to end, or another service waits until it has. */
+export const mustComplete = (
+  { services }: Revision,
+  step: Step,
+  lrp: Pick<DesiredLrp, 'completes'>,
+): boolean =>
+  lrp.completes === 'must' ||
+  services.some(({ dependsOn }) =>
+    dependsOn.some((one) => one.service === step.name && one.condition === 'completed'),
+  );

@@ -19,6 +19,7 @@ import type { ApiContext, Call } from '../context.ts';
 import { refuseBypass } from '../lrps/without-sidecars.ts';
 import { deleteSchedule, refuseUnusable, storeSchedule } from '../schedules/records.ts';
 import type { Kept } from './kept.ts';
+import { type Applying, guidOf } from './records.ts';
 
 export interface ScheduleChange {
   readonly name: string;
@@ -175,3 +176,10 @@ export async function applySchedules(
   }
   return next;
 }
+
+/** Whether schedules change when one of these steps is done. */
+export const hasDueSchedules = (
+  { state, application, revision }: Applying,
+  steps: readonly Step[],
+): boolean =>
+  changesOf(state, revision).some(({ guid }) => steps.some(({ name }) => guidOf(application, name) === guid));

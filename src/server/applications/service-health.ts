@@ -92,8 +92,12 @@ export function hasStarted(state: ClusterState, desired: DesiredLrp, now: number
 }
 
 /** The engine judges an update. This judges what is left: new instances, and those that nothing replaces. */
-export function judge(judged: Judged, { since = 0, definition }: Step): Verdict {
+export function judge(judged: Judged, { action, since = 0, definition }: Step): Verdict {
   const { state, desired } = judged;
+  const { at = 0, change } = state.rollouts.get(desired.guid)?.value ?? {};
+  // A later update would return to this definition only if that was healthy when it took over.
+  if (action === 'update' && change && at > since && change.from === definition && change.to !== definition)
+    return { state: 'done' };
   const rollout = activeRollout(state, desired.guid);
   if (rollout !== undefined) {
     const problem = phaseOf(rollout) === 'paused' ? rollout.change?.pause?.problem : undefined;
@@ -135,10 +139,19 @@ function judgeInstances(judged: Judged, begunAt: number): Verdict {
   return failed(why() === '' ? late : `${late}: ${why()}`);
 }
 
-function isGood({ mustComplete, now }: Judged, records: IndexRecords): boolean {
-  const { state, since = 0, crashCount = 0 } = records.ordinary ?? {};
+/** For an update that has replaced everything: the new instances are healthy, and no old one gets clients. */
+export const isAllNew = (judged: Omit<Judged, 'service'>): boolean =>
+  instancesOf(judged.state, judged.desired).every(
+    (records) => isGood(judged, records) && records.evacuating?.routable !== true,
+  );
+
+function isGood({ desired, mustComplete, now }: Omit<Judged, 'service'>, records: IndexRecords): boolean {
+  const { state, since = 0, crashCount = 0, rollout } = records.ordinary ?? {};
   if (state === 'COMPLETED') return true;
   if (mustComplete || !serves(records)) return false;
+  // It has passed its check, and its update has given it the time that the file asks for.
+  const isProven = rollout !== undefined && crashCount === 0 && desired.healthcheck?.test !== undefined;
+  if (isProven && records.evacuating?.routable !== true) return true;
   // A program that exits at once has started, too.
   return (
     state !== 'RUNNING' ||

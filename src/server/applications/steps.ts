@@ -1,23 +1,15 @@
 /** Decides from the records which steps of an apply have ended, and which may begin. */
 
 import { spanOf } from '../../base/core/words.ts';
-import type { Application, Revision, Step } from '../../model/application-record.ts';
+import type { Step } from '../../model/application-record.ts';
 import { defaults } from '../../model/defaults.ts';
-import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { imagePort, routeName } from '../../model/route.ts';
 import { stopTimeMs } from '../../model/sidecar-use.ts';
-import type { ClusterState } from '../../store/core/state.ts';
+import { isOver } from './after-steps.ts';
 import { handoversOf, waitsFor } from './handover.ts';
-import { isOver } from './next-record.ts';
-import { ownLrp } from './records.ts';
+import { type Applying, guidOf, mustComplete, ownLrp } from './records.ts';
 import { hasStarted, judge } from './service-health.ts';
-
-export interface Applying {
-  readonly state: ClusterState;
-  readonly application: Application;
-  readonly revision: Revision;
-  readonly now: number;
-}
+import { mayOverlap, type Recall, recallOf, requiredBy, stepWatchedUntil, updateOf } from './watched.ts';
 
 /** A step that must wait for another one, or is left out because that one has failed. */
 interface Obstacle {
@@ -25,14 +17,26 @@ interface Obstacle {
   readonly text: string;
 }
 
-export const guidOf = ({ services }: Application, name: string) =>
-  services.find((one) => one.name === name)?.guid;
+interface NextSteps {
+  readonly steps: Step[];
+  /** The waiting steps that nothing holds up. */
+  readonly due: Step[];
+  /** The updates that must return now. */
+  readonly recalls: Recall[];
+}
 
-/** `due` has the waiting steps that nothing holds up. */
-export function nextSteps(applying: Applying): { readonly steps: Step[]; readonly due: Step[] } {
+export function nextSteps(applying: Applying): NextSteps {
   const steps = applying.application.apply.steps.map((step) =>
     step.state === 'going' ? judged(applying, step) : step,
   );
+  const recalls = new Map<Step, Recall>();
+  for (const [place, step] of steps.entries()) {
+    const recall = recallOf(applying, steps, step);
+    if (recall === undefined) continue;
+    steps[place] = { ...step, state: 'going' };
+    // An old version may crash until the old versions of those that it needs are back.
+    if (requiredBy(applying.revision, [...recalls.keys()], step.name).length === 0) recalls.set(step, recall);
+  }
   const due: Step[] = [];
   for (const [place, step] of steps.entries()) {
     if (step.state !== 'waiting') continue;
@@ -40,15 +44,8 @@ export function nextSteps(applying: Applying): { readonly steps: Step[]; readonl
     if (obstacle === undefined) due.push(step);
     else if (obstacle.isFinal) steps[place] = { ...step, state: 'skipped', text: obstacle.text };
   }
-  return { steps, due };
+  return { steps, due, recalls: [...recalls.values()].filter(({ rollout }) => !rollout.change?.back) };
 }
-
-/** It is meant to end, or another service waits until it has. */
-export const mustComplete = ({ services }: Revision, step: Step, lrp: DesiredLrp): boolean =>
-  lrp.completes === 'must' ||
-  services.some(({ dependsOn }) =>
-    dependsOn.some((one) => one.service === step.name && one.condition === 'completed'),
-  );
 
 function judged({ state, application, revision, now }: Applying, step: Step): Step {
   const guid = guidOf(application, step.name);
@@ -96,7 +93,23 @@ export function obstacleOf(applying: Applying, steps: readonly Step[], step: Ste
 
 const goals = { started: 'has started', healthy: 'is healthy', completed: 'has completed' } as const;
 
-function beforeService({ state, application, revision, now }: Applying, steps: readonly Step[], step: Step) {
+/** The updates that a service relies on. One may still fail, although the services between the two are done. */
+const updatesUnder = (applying: Applying, steps: readonly Step[], name: string): Step[] =>
+  requiredBy(applying.revision, steps, name).filter((other) =>
+    other.action === 'update' ? other.definition !== undefined : isUpdating(applying, other),
+  );
+
+function isUpdating(applying: Applying, step: Step): boolean {
+  const rollout = updateOf(applying, step);
+  return rollout !== undefined && (rollout.ended === undefined || step.state === 'failed');
+}
+
+/** Waits for the whole step, and says so when only its watch is left. */
+const behindAll = (applying: Applying, other: Step, goal: string): Obstacle | undefined =>
+  behind(other, stepWatchedUntil(applying, other) === undefined ? goal : 'can no longer roll back');
+
+function beforeService(applying: Applying, steps: readonly Step[], step: Step) {
+  const { state, application, revision, now } = applying;
   const { dependsOn = [] } = revision.services.find(({ name }) => name === step.name) ?? {};
   const services = steps.filter(({ kind }) => kind === 'service');
   const handovers = handoversOf(state, revision, services);
@@ -104,36 +117,49 @@ function beforeService({ state, application, revision, now }: Applying, steps: r
     handovers.some(({ from, to }) => from === name && to === step.name),
   );
   const isGiver = handovers.some(({ from }) => from === step.name);
+  const behindUpdate = (other: Step): Obstacle | undefined => {
+    const until = isGiver ? undefined : stepWatchedUntil(applying, other);
+    const isFree = until !== undefined && mayOverlap(applying, step, until);
+    return isFree ? undefined : behindAll(applying, other, 'is updated');
+  };
   const needs = dependsOn.map(({ service, condition, optional }) => {
     if (isGiver && waitsFor(revision, handovers, service, step.name)) return undefined;
     const other = services.find(({ name }) => name === service);
     if (other === undefined || (optional === true && isOver(other))) return undefined;
-    // An update may still fail and return, so only its end counts.
-    const guid =
-      other.state === 'going' && other.action !== 'update' ? guidOf(application, service) : undefined;
+    if (other.action === 'update' || isUpdating(applying, other)) return behindUpdate(other);
+    const guid = other.state === 'going' ? guidOf(application, service) : undefined;
     const lrp = guid && condition === 'started' ? ownLrp(state, application.name, guid) : undefined;
     if (lrp && hasStarted(state, lrp, now)) return undefined;
-    return behind(other, other.action === 'update' ? 'is updated' : goals[condition]);
+    return behind(other, goals[condition]);
   });
-  return [...givers.map((other) => behind(other, 'is updated')), ...needs];
+  return [
+    ...givers.map((other) => behindAll(applying, other, 'is updated')),
+    ...needs,
+    ...updatesUnder(applying, steps, step.name).map(behindUpdate),
+  ];
 }
 
 /** Clients go to a new target when it is healthy. Other settings, such as a password, do not wait. */
-function beforeRoute({ state, application, revision }: Applying, steps: readonly Step[], step: Step) {
+function beforeRoute(applying: Applying, steps: readonly Step[], step: Step) {
+  const { state, application, revision } = applying;
   const had = state.edge.routes.get(step.name)?.value.targets ?? [];
   const { targets = [] } = revision.routes.find((route) => routeName(route) === step.name) ?? {};
-  return targets.map(({ guid, port }) => {
+  return targets.flatMap(({ guid, port }) => {
     const other = steps.find(({ kind, name }) => kind === 'service' && guidOf(application, name) === guid);
     const stays = (before: number): boolean =>
       port === imagePort ? other?.action === 'keep' : before === port;
     const isKnown =
       had.some((one) => one.guid === guid && stays(one.port)) && ownLrp(state, application.name, guid);
-    return isKnown || other === undefined ? undefined : behind(other, 'is healthy');
+    if (isKnown || other === undefined) return [];
+    return [other, ...updatesUnder(applying, steps, other.name)].map((one) =>
+      behindAll(applying, one, 'is healthy'),
+    );
   });
 }
 
 /** Old services may still need what left the file, so it goes last. Of these, each goes before those that it needs. */
-function beforeRemoval({ application, now }: Applying, steps: readonly Step[], step: Step) {
+function beforeRemoval(applying: Applying, steps: readonly Step[], step: Step) {
+  const { application, now } = applying;
   const changes = step.isFirst === true ? [] : steps.filter(({ action }) => action !== 'remove');
   const users =
     step.kind === 'route' ? [] : application.services.filter(({ needs }) => needs.includes(step.name));
@@ -156,7 +182,7 @@ function beforeRemoval({ application, now }: Applying, steps: readonly Step[], s
   );
   return [
     ...routes.map((other) => ({ isFinal: false, text: `waits until ${nameOf(other)} is gone` })),
-    ...changes.map((other) => behind(other, 'is done')),
+    ...changes.map((other) => behindAll(applying, other, 'is done')),
     ...earlier.map((other) => behind(other, 'has stopped')),
   ];
 }

@@ -11,16 +11,17 @@ import { spanOf } from '../../base/core/words.ts';
 import { withPort } from '../../model/address.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { phaseOf } from '../../model/rollout.ts';
+import { phaseOf, watchEndOf } from '../../model/rollout.ts';
 import { volumeMounts, type WithMounts } from '../../model/volume-use.ts';
 import { activeRollout, rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { recordsOf } from '../rows.ts';
-import { failureOf, isOver } from './next-record.ts';
-import { isGoing, ownLrp } from './records.ts';
+import { failureOf, isOver } from './after-steps.ts';
+import { type Applying, guidOf, isGoing, mustComplete, ownLrp } from './records.ts';
 import { type ServiceHealth, serviceHealth } from './service-health.ts';
-import { type Applying, guidOf, mustComplete, obstacleOf } from './steps.ts';
+import { obstacleOf } from './steps.ts';
 import { volumesIn } from './volumes.ts';
+import { updateOf, watchedUntil } from './watched.ts';
 
 export interface Seeing {
   readonly state: ClusterState;
@@ -65,7 +66,7 @@ export function applicationRow(seeing: Seeing, application: Application): Applic
   const published = lrps.flatMap(({ lrp }) => lrp?.service?.publish ?? []);
   return {
     name,
-    ...verdictOf(application, healths, routes),
+    ...verdictOf(seeing.state, application, healths, routes),
     wanted: sum(healths, (one) => one.wanted),
     ready: sum(healths, (one) => one.ready),
     completed: sum(healths, (one) => one.completed),
@@ -89,8 +90,19 @@ export function applicationRow(seeing: Seeing, application: Application): Applic
   };
 }
 
+function progressText(state: ClusterState, application: Application): string {
+  const { steps } = application.apply;
+  const open = steps.filter((step) => !isOver(step));
+  const isWatched = (step: Step): boolean =>
+    step.state === 'going' && watchEndOf(updateOf({ state, application }, step)) !== undefined;
+  return open.every(isWatched)
+    ? 'all is new, and the cluster watches it'
+    : `${steps.length - open.length} of ${steps.length} steps are done`;
+}
+
 /** What is broken now comes before what failed earlier. */
 function verdictOf(
+  state: ClusterState,
   application: Application,
   services: readonly (ServiceHealth & { readonly service: string })[],
   routes: readonly RouteView[],
@@ -102,9 +114,7 @@ function verdictOf(
       health === 'bad' || health === 'warn' ? [{ health, why: `${service}: ${why}` }] : [],
     ),
     ...(failure === undefined ? [] : [{ health: 'warn' as const, why: failure }]),
-    ...(isGoing(application)
-      ? [{ health: 'ok' as const, why: `${steps.filter(isOver).length} of ${steps.length} steps are done` }]
-      : []),
+    ...(isGoing(application) ? [{ health: 'ok' as const, why: progressText(state, application) }] : []),
     ...routes.flatMap((route) => {
       const trouble = isGoing(application) ? undefined : routeTrouble(route);
       return trouble === undefined ? [] : [{ health: 'warn' as const, why: `${route.name}: ${trouble}` }];
@@ -149,6 +159,7 @@ export function applicationView(
       ...apply,
       steps: apply.steps.map((step) => stepView(applying, step)),
     },
+    watchedUntil: watchedUntil(applying),
     history,
   };
 }

@@ -13,7 +13,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import type { Rollout } from '../../model/rollout.ts';
+import { type Rollout, watchEndOf } from '../../model/rollout.ts';
 import { type Sidecar } from '../../model/sidecar.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
@@ -183,7 +183,11 @@ function shapeDifferences(before: DesiredLrp, next: DesiredLrp): Difference[] {
 function historyWarnings(state: ClusterState, next: DesiredLrp, running: Rollout | undefined): string[] {
   const { guid, generation } = next;
   const failed = state.definitions.get(guid)?.get(generation)?.value.failed;
-  const took = running && `the ${running.kind} by ${running.by} is in progress, and this one replaces it`;
+  const how =
+    watchEndOf(running) === undefined
+      ? 'in progress, and this one replaces it'
+      : 'still watched, and this one ends that';
+  const took = running && `the ${running.kind} by ${running.by} is ${how}`;
   return [
     ...(took === undefined ? [] : [took]),
     ...(failed === undefined ? [] : [`definition ${generation} has failed before: ${failed.text}`]),

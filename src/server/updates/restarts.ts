@@ -5,7 +5,7 @@ import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp, indexesText, isWanted, wantedInstances } from '../../model/desired-lrp.ts';
 import { instanceName } from '../../model/ids.ts';
-import { endRollout, type Rollout } from '../../model/rollout.ts';
+import { endRollout, type Rollout, watchEndOf } from '../../model/rollout.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
@@ -76,7 +76,7 @@ function refuseTwice(lrps: readonly Wish[]): void {
 
 function refuseSecond(state: ClusterState, record: StoredRecord | undefined): void {
   const running = goingOn(nounOf('rollout', record));
-  if (running !== undefined) throw goesOn(state, running);
+  if (running !== undefined && watchEndOf(running) === undefined) throw goesOn(state, running);
 }
 
 function refuseUnwanted(desired: DesiredLrp, { guid, indexes = [] }: Wish): void {

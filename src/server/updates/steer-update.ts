@@ -3,12 +3,39 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { continueUpdate, pauseUpdate, returnUpdate, type UpdateStep } from '../../store/core/updates.ts';
-import { currentState, type Handler } from '../context.ts';
+import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { pauseFollowing } from '../follow/records.ts';
 import { livingLrp } from '../lrps/lrps.ts';
 import { rolloutView } from '../status/running-changes.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 import { goingOn } from './update-wish.ts';
+
+const putsOf = ({ next, lrp, failed }: UpdateStep) => [
+  put(rolloutKey(next.guid), next),
+  ...(lrp === undefined ? [] : [put(desiredKey(next.guid), lrp)]),
+  ...(failed === undefined ? [] : [put(failed.record.key, failed.value)]),
+];
+
+/** Lets an update return because an earlier one has failed, even if it has just ended well. */
+export async function recallUpdate(
+  context: ApiContext,
+  { guid, id }: Rollout,
+  text: string,
+  call: Call,
+): Promise<void> {
+  const { state } = context.replica;
+  await write(context, call, [desiredKey(guid), rolloutKey(guid)], ([record, rolloutRecord]) => {
+    const stored = nounOf('rollout', rolloutRecord);
+    const change = stored?.change;
+    if (stored?.id !== id || change === undefined || change.back !== undefined) return { result: undefined };
+    const { ended: _ended, ...rollout } = stored;
+    const back = { now: context.clock.now(), problem: { code: 'earlier', text } };
+    const step = returnUpdate(state, livingLrp(state, guid, record), { ...rollout, change }, back);
+    const message = `the LRP returns to definition ${change.from}, because ${text}`;
+    const line = journal(context, call, { type: 'lrp.changed', subject: guid, message });
+    return { puts: [...putsOf(step), line], result: undefined };
+  });
+}
 
 const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, order } }, call) => {
   const state = await currentState(context, call.signal);
@@ -38,20 +65,15 @@ const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, or
         return returnUpdate(state, desired, { ...rollout, change }, { now, by, problem });
       },
     };
-    const { next, lrp, failed } = steps[order]();
+    const step = steps[order]();
     const what = `the ${rollout.kind} to definition ${change.to}`;
     const message = {
       pause: `${what} is paused`,
       continue: `${what} continues`,
       abort: `${what} is aborted: the LRP returns to definition ${change.from}`,
     }[order];
-    const puts = [
-      put(rolloutKey(guid), next),
-      ...(lrp === undefined ? [] : [put(desiredKey(guid), lrp)]),
-      ...(failed === undefined ? [] : [put(failed.record.key, failed.value)]),
-      journal(context, call, { type: 'lrp.changed', subject: guid, message }),
-    ];
-    return { puts, result: next };
+    const puts = [...putsOf(step), journal(context, call, { type: 'lrp.changed', subject: guid, message })];
+    return { puts, result: step.next };
   });
   const domain = order === 'abort' ? state.desired.get(guid)?.value.domain : undefined;
   const notes = domain === undefined ? [] : await pauseFollowing(context, call, domain, 'rollback');

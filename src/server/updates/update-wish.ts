@@ -15,7 +15,7 @@ import {
   wantedInstances,
 } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
-import { type Rollout, rolloutAtOnceMax } from '../../model/rollout.ts';
+import { type Rollout, rolloutAtOnceMax, watchEndOf } from '../../model/rollout.ts';
 import { changedFields } from '../../model/same-meaning.ts';
 import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { historyOf, newNumber } from '../../store/core/definitions.ts';
@@ -74,15 +74,18 @@ export function wishedOf(
   refuseLostPort(state, desired, next, wish.ownRoutes);
   refuseCanary(next, wish);
   const isDone = isSame && allRun(state, desired);
-  if (running !== undefined && !wish.takeOver && !isDone) throw goesOn(state, running);
+  // The command of an update that is only watched has returned, and its operator goes on from there.
+  const isWatched = watchEndOf(running) !== undefined;
+  const known = running?.change?.from ?? desired.generation;
+  if (running !== undefined && !isWatched && !wish.takeOver && !isDone) throw goesOn(state, running);
   const tenth = Math.min(rolloutAtOnceMax, Math.max(1, Math.floor(wantedInstances(next) / 10)));
   return {
     next,
     isKnown: isSame || isKnown,
     fields,
     isDone,
-    // What a running update returns to is known to work. What it was about to run is not.
-    from: running?.change?.from ?? desired.generation,
+    // What a running update returns to is known to work. What it has not finished, or what is taken back, is not.
+    from: isWatched && !isSame && number !== known ? desired.generation : known,
     atOnce: wish.atOnce ?? tenth,
   };
 }

@@ -1,6 +1,7 @@
 /** Copies the volumes of a job from their home to another cell. Cells only dial out, so the bytes pass through this server. */
 
 import type { ReceiveAsk, SendAsk } from '../../api/volumes/copy-asks.ts';
+import { free } from '../../base/buffers.ts';
 import { type CopyMessage, type CopyMessageOf, CopyWire, oneOf } from '../../base/copy-wire.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -211,6 +212,7 @@ export class Transfer {
         else if (message.kind === 'pass') this.#text = `copying while it is in use, pass ${++this.#passes}`;
         else if (!['run', 'end', 'flush'].includes(message.kind)) return oneOf(message, answers);
         if (message instanceof Uint8Array || message.kind !== 'pass') await this.#toReceiver(message);
+        if (message instanceof Uint8Array) free(message);
         this.#job.progress(this.#text, this.#bytes);
       }
     };

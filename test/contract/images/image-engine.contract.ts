@@ -9,10 +9,9 @@ import { digestOf, imageOf, tarOf } from '../../kit/images/image-files.ts';
 
 const { signal } = new AbortController();
 const tag = '127.0.0.1:1/pushed:1';
-const newLayer = () => tarOf({ file: randomBytes(100) });
 
 export async function sampleImage(...below: Buffer[]) {
-  const top = await newLayer();
+  const top = await tarOf({ file: randomBytes(below.length === 0 ? 30_000 : 100) });
   const { config, layers, id } = imageOf([...below, top]);
   const content = contentOf(config, (_, place) => layers[place]?.length);
   const data = layers.map((layer) => ({
@@ -45,6 +44,16 @@ export function imageEngineContract(engine: () => ImageEngine): void {
     expect([archive.images[0]?.id, layer]).toEqual([one.content.id, one.top]);
     expect(await engine().name(one.content, one.names, signal)).toBe(id);
     expect(await found(tag)).toEqual([[digestOf(one.top)]]);
+  });
+
+  test('an image is loaded without the layers of its base, and stays whole', async () => {
+    const one = await sampleImage();
+    const two = await sampleImage(one.top);
+    await engine().load(one.content, one.names, one.data, signal);
+    await engine().load(two.content, two.names, two.data.slice(1), signal);
+    const archive = await engine().save(two.names.copyOf, signal);
+    await archive.close();
+    expect(archive.images[0]).toMatchObject(two.content);
   });
 
   test('nothing is loaded when a layer is missing, or fails after its last byte', async () => {

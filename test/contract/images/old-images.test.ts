@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { dockerRuntime } from '../../../src/agent/docker/docker-runtime.ts';
+import { connectEngine, findEngine } from '../../../src/agent/docker/engine.ts';
 import { imageEngine } from '../../../src/agent/docker/image-engine.ts';
+import { readNewLayers } from '../../../src/agent/docker/image-reading.ts';
 import { imageMemory } from '../../../src/agent/host/image-memory.ts';
 import { PulledImages } from '../../../src/agent/images/pulled-images.ts';
 import { silentLog } from '../../../src/base/log.ts';
@@ -19,6 +21,7 @@ import {
   pushImage,
 } from '../../kit/images/docker-registry.ts';
 import { FakeImageEngine } from '../../kit/images/fake-image-engine.ts';
+import { digestOf } from '../../kit/images/image-files.ts';
 import { breakSync } from '../../kit/install/broken-sync.ts';
 import { because } from '../../kit/skips.ts';
 import { type SmallDisk, smallDisk } from '../../kit/volumes/small-disk.ts';
@@ -90,6 +93,18 @@ describe.skipIf(because(noRegistry))('a disk with room for two large images', ()
     breakSync();
     await expect(images().load(content, names, data, signal)).rejects.toThrow('Input/output error');
     await expect(images().name(content, names, signal)).rejects.toThrow('Input/output error');
+  });
+
+  test('an engine with another loopback, as that of Docker Desktop, gives the whole image', async () => {
+    const { content, names, data, top } = await sampleImage();
+    await images().load(content, names, data, signal);
+    const layer = { digest: digestOf(top), bytes: top.length };
+    const far = connectEngine({ address: findEngine(engine.host), clock: systemClock, log: silentLog });
+    const known = new Map([[layer.digest, layer]]);
+    const archive = await readNewLayers(far, { image: names.tag, folder: files, known, signal });
+    await docker('-H', engine.host, 'rmi', '-f', content.id);
+    expect(await archive.read({ ...layer, at: 0 })).toEqual(top);
+    await archive.close();
   });
 
   test('a pushed image goes with both of its tags, but keeps both while a container needs it', async () => {

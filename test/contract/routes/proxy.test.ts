@@ -81,6 +81,11 @@ it('tells who the visitor is, and passes the text of headers on as it is', async
   expect(await curl('-i shop.test')).toContain(`x-text: ${value}\r`);
   expect(await status('--haproxy-protocol --interface 127.0.0.7 shop.test')).toBe('200');
   expect(await status('--haproxy-protocol shop.test')).toBe('400');
+  const balanced =
+    'PROXY TCP4 192.0.2.7 192.0.2.1 5000 80\\r\\nGET / HTTP/1.0\\r\\nHost: shop.test\\r\\n\\r\\n';
+  expect(
+    await sh(`printf '${balanced}' | curl -s -m 30 --interface 127.0.0.7 telnet://127.0.0.1:80`),
+  ).toContain('"x-forwarded-for":"192.0.2.7"');
 });
 
 it('lets in only who has the password or the address, however the path is written', async () => {

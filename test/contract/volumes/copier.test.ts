@@ -19,14 +19,14 @@ const { signal } = new AbortController();
 const root = fs.mkdtempSync(join(tmpdir(), 'skep copier %HOME% '));
 afterAll(() => fs.rmSync(root, { recursive: true }));
 
-/** A search path whose rsync has only the capabilities that systemd leaves the agent. */
+/** A search path whose rsync has only the capabilities that systemd leaves the agent. It notes its calls. */
 function asInService(): string {
   const unit = fs.readFileSync(new URL('../../../packaging/skep.service', import.meta.url), 'utf8');
   const kept = /^CapabilityBoundingSet=(.*)$/m
     .exec(unit)?.[1]
     ?.toLowerCase()
     .replace(/ ?cap_/g, ',+');
-  const script = `#!/bin/sh\nPATH=\${PATH#*:} exec setpriv --inh-caps=-all --bounding-set=-all${kept} rsync "$@"\n`;
+  const script = `#!/bin/sh\necho "$@" >>'${root}/calls'\nPATH=\${PATH#*:} exec setpriv --inh-caps=-all --bounding-set=-all${kept} rsync "$@"\n`;
   fs.writeFileSync(join(root, 'rsync'), script, { mode: 0o755 });
   return `${root}:${process.env['PATH']}`;
 }
@@ -145,6 +145,28 @@ describe('rsync', () => {
       for name in '#c' ';d' '-e' '*' "$(printf 'n\\nl\\377')"; do cp -p "./$name" ../was; echo 9 >"./$name"; touch -r ../was "./$name"; done`,
     );
     expect((await pass()).changedFiles).not.toContain('quiet');
+  });
+
+  test.each([
+    ['seq 2000000', true],
+    ['head -c 12M /dev/urandom', false],
+  ])('the output of %s is compressed on its way: %s', async (command, isCompressed) => {
+    const [from, to] = [folder(), folder()];
+    shell(from, `${command} >file; : >../calls`);
+    const { content } = await rsync.survey(from, { since: 0 }, signal);
+    await copy(rsync, from, to, { ...whole, isLive: true, content });
+    expect(shell(root, 'cat calls').includes('--compress')).toBe(isCompressed);
+    expect(shell(to, 'cksum file')).toBe(shell(from, 'cksum file'));
+  });
+
+  test('a file with holes that appears during a pass takes no room', async () => {
+    const [from, to] = [folder(), folder()];
+    const { content } = await rsync.survey(from, { since: 0 }, signal);
+    shell(from, 'truncate -s 20M sparse');
+    await copy(rsync, from, to, { ...whole, isLive: true, content });
+    expect(fs.readdirSync(to)).toEqual([]);
+    await passes(from, to)();
+    expect(fs.statSync(join(to, 'sparse')).blocks).toBeLessThan(100);
   });
 
   test('a file keeps its content when its second name gets other content', async () => {

@@ -173,7 +173,12 @@ test.each(['a', 'b'] as const)(
     knows[older] = ['volumes'];
     const send = vi.spyOn(a.copier, 'send');
     await copy();
-    expect(send.mock.calls[0]?.[1]).toEqual({ byContent: true, isLive: true, hasLinks: false });
+    expect(send.mock.calls[0]?.[1]).toEqual({
+      byContent: true,
+      isLive: true,
+      hasLinks: false,
+      content: expect.anything(),
+    });
   },
 );
 

@@ -12,7 +12,7 @@ import { digestOf, type MadeImage, oldLayout, tarOf } from './image-files.ts';
 export class FakeImageEngine implements ImageEngine {
   /** By full name. */
   readonly held = new Map<string, MadeImage>();
-  /** As Podman does. */
+  /** As the containerd store does on a pulled base. */
   wantsAllLayers = false;
   store: string;
 
@@ -59,7 +59,13 @@ export class FakeImageEngine implements ImageEngine {
     return found && this.hold(found, names);
   }
 
-  async load(content: ImageContent, names: ImageNames, given: readonly LayerData[]) {
+  async load(
+    content: ImageContent,
+    names: ImageNames,
+    given: readonly LayerData[],
+    _: AbortSignal,
+    onTaken?: () => Promise<void>,
+  ) {
     const base = this.wantsAllLayers ? undefined : await this.baseOf(content);
     const layers = (base && this.find(base.image)?.layers.slice(0, base.layers)) ?? [];
     for (const { digest } of content.layers.slice(layers.length)) {
@@ -68,6 +74,7 @@ export class FakeImageEngine implements ImageEngine {
         throw new SkepError('Internal', 'Some layer tarfiles are missing in the tarball');
       layers.push(await buffer(layer.read()));
     }
+    await onTaken?.();
     return this.hold({ id: content.id, config: Buffer.from(content.config), layers }, names);
   }
 }

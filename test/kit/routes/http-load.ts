@@ -36,17 +36,22 @@ export function startHttpLoad(list: () => Promise<readonly Served[]>): HttpLoad 
       await working;
     },
   };
-  async function askAll(): Promise<void> {
-    while (!end.signal.aborted) {
-      const served = await list();
-      load.least = Math.min(load.least, served.length);
-      for (let round = 0; round < listEveryMs / askEveryMs; round++) {
-        await Promise.all(served.map((one) => askOne(one, load)));
-        await systemClock.sleep(askEveryMs, never);
-      }
-    }
+  let served: readonly Served[] = [];
+  async function readList(): Promise<void> {
+    served = await list();
+    load.least = Math.min(load.least, served.length);
   }
-  const working = askAll();
+  async function repeat(pauseMs: number, act: () => Promise<unknown>): Promise<void> {
+    do {
+      await act();
+      await systemClock.sleep(pauseMs, never);
+    } while (!end.signal.aborted);
+  }
+  const askAll = () => Promise.all(served.map((one) => askOne(one, load)));
+  // Slow answers must not hold up the list, because an old instance stops 2 s after it has left it.
+  const working = readList().then(() =>
+    Promise.all([repeat(listEveryMs, readList), repeat(askEveryMs, askAll)]),
+  );
   // A list that cannot be read fails the test when it stops the load.
   working.catch(() => undefined);
   return load;

@@ -4,6 +4,7 @@
  *
  *     node stream-talk.ts serve PORT              until its standard input ends
  *     node stream-talk.ts measure PORT HOST...    prints { gbitPerSecond, connectMs } of each as JSON
+ *     node stream-talk.ts flow PORT HOST...       prints the Gbit/s of each as JSON; for slow ways
  */
 
 import { lookup } from 'node:dns/promises';
@@ -88,6 +89,24 @@ async function measure(port: number, hosts: readonly string[]): Promise<Way[]> {
   return rates.map((gbitPerSecond, at) => ({ gbitPerSecond, connectMs: times[at] ?? 0 }));
 }
 
+/** A paused stream would still fill its buffers through the next turn of a slow way. So each turn has its own. */
+async function flow(port: number, hosts: readonly string[]): Promise<number[]> {
+  const rates: number[] = [];
+  for (const host of hosts) {
+    const socket = connect({ host, port });
+    socket.write('s');
+    await once(socket, 'data', { signal: AbortSignal.timeout(10_000) });
+    socket.resume();
+    // TCP starts slowly.
+    await sleep(250);
+    const [before, startedAt] = [socket.bytesRead, performance.now()];
+    await sleep(1_000);
+    rates.push(((socket.bytesRead - before) * 8) / (performance.now() - startedAt) / 1e6);
+    socket.resetAndDestroy();
+  }
+  return rates;
+}
+
 const [verb = '', port = '', ...hosts] = process.argv.slice(2);
 if (verb === 'serve') await serve(Number(port));
-else process.stdout.write(JSON.stringify(await measure(Number(port), hosts)));
+else process.stdout.write(JSON.stringify(await (verb === 'flow' ? flow : measure)(Number(port), hosts)));

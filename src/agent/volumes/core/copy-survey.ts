@@ -2,6 +2,7 @@
  * Finds what a pass of a copy must send, so that its cost follows what changed. Size and mtime do not prove that a file
  * is the same: a write through a shared mapping changes neither. So each file with a new ctime is compared by content.
  */
+import { type Content, ContentTally } from './copy-content.ts';
 
 /** The kernel gives files the time of its last tick. */
 export const tickMs = 20;
@@ -35,6 +36,7 @@ export interface Survey {
   readonly folders: ReadonlyMap<string, string>;
   /** Absent: all. */
   readonly changedFiles: readonly string[] | undefined;
+  readonly content?: Content;
   /** Their entries may have come or gone. Absent: all. */
   readonly changedFolders: readonly string[] | undefined;
 }
@@ -48,6 +50,8 @@ export interface CopyRun {
   /** `true`: changed files are written anew. A write in place would also change the other names of a file. */
   readonly hasLinks: boolean;
   readonly isLive: boolean;
+  /** Absent: nothing is known about its files. */
+  readonly content?: Content | undefined;
 }
 
 /** For `find -printf`: kind, inode, links, size, blocks, mtime, ctime and path. */
@@ -64,6 +68,7 @@ export const comparableSecond = (mtime: string | undefined): number =>
 export class Surveyor {
   readonly #options: SurveyOptions;
   readonly #folders = new Map<string, string>();
+  readonly #content = new ContentTally();
   #files: string[] | undefined;
   #changedFolders: string[] | undefined;
   /** The outermost directory around the current entry that is new or was renamed. Its files keep their old ctimes. */
@@ -100,6 +105,7 @@ export class Surveyor {
       if (isChanged) this.#changedFolders = listed(this.#changedFolders, path === '' ? './' : `${path}/`);
       return;
     }
+    this.#content.add(path, inode, Number(size), Number(blocks) * 512);
     this.#hasLinks ||= links !== '1';
     if (!isChanged && mapped?.has(inode) !== true) return;
     this.#files = listed(this.#files, path);
@@ -116,6 +122,7 @@ export class Surveyor {
       hasLinks: this.#hasLinks,
       folders: this.#folders,
       changedFiles: this.#files,
+      content: this.#content,
       changedFolders: this.#changedFolders,
     };
   }
@@ -133,10 +140,14 @@ function hashOf(text: string): number {
 }
 
 /** The files go first. The second run then skips them, and deletes what is gone. */
-export function runsFor({ changedFiles, changedFolders }: Survey): Pick<CopyRun, 'paths' | 'byContent'>[] {
-  if (changedFiles === undefined) return [{ byContent: true }];
+export function runsFor({
+  changedFiles,
+  changedFolders,
+  content,
+}: Survey): Pick<CopyRun, 'paths' | 'byContent' | 'content'>[] {
+  if (changedFiles === undefined) return [{ byContent: true, content }];
   const runs = [
-    { paths: changedFiles, byContent: true },
+    { paths: changedFiles, byContent: true, content },
     { paths: changedFolders, byContent: false },
   ];
   return runs.filter(({ paths }) => paths?.length !== 0);

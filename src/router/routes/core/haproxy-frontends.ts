@@ -63,6 +63,7 @@ export function frontends(entrance: Entrance): string[] {
   // A reload must not close a connection on which a request may be on its way.
   const serve = (scheme: Scheme): Line[] => [
     'option idle-close-on-response',
+    noteClient,
     ...toRelay(scheme),
     ...rules(scheme),
   ];
@@ -92,7 +93,9 @@ export function frontends(entrance: Entrance): string[] {
     // HTTPS takes this way when it shares its port with TCP routes.
     section('backend to-https', ['mode tcp', `server https ${inner} send-proxy-v2`]),
     section('frontend https', [`bind ${inner} user haproxy mode 600 accept-proxy${tls}`, ...serve('https')]),
-    ...(['http', 'https'] as const).flatMap((scheme) => relaySections(scheme, folder, rules(scheme))),
+    ...(['http', 'https'] as const).flatMap((scheme) =>
+      relaySections(scheme, folder, [noteClient, ...rules(scheme)]),
+    ),
     ...tlsEnds(entrance),
     ...(isInFront ? oldProxySections(list, entrance.source) : []),
     section('backend no-route', [
@@ -174,6 +177,9 @@ function misdirected(web: readonly RouteSpec[], entrance: Entrance): Line[] {
   ];
 }
 
+/** To write an address as text is slow, so HAProxy does it once for each connection, after the PROXY protocol. */
+const noteClient = 'tcp-request session set-var-fmt(sess.client) %[src]';
+
 /** Some frameworks read `_` in the name of a header as `-`. */
 const forwarded = (scheme: string): Line[] => [
   'http-request del-header x-forwarded -m beg',
@@ -184,8 +190,8 @@ const forwarded = (scheme: string): Line[] => [
   // A proxy behind the edge would drop the headers that a client names here.
   'http-request set-header connection upgrade if { req.hdr(connection) -i upgrade }',
   'http-request del-header connection unless { req.hdr(connection) -i upgrade }',
-  'http-request add-header X-Forwarded-For %[src]',
-  'http-request add-header X-Real-IP %[src]',
+  'http-request add-header X-Forwarded-For %[var(sess.client)]',
+  'http-request add-header X-Real-IP %[var(sess.client)]',
   `http-request add-header X-Forwarded-Proto ${scheme}`,
   'http-request add-header X-Forwarded-Host %[req.fhdr(host)]',
 ];

@@ -146,7 +146,9 @@ export class HaproxyProcess {
     const { folder, unit } = this.#options;
     if (unit !== undefined) return await this.#systemctl('start', unit);
     const master = `${join(folder, 'master.sock')},mode,600`;
-    const complaint = await this.#run(['-W', '-D', '-f', join(folder, 'haproxy.cfg'), '-S', master]);
+    const config = join(folder, 'haproxy.cfg');
+    // packaging/skep-proxy.service says why it has -dMglobal.
+    const complaint = await this.#run(['-W', '-D', '-dMglobal', '-f', config, '-S', master]);
     if (complaint !== undefined) throw new Error(`HAProxy does not start: ${complaint}`);
   }
 

@@ -1,0 +1,42 @@
+/**
+ * Gives each contender fresh hosts of its own, one after the other. On shared hosts a fault meets all of them, and they
+ * hold each other up: a Swarm without a leader blocks Docker's networks.
+ */
+import { buildBundle } from '../bundle.ts';
+import type { BenchOptions, Figures, Measured } from '../report.ts';
+import type { Contender } from './contender.ts';
+import { nomadOnHosts, nomadProgram } from './nomad.ts';
+import { isOnHosts, measureOnHosts } from './rig.ts';
+import { skepOnHosts } from './skep.ts';
+import { swarmOnHosts } from './swarm.ts';
+
+const founders = { skep: skepOnHosts, swarm: swarmOnHosts, nomad: nomadOnHosts };
+/** Tells the process that measures whose turn it is. */
+const turnVariable = 'SKEP_BENCH_CONTENDER';
+
+export async function measureEachAlone(
+  bench: string,
+  hosts: readonly string[],
+  options: BenchOptions,
+  measureOne: (contender: Contender, samples: number, say: BenchOptions['say']) => Promise<Figures>,
+): Promise<Measured> {
+  if (isOnHosts()) {
+    const samples = options.quick ? 1 : 3;
+    const contender = await founders[process.env[turnVariable] as Contender['name']](hosts);
+    return { ours: await measureOne(contender, samples, options.say), peers: {}, samples };
+  }
+  const bundle = await buildBundle();
+  const turn = (name: Contender['name']): Promise<Measured> => {
+    process.env[turnVariable] = name;
+    return measureOnHosts(bench, hosts.length, options, bundle);
+  };
+  if (nomadProgram === undefined) options.say('nomad is not on the PATH, so it is left out');
+  try {
+    const skep = await turn('skep');
+    const swarm = await turn('swarm');
+    const nomad = nomadProgram && (await turn('nomad'));
+    return { ...skep, peers: { swarm: swarm.ours, ...(nomad && { nomad: nomad.ours }) } };
+  } finally {
+    bundle.remove();
+  }
+}

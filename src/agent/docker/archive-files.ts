@@ -1,0 +1,148 @@
+/** The files of an image, unpacked and hashed, in temporary files. Those have no name, so nothing stays after a kill. */
+import { createHash, randomUUID } from 'node:crypto';
+import { type FileHandle, mkdir, open, rm } from 'node:fs/promises';
+import { join, posix } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
+import type { z } from 'zod';
+import { SkepError } from '../../base/core/errors.ts';
+import { contentOf, readJson } from '../../base/image-wire.ts';
+import { configMaxBytes, type ImageArchive, type Layer, type SavedImage } from '../../model/image-content.ts';
+import { isZstd, unpackZstd } from './zstd-frames.ts';
+
+export type Bytes = AsyncIterable<Uint8Array>;
+
+/** Layers that were read before, by their hash, and also by that of their compressed form. */
+export type KnownLayers = Map<string, Layer>;
+
+const filesMax = 100_000;
+const writeBytes = 1_048_576;
+
+interface Place {
+  readonly file: Promise<FileHandle>;
+  readonly at: number;
+}
+type Stored = Layer & Place;
+
+/** The folder takes no temporary file. */
+export class NoFile extends Error {}
+
+export class ArchiveFiles {
+  readonly byPath = new Map<string, Stored>();
+  readonly byDigest = new Map<string, Stored>();
+  readonly #folder: string;
+  readonly #known: KnownLayers;
+  readonly #opened: Promise<FileHandle>[] = [];
+  /** The ends of the temporary files that nobody writes now. */
+  readonly #ends: Place[] = [];
+
+  /** @param known an image may lack these layers. `archive` adds its own */
+  constructor(folder: string, known: KnownLayers) {
+    this.#folder = folder;
+    this.#known = known;
+  }
+
+  /** Several may run at once. */
+  async add(path: string, source: Bytes): Promise<void> {
+    if (this.byPath.size >= filesMax) throw new Error(`it has more than ${filesMax} files`);
+    // It reads at once, because a source that fails before that loses its reason.
+    const { file, at } = this.#ends.pop() ?? { file: this.#open(), at: 0 };
+    const hash = createHash('sha256');
+    const waiting = Buffer.allocUnsafe(writeBytes);
+    let bytes = 0;
+    for await (const data of unpacked(source)) {
+      hash.update(data);
+      for (let from = 0; from < data.length; ) {
+        const part = data.subarray(from, from + writeBytes - (bytes % writeBytes));
+        waiting.set(part, bytes % writeBytes);
+        from += part.length;
+        bytes += part.length;
+        if (bytes % writeBytes === 0) await (await file).appendFile(waiting);
+      }
+    }
+    await (await file).appendFile(waiting.subarray(0, bytes % writeBytes));
+    this.#ends.push({ file, at: at + bytes });
+    const stored = { file, at, bytes, digest: `sha256:${hash.digest('hex')}` };
+    this.byPath.set(posix.normalize(path), stored);
+    this.byDigest.set(stored.digest, stored);
+  }
+
+  async json<T>(stored: Stored | undefined, schema: z.ZodType<T>): Promise<T | undefined> {
+    if (stored === undefined || stored.bytes > configMaxBytes) return undefined;
+    return readJson(schema, (await read(stored)).toString());
+  }
+
+  async image(config: Stored | undefined, names: readonly string[]): Promise<SavedImage> {
+    if (config === undefined || config.bytes > configMaxBytes)
+      throw new Error('the config of the image is missing or damaged');
+    const sizeOf = (digest: string) => (this.byDigest.get(digest) ?? this.#known.get(digest))?.bytes;
+    return { ...contentOf(await read(config), sizeOf), names };
+  }
+
+  archive(images: readonly SavedImage[]): ImageArchive {
+    const layers = new Set(images.flatMap((image) => image.layers.map(({ digest }) => digest)));
+    for (const [path, { digest, bytes }] of this.byPath) {
+      if (!layers.has(digest)) continue;
+      for (const name of [blobAt(path) ?? digest, digest]) this.#known.set(name, { digest, bytes });
+    }
+    return {
+      images,
+      read: async ({ digest, at, bytes }) => {
+        const layer = this.byDigest.get(digest);
+        if (layer === undefined) throw new SkepError('ResourceNotFound', `the image has no layer ${digest}`);
+        return await read({ ...layer, at: layer.at + at, bytes });
+      },
+      close: () => this.close(),
+    };
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled(this.#opened.map(async (file) => (await file).close()));
+  }
+
+  #open(): Promise<FileHandle> {
+    const file = namelessFile(this.#folder).catch((error: Error) => {
+      throw new NoFile(error.message);
+    });
+    // The first write gets the error.
+    file.catch(() => undefined);
+    this.#opened.push(file);
+    return file;
+  }
+}
+
+/** An OCI archive names each file by its hash. */
+export const blobAt = (path: string): string | undefined =>
+  /^blobs\/(sha256\/[a-f\d]{64})$/.exec(path)?.[1]?.replace('/', ':');
+
+async function namelessFile(folder: string): Promise<FileHandle> {
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const path = join(folder, `skep-image-${randomUUID()}`);
+  const file = await open(path, 'ax+', 0o600);
+  await rm(path);
+  return file;
+}
+
+async function read({ file, at, bytes }: Stored): Promise<Buffer> {
+  return (await (await file).read(Buffer.alloc(bytes), 0, bytes, at)).buffer;
+}
+
+/** The same bytes, or what they hold if they are compressed. */
+export async function* unpacked(source: Bytes): AsyncGenerator<Uint8Array> {
+  const rest = source[Symbol.asyncIterator]();
+  let head = Buffer.alloc(0);
+  while (head.length < 4) {
+    const next = await rest.next();
+    if (next.done === true) return yield head;
+    head = Buffer.concat([head, next.value]);
+  }
+  async function* all(): AsyncGenerator<Uint8Array> {
+    yield head;
+    yield* { [Symbol.asyncIterator]: () => rest };
+  }
+  if (isZstd(head)) return yield* unpackZstd(all());
+  if (head.toString('hex', 0, 3) !== '1f8b08') return yield* all();
+  const unpacker = createGunzip({ chunkSize: writeBytes });
+  pipeline(all(), unpacker).catch(() => undefined);
+  yield* unpacker;
+}

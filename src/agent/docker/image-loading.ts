@@ -1,0 +1,150 @@
+/** Gives the engine an image without the layers that it has. Each kind of store has its own way to leave them out. */
+import { hash } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { pack } from 'tar-stream';
+import { SkepError } from '../../base/core/errors.ts';
+import { engineDeadlineMs } from '../../base/image-wire.ts';
+import type { ImageContent } from '../../model/image-content.ts';
+import { splitImage } from '../../model/image-name.ts';
+import type { LayerData } from '../images/ports.ts';
+import type { Engine } from './engine.ts';
+import { askInfo, hasContainerdStore } from './engine-info.ts';
+import { jsonLines } from './frames.ts';
+import { removeImage } from './image-store.ts';
+
+type Files = Readonly<Record<string, string | Uint8Array>>;
+
+const pathOf = (digest: string): string => `blobs/${digest.replace(':', '/')}`;
+
+export async function loadImage(
+  engine: Engine,
+  content: ImageContent,
+  tags: readonly string[],
+  layers: readonly LayerData[],
+  signal: AbortSignal,
+): Promise<void> {
+  const Layers = content.layers.map(({ digest }) => pathOf(digest));
+  const leftOut = Layers.filter((path) => !layers.some(({ digest }) => pathOf(digest) === path));
+  if (leftOut.length > 0 && hasContainerdStore(await askInfo(engine, signal)))
+    return await tagImage(engine, await loadOnBlobs(engine, content, layers, signal), tags, signal);
+  const Config = `${content.id.slice(7)}.json`;
+  const files = {
+    // Podman wants a file for each layer, but reads it only if it lacks the layer. Then the hash is wrong.
+    ...Object.fromEntries(leftOut.map((path) => [path, ''])),
+    [Config]: content.config,
+    'manifest.json': JSON.stringify([{ Config, RepoTags: tags, Layers }]),
+  };
+  await load(engine, layers, files, signal);
+}
+
+export async function tagImage(
+  engine: Engine,
+  id: string,
+  tags: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  for (const { name: repo, tag = 'latest' } of tags.map(splitImage)) {
+    await engine.call({ what: `tag image ${repo}`, signal }, (docker, abortSignal) =>
+      docker.getImage(id).tag({ repo, tag, abortSignal }),
+    );
+  }
+}
+
+/**
+ * An OCI archive may lack files that the containerd store has. The store also takes one that lacks others, and then cannot
+ * save the image for another cell. So the image has no name until it is known to be whole. Returns its id.
+ */
+async function loadOnBlobs(
+  engine: Engine,
+  content: ImageContent,
+  layers: readonly LayerData[],
+  signal: AbortSignal,
+): Promise<string> {
+  const part = (type: string, digest: string, size: number) => ({
+    mediaType: `application/vnd.docker.${type}`,
+    digest,
+    size,
+  });
+  const mediaType = 'application/vnd.docker.distribution.manifest.v2+json';
+  const manifest = JSON.stringify({
+    schemaVersion: 2,
+    mediaType,
+    config: part('container.image.v1+json', content.id, content.config.length),
+    layers: content.layers.map(({ digest, bytes }) => part('image.rootfs.diff.tar', digest, bytes)),
+  });
+  const id = `sha256:${hash('sha256', manifest)}`;
+  // `wasMadeHere` tells a loaded image from a pulled one by its annotations.
+  const listed = { mediaType, digest: id, size: manifest.length, annotations: { 'skep.loaded': 'true' } };
+  const files = {
+    [pathOf(content.id)]: content.config,
+    [pathOf(id)]: manifest,
+    'oci-layout': JSON.stringify({ imageLayoutVersion: '1.0.0' }),
+    'index.json': JSON.stringify({ schemaVersion: 2, manifests: [listed] }),
+  };
+  const inspect = () =>
+    engine.getJson<{ RepoTags?: string[] | null; Manifests?: { Available?: boolean }[] }>(
+      { what: 'look at the loaded image', signal },
+      `/images/${id}/json?manifests=1&`,
+    );
+  try {
+    await load(engine, layers, files, signal);
+    if ((await inspect()).Manifests?.[0]?.Available === true) return id;
+    throw new SkepError('Internal', 'the container engine lacks a layer that was left out');
+  } catch (error) {
+    // With a name, it was here before.
+    await inspect()
+      .then(({ RepoTags }) => !RepoTags?.length && removeImage(engine, id, signal))
+      .catch(() => undefined);
+    throw error;
+  }
+}
+
+function load(
+  engine: Engine,
+  layers: readonly LayerData[],
+  files: Files,
+  signal: AbortSignal,
+): Promise<void> {
+  return engine.call(
+    { what: 'load the image', signal, deadlineMs: engineDeadlineMs },
+    async (docker, outer) => {
+      const ended = new AbortController();
+      const abortSignal = AbortSignal.any([outer, ended.signal]);
+      const tar = pack();
+      const body = Readable.from(tar, { objectMode: false });
+      const answer = async (): Promise<void> => {
+        for await (const line of jsonLines(
+          (await docker.loadImage(body, { quiet: true, abortSignal })) as Readable,
+        )) {
+          const {
+            error,
+            errorDetail,
+            stream = '',
+          } = line as { error?: string; errorDetail?: { message?: string }; stream?: string };
+          const failure =
+            errorDetail?.message ?? error ?? (stream.startsWith('Error unpacking') ? stream : undefined);
+          if (failure !== undefined) throw new Error(failure);
+        }
+      };
+      try {
+        await Promise.all([writeArchive(tar, layers, files), answer()]);
+      } finally {
+        ended.abort();
+        tar.destroy();
+      }
+    },
+  );
+}
+
+/** The manifest comes last, so the engine loads nothing from an archive that ends early. */
+async function writeArchive(
+  tar: ReturnType<typeof pack>,
+  layers: readonly LayerData[],
+  files: Files,
+): Promise<void> {
+  for (const layer of layers)
+    await pipeline(layer.read(), tar.entry({ name: pathOf(layer.digest), size: layer.bytes }));
+  for (const [name, data] of Object.entries(files)) tar.entry({ name }, Buffer.from(data));
+  tar.finalize();
+}

@@ -1,0 +1,107 @@
+/** Reads an image of the engine: all of it, or at first only the layers that are new. */
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { engineDeadlineMs } from '../../base/image-wire.ts';
+import { bytesOf, type ImageArchive } from '../../model/image-content.ts';
+import type { KnownLayers } from './archive-files.ts';
+import type { Engine } from './engine.ts';
+import { lacksParts, readArchive } from './image-archive.ts';
+import type { ImageAnswer } from './image-description.ts';
+import { findImage } from './image-store.ts';
+
+interface Reading {
+  readonly image: string;
+  /** For temporary files. */
+  readonly folder: string;
+  readonly known?: KnownLayers;
+  readonly signal: AbortSignal;
+}
+
+export async function readWhole(engine: Engine, reading: Reading): Promise<ImageArchive> {
+  return await save(engine, await mustFind(engine, reading), reading);
+}
+
+/** Reads the known layers only when somebody asks for one. It adds those that it reads to `known`. */
+export async function readNewLayers(engine: Engine, reading: Required<Reading>): Promise<ImageArchive> {
+  const found = await mustFind(engine, reading);
+  const saveAll = async (): Promise<ImageArchive> => {
+    const known: KnownLayers = new Map();
+    const archive = await save(engine, found, { ...reading, known });
+    for (const [name, layer] of known) reading.known.set(name, layer);
+    return archive;
+  };
+  // The containerd store saves without a copy. After a push it would name the image as one from a registry.
+  const part = await (found.Descriptor === undefined ? tryPush : save)(engine, found, reading);
+  if (part === undefined) return await saveAll();
+  let whole: Promise<ImageArchive> | undefined;
+  return {
+    images: part.images,
+    async read(piece) {
+      const data = whole === undefined ? await part.read(piece).catch(ifLeftOut) : undefined;
+      if (data !== undefined) return data;
+      whole ??= part.close().then(saveAll);
+      return await (await whole).read(piece);
+    },
+    async close() {
+      await part.close();
+      await (await whole?.catch(() => undefined))?.close();
+    },
+  };
+}
+
+function ifLeftOut(error: unknown): undefined {
+  if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
+}
+
+/** The engine compresses what it pushes, and that takes about four times as long as to save it. */
+function isMostlyKnown({ RootFS, Size = 0 }: ImageAnswer, known: KnownLayers): boolean {
+  return bytesOf((RootFS?.Layers ?? []).flatMap((digest) => known.get(digest) ?? [])) > 0.75 * Size;
+}
+
+async function tryPush(
+  engine: Engine,
+  found: ImageAnswer,
+  reading: Required<Reading>,
+): Promise<ImageArchive | undefined> {
+  // A push needs a tag for a moment, and the engine deletes an image with its last tag.
+  if (!found.RepoTags?.length || !isMostlyKnown(found, reading.known)) return undefined;
+  try {
+    return await (await import('./image-push.ts')).readByPush(engine, found, reading);
+  } catch (error) {
+    reading.signal.throwIfAborted();
+    engine.log.debug('image.read_whole', { image: reading.image, reason: messageOf(error) });
+    return undefined;
+  }
+}
+
+async function mustFind(engine: Engine, { image, signal }: Reading): Promise<ImageAnswer> {
+  const found = await findImage(engine, image, signal);
+  if (found !== undefined) return found;
+  throw new SkepError('ResourceNotFound', `the container engine of this machine has no image ${image}`, {
+    hint: 'see what it has: docker images',
+  });
+}
+
+async function save(
+  engine: Engine,
+  found: ImageAnswer,
+  { image, folder, known, signal }: Reading,
+): Promise<ImageArchive> {
+  const call = { what: `save image ${image}`, signal, deadlineMs: engineDeadlineMs };
+  const stream = await engine.openStream(call, `/images/${found.Id}/get`, {});
+  // The reader gets the error too, but may not have begun.
+  stream.on('error', () => undefined);
+  try {
+    return await engine.call(call, () => readArchive(stream, `image ${image}`, folder, known));
+  } catch (error) {
+    throw found.Descriptor !== undefined && lacksParts(error) ? incomplete(image) : error;
+  } finally {
+    stream.destroy();
+  }
+}
+
+function incomplete(image: string): SkepError {
+  const message = `Docker cannot save image ${image}: its containerd store did not download the layers that it had unpacked for another image`;
+  const hint =
+    'let the cells pull it from its registry, or push it from a machine that has no other image with these layers';
+  return new SkepError('InvalidRequest', message, { hint });
+}

@@ -1,0 +1,33 @@
+/** The hashes and sizes of the layers that this user has sent. Without the file, a push only reads more. */
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { z } from 'zod';
+import type { KnownLayers } from '../../agent/docker/archive-files.ts';
+import { readJson } from '../../base/image-wire.ts';
+import { digestSchema } from '../../model/image-content.ts';
+
+const keptMax = 2_000;
+const schema = z.array(
+  z.tuple([digestSchema, z.object({ digest: digestSchema, bytes: z.number().int().min(0) })]),
+);
+
+const path = (): string =>
+  join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'skep', 'layers.json');
+
+export async function readKnownLayers(): Promise<KnownLayers> {
+  try {
+    return new Map(readJson(schema, await readFile(path(), 'utf8')));
+  } catch {
+    return new Map();
+  }
+}
+
+export async function keepKnownLayers(known: KnownLayers): Promise<void> {
+  try {
+    await mkdir(dirname(path()), { recursive: true, mode: 0o700 });
+    await writeFile(path(), JSON.stringify([...known].slice(-keptMax)));
+  } catch {
+    // A job of a CI may have no home.
+  }
+}

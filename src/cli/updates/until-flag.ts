@@ -1,0 +1,31 @@
+/** Whether a command waits while the cluster watches the new instances. */
+import { Option } from 'commander';
+import { type Cli, isData } from '../cli.ts';
+import { formatDuration } from '../core/format.ts';
+import { mayAsk } from '../prompt.ts';
+
+const choices = ['healthy', 'watched'] as const;
+
+export interface UntilFlag {
+  readonly until?: (typeof choices)[number] | undefined;
+}
+
+export const untilOption = (): Option =>
+  new Option(
+    '--until <state>',
+    'return when all is new and healthy, as on a terminal, or after the cluster has watched it, as without one',
+  )
+    .choices(choices)
+    .conflicts('detach');
+
+/** Scripts rely on a status that covers the watch. Some CI systems give their jobs a terminal. */
+export function skipsWatch(cli: Cli, { until }: UntilFlag): boolean {
+  if (until !== undefined) return until === 'healthy';
+  return mayAsk(cli) && cli.io.stdout.isTTY === true && !isData(cli) && !cli.io.env['CI'];
+}
+
+export function tellWatch(cli: Cli, until: number, howToWatch: string): void {
+  const left = Math.max(1, Math.round((until - cli.io.clock.now()) / 1_000)) * 1_000;
+  cli.note(`The cluster keeps watching the new instances for ${formatDuration(left)}: ${howToWatch}`);
+  cli.note('If one fails, Skep rolls back, and says so in skep status and to your alert channels.');
+}

@@ -1,0 +1,53 @@
+/** The record of an application after steps of its apply have ended. */
+import type { Application, RevisionFacts, Step } from '../../model/application-record.ts';
+
+export const isOver = ({ state }: Step): boolean => state !== 'waiting' && state !== 'going';
+
+/** Why it failed. Undefined: no step has failed. */
+export function failureOf(steps: readonly Step[]): string | undefined {
+  const failed = steps.find(({ state }) => state === 'failed');
+  return failed && `${failed.kind === 'route' ? 'route ' : ''}${failed.name}: ${failed.text}`;
+}
+
+/** A step that keeps a service may inherit its watch. If that fails, the revisions with this version have not worked. */
+export function afterReturns(application: Application, returned: readonly Step[]): Application {
+  const [newest, ...older] = application.history;
+  const judged = older.map((facts): RevisionFacts => {
+    const isIts = ({ name, action, definition }: Step) =>
+      action === 'keep' &&
+      facts.ran?.definitions.some((one) => one.service === name && one.number === definition);
+    const text = failureOf(returned.filter(isIts));
+    return text === undefined ? facts : { ...facts, outcome: 'failed', text };
+  });
+  return { ...application, history: [newest, ...judged] };
+}
+
+/** What has been removed is no longer the application's. The last step ends the apply. */
+export function afterSteps(application: Application, steps: readonly Step[], now: number): Application {
+  const isRemoved = (kind: Step['kind'], name: string): boolean =>
+    steps.some(
+      (one) => one.kind === kind && one.name === name && one.action === 'remove' && one.state === 'done',
+    );
+  const next: Application = {
+    ...application,
+    services: application.services.filter(({ name }) => !isRemoved('service', name)),
+    routes: application.routes.filter((name) => !isRemoved('route', name)),
+    apply: { ...application.apply, steps: [...steps] },
+  };
+  if (!steps.every(isOver)) return next;
+  const apply = { ...next.apply, endedAt: now };
+  if (apply.kind === 'down') return { ...next, apply };
+  const [newest, ...older] = application.history;
+  const text = failureOf(steps);
+  const definitions = steps.flatMap(({ name, state, definition }) =>
+    state === 'done' && definition !== undefined ? [{ service: name, number: definition }] : [],
+  );
+  return {
+    ...next,
+    apply,
+    history: [
+      { ...newest, outcome: text === undefined ? 'done' : 'failed', text, ran: { at: now, definitions } },
+      ...older,
+    ],
+  };
+}

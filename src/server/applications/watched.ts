@@ -1,0 +1,103 @@
+/**
+ * An update ends with a watch of its new instances. The services that depend on it change meanwhile, so the watches
+ * overlap. If it then fails, those return too. What cannot return waits until the watch has ended.
+ */
+import type { Application, Revision, Step } from '../../model/application-record.ts';
+import { defaults } from '../../model/defaults.ts';
+import { imagesToRun } from '../../model/image-name.ts';
+import { type Rollout, watchEndOf } from '../../model/rollout.ts';
+import { allMounts } from '../../model/volume-use.ts';
+import { afterSteps } from './after-steps.ts';
+import { hasCompleted } from './completed.ts';
+import { type Applying, guidOf, mustComplete, ownLrp } from './records.ts';
+import { hasDueSchedules } from './schedules.ts';
+import { isAllNew } from './service-health.ts';
+
+/** The update to the definition of this step. An earlier apply may have begun it. */
+export function updateOf(
+  { state, application }: Pick<Applying, 'state' | 'application'>,
+  step: Step,
+): Rollout | undefined {
+  const guid = step.definition === undefined ? undefined : guidOf(application, step.name);
+  const rollout = guid && ownLrp(state, application.name, guid) && state.rollouts.get(guid)?.value;
+  return rollout && rollout.change?.to === step.definition ? rollout : undefined;
+}
+
+/** Undefined: more than the watch is left of this step, or nothing. */
+export function stepWatchedUntil(applying: Applying, step: Step): number | undefined {
+  const { state, application, revision, now } = applying;
+  const rollout = step.state === 'going' ? updateOf(applying, step) : undefined;
+  const until = watchEndOf(rollout);
+  const desired = rollout && ownLrp(state, application.name, rollout.guid);
+  if (until === undefined || desired === undefined) return undefined;
+  return isAllNew({ state, desired, now, mustComplete: mustComplete(revision, step, desired) })
+    ? until
+    : undefined;
+}
+
+/** Undefined: more than watches is left of the apply, or nothing. */
+export function watchedUntil(applying: Applying): number | undefined {
+  const open = applying.application.apply.steps.filter(({ state }) => state !== 'done');
+  const ends = open.flatMap((step) => stepWatchedUntil(applying, step) ?? []);
+  if (open.length === 0 || ends.length < open.length || hasDueSchedules(applying, open)) return undefined;
+  return Math.max(...ends);
+}
+
+/** For the next command: a revision that is only watched has worked so far, and its operator was told so. */
+export function withoutWatch(applying: Applying): Application {
+  const { application, now } = applying;
+  if (watchedUntil(applying) === undefined) return application;
+  const steps = application.apply.steps.map((step): Step => ({ ...step, state: 'done' }));
+  return afterSteps(application, steps, now);
+}
+
+/** The steps of the services that this one cannot do without, also through others. */
+export function requiredBy({ services }: Revision, steps: readonly Step[], name: string): Step[] {
+  const needs = new Map(services.map((one) => [one.name, one.dependsOn]));
+  const reached = new Set([name]);
+  for (const one of reached)
+    for (const { service, optional } of needs.get(one) ?? []) if (optional !== true) reached.add(service);
+  return steps.filter((step) => step.kind === 'service' && step.name !== name && reached.has(step.name));
+}
+
+/** Whether the step may begin while a service that it depends on is still watched until then. */
+export function mayOverlap(
+  { state, application, revision, now }: Applying,
+  step: Step,
+  until: number,
+): boolean {
+  const service = revision.services.find(({ name }) => name === step.name);
+  if (service === undefined || step.action === 'keep') return true;
+  const { lrp, update } = service;
+  if (mustComplete(revision, step, lrp) || hasCompleted(state, lrp.guid)) return false;
+  const before = ownLrp(state, application.name, lrp.guid);
+  if (before === undefined) return true;
+  // A new image may convert its data, which the old one then cannot read.
+  const images = imagesToRun({ ...lrp, imageDigest: revision.digests[lrp.guid] });
+  const isNewImage = images.join() !== imagesToRun(before).join();
+  if (isNewImage && allMounts(lrp).some(({ readOnly }) => readOnly !== true)) return false;
+  // The way back is in the record of its update, which is kept only for some minutes after its own watch.
+  return until - now <= Math.max(update.watchMs ?? 0, defaults.updateWatchMs);
+}
+
+/** Whether its update has failed, and the service was sent back to its old version. */
+export const hasReturned = (applying: Applying, step: Step): boolean =>
+  step.state === 'failed' && updateOf(applying, step)?.change?.back !== undefined;
+
+export interface Recall {
+  readonly rollout: Rollout;
+  /** The service that has failed. */
+  readonly cause: string;
+}
+
+/** The update of this step, if it relied on one that has failed since. An operator returns only what they name. */
+export function recallOf(applying: Applying, steps: readonly Step[], step: Step): Recall | undefined {
+  const rollout = step.state === 'going' || step.state === 'done' ? updateOf(applying, step) : undefined;
+  if (rollout === undefined || rollout.change?.from === rollout.change?.to) return undefined;
+  const returned = steps.filter((other) => hasReturned(applying, other));
+  const cause = requiredBy(applying.revision, returned, step.name).find((other) => {
+    const failed = updateOf(applying, other);
+    return failed !== undefined && failed.change?.back?.by === undefined && failed.at <= rollout.at;
+  });
+  return cause && { rollout, cause: cause.name };
+}

@@ -1,0 +1,95 @@
+/** An image with one new layer leaves and enters the engine without the others. */
+import { randomUUID } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
+import { imageEngine } from '../../src/agent/docker/image-engine.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { systemClock } from '../../src/base/node/system-clock.ts';
+import { openImages } from '../../src/cli/run/open-images.ts';
+import { docker, testEngine } from '../kit/cells/docker.ts';
+import { digestOf } from '../kit/images/image-files.ts';
+import { startRegistry } from '../kit/images/registry.ts';
+import { sampleImage } from './images/image-engine.contract.ts';
+
+const { signal } = new AbortController();
+const tools = { clock: systemClock, log: silentLog };
+const images = imageEngine(tools, tmpdir());
+const runtime = dockerRuntime(tools);
+const remove = (image: string) =>
+  docker('rmi', '-f', image).then(
+    () => undefined,
+    () => undefined,
+  );
+
+beforeEach(() => {
+  const cache = mkdtempSync(join(tmpdir(), 'skep-cache-'));
+  vi.stubEnv('XDG_CACHE_HOME', cache);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(cache, { recursive: true });
+  });
+});
+
+const send = async (image: string) => (await openImages({ image }, signal)).close();
+
+/** Loads only the top layer, if the engine accepts that. */
+async function loaded(...below: Buffer[]) {
+  const { content, data, top } = await sampleImage(...below);
+  const tag = `127.0.0.1:1/${randomUUID()}:1`;
+  const names = { tag, copyOf: `${tag}@${content.id}` };
+  const onBase = await images.load(content, names, data.slice(-1), signal).catch(() => undefined);
+  const id = onBase ?? (await images.load(content, names, data, signal));
+  onTestFinished(() => remove(id));
+  return { content, top, tag, id, wantedAll: onBase === undefined };
+}
+
+async function opened(image: string) {
+  const archive = await openImages({ image }, signal);
+  onTestFinished(() => archive.close());
+  const read = (layer: Buffer) => archive.read({ digest: digestOf(layer), at: 0, bytes: layer.length });
+  return { image: archive.images[0], read };
+}
+
+test('a layer that was sent before is read only when a cell asks for it', async () => {
+  const one = await loaded();
+  const two = await loaded(one.top);
+  const three = await loaded(one.top);
+  for (const { tag } of [one, two]) await send(tag);
+  const [first, again] = [await opened(three.tag), await opened(two.tag)];
+  expect(first.image).toMatchObject(three.content);
+  expect([await again.read(one.top), await again.read(two.top)]).toEqual([one.top, two.top]);
+  // Now only what was read at once is there.
+  await remove(three.id);
+  expect(await first.read(three.top)).toEqual(three.top);
+  await expect(first.read(one.top).then(() => 'read')).rejects.toThrow(three.tag);
+});
+
+test('an image keeps its names and stays one of this host, after it was loaded on a base and read', async () => {
+  const one = await loaded();
+  const { tag, id, wantedAll } = await loaded(one.top);
+  const names = () => docker('image', 'inspect', '-f', '{{.RepoTags}} {{.RepoDigests}}', id);
+  const before = (await names()).split(/[ [\]]/).sort();
+  await send(one.tag);
+  await send(tag);
+  expect((await names()).split(/[ [\]]/).sort()).toEqual(before);
+  expect(wantedAll).toBe(false);
+  const own = `127.0.0.1:1/${randomUUID()}:1`;
+  await docker('tag', id, own);
+  // Podman gives every name a digest.
+  expect((await runtime.heldImage(own, { signal }))?.isFromRegistry).toBe(testEngine.startsWith('podman'));
+});
+
+test('an image on a pulled base can be sent on', async () => {
+  const { top: base } = await sampleImage();
+  const registry = await startRegistry({ below: [base] });
+  onTestFinished(() => registry.close().then(() => remove(registry.image)));
+  await runtime.ensureImage(registry.image, { signal });
+  const { tag, content, wantedAll } = await loaded(base);
+  expect(wantedAll).toBe(testEngine === 'docker-containerd');
+  const { image, read } = await opened(tag);
+  expect(image).toMatchObject(content);
+  expect(await read(base)).toEqual(base);
+});
