@@ -343,7 +343,8 @@ test("a container with Docker's rights asks to be bound, and keeps its MAC addre
   await run('web', 0);
   expect(router.newcomers).toMatchObject([{ needsBinding: true }]);
   expect(runtime.running()[0]?.spec).toMatchObject({ identity: { mac }, place: { mac } });
-  expect(router.told.at(-1)).toMatchObject([{ mac }]);
+  expect(router.told.flat()[0]).toMatchObject({ mac, isStarting: true });
+  expect(router.told.at(-1)).toMatchObject([{ mac, isStarting: false }]);
   await stopAgent();
 });
 

@@ -144,7 +144,7 @@ export class CellNetwork {
       network,
       address,
       ports: spec.ports,
-      ...(mac && { mac }),
+      ...(mac && { mac, isStarting: true }),
     };
     this.#coming.set(instanceGuid, { local, since: clock.monotonic() });
     this.look();
@@ -313,7 +313,10 @@ export class CellNetwork {
       network: container.network ?? defaultNetwork,
       address: container.ipAddress,
       ports: container.ports,
-      ...(container.identity.mac && { mac: container.identity.mac }),
+      ...(container.identity.mac && {
+        mac: container.identity.mac,
+        isStarting: container.state === 'created',
+      }),
     };
     const before = known?.local ?? this.#coming.get(instanceGuid)?.local;
     const local = before !== undefined && JSON.stringify(before) === JSON.stringify(now) ? before : now;

@@ -64,10 +64,13 @@ export class Claims {
     await this.#read();
   }
 
-  /** The addresses of bound containers that have sent nothing yet. */
+  /**
+   * The addresses of bound containers that run and have sent nothing yet. After an earlier greeting, the kernel would wait
+   * for its unanswered ARP request, and would delay or refuse the first clients.
+   */
   #silent(): string[] {
     const claimed = new Set(this.#known.map(({ mac }) => mac));
-    const all = this.#options.containers() ?? [];
+    const all = (this.#options.containers() ?? []).filter(({ isStarting }) => isStarting !== true);
     return all.flatMap(({ mac, address }) => (mac === undefined || claimed.has(mac) ? [] : [address]));
   }
 

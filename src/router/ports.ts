@@ -68,6 +68,8 @@ export interface LocalContainer extends Newcomer {
   /** The network of the engine. Containers of older releases are on its default network. */
   readonly network: string;
   readonly address: string;
+  /** It has a MAC address of its own, and does not run yet. */
+  readonly isStarting?: boolean | undefined;
   /** Ports that the engine itself publishes. */
   readonly ports: readonly { readonly containerPort: number; readonly hostPort: number }[];
 }

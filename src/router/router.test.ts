@@ -66,6 +66,19 @@ test('leaves the rules of an earlier agent alone until it knows the list and the
   expect(router.routing).toEqual({ revision: 7, epoch: 0, silent: [] });
 });
 
+test('greets a container only when it runs, because a failed ARP request would refuse its first clients', async () => {
+  const router = await running();
+  const placing = router.place(newcomer, stop);
+  await clock.advance(3_000);
+  const { address = '', mac } = (await placing) ?? {};
+  router.holds([localContainer('new', address, { mac, isStarting: true })]);
+  await clock.advance(3_000);
+  expect(kernel.greeted).toEqual([]);
+  router.holds([localContainer('new', address, { mac })]);
+  await clock.advance(3_000);
+  expect(kernel.greeted).toEqual([address]);
+});
+
 test('makes one transaction of a burst, and confirms its last revision', async () => {
   const router = await running();
   const heard: number[] = [];

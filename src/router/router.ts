@@ -16,9 +16,9 @@ import { secretMac } from './core/binding.ts';
 import type { HostFacts } from './core/host-rules.ts';
 import type { ListChange } from './core/list.ts';
 import { engineUpstreams, shortNames } from './core/names.ts';
-import type { HostContainer } from './core/service-elements.ts';
 import { untilFinished } from './finish.ts';
 import type { PortHolder } from './held-ports.ts';
+import { asHostContainer } from './host-container.ts';
 import type { Kernel } from './kernel-port.ts';
 import type { ServiceList } from './list.ts';
 import type { Names } from './names.ts';
@@ -297,7 +297,7 @@ class HostRouter implements Router {
     const bridges = new Map(networks.map(({ name, bridge }) => [name, bridge]));
     const arrived = [...this.#arrivals.values()].map(({ newcomer, spot }) =>
       asHostContainer(
-        { ...newcomer, mac: spot.mac },
+        { ...newcomer, mac: spot.mac, isStarting: true },
         spot.address,
         spot.network.bridge,
         names.portOf(newcomer, range),
@@ -380,13 +380,6 @@ class HostRouter implements Router {
     for (const changed of this.#troubleListeners) changed();
   }
 }
-
-const asHostContainer = (
-  { instanceGuid, mac, exposed, egress, isSealed, mayReach }: Newcomer,
-  address: string,
-  bridge: string | undefined,
-  namePort: number | undefined,
-): HostContainer => ({ instanceGuid, bridge, address, mac, namePort, exposed, egress, isSealed, mayReach });
 
 const tooLate = (): SkepError =>
   new SkepError(

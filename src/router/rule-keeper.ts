@@ -239,6 +239,8 @@ export class RuleKeeper {
     // A new container wakes it too, by its interface.
     if (now.networks !== before?.networks) this.#bridges.wake();
     if (isWhole || [...differences.keys()].some(isOfBinding)) this.#claims.wake();
+    // A container may have started, which changes no rule.
+    else this.#claims.loop.wake();
     const ports = isWhole ? udpPorts(now.ports) : openedUdpPorts(differences);
     const early = ports.length === 0 ? [] : [{ kind: 'early', ports } as const];
     await this.#forget([...flowsToForget(differences, before, now), ...early]);

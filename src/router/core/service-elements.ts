@@ -24,6 +24,8 @@ export interface HostContainer {
   readonly address: string;
   /** Absent: it is not bound to its addresses. */
   readonly mac?: string | undefined;
+  /** It may not answer ARP yet. */
+  readonly isStarting?: boolean | undefined;
   readonly exposed: readonly {
     readonly containerPort: number;
     readonly hostPort: number;

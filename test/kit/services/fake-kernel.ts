@@ -38,7 +38,8 @@ export class FakeKernel implements Kernel {
   setUpBridges = async (): Promise<void> => undefined;
   refusal = async (): Promise<string | undefined> => this.unbound;
   claims: Kernel['claims'] = async () => ({ present: [], gone: [] });
-  greet = async (): Promise<void> => undefined;
+  readonly greeted: string[] = [];
+  greet: Kernel['greet'] = async (addresses) => void this.greeted.push(...addresses);
 
   async prepare(): Promise<void> {
     this.prepared += 1;
