@@ -9,6 +9,7 @@ import type { Put, StoredRecord } from '../../store/core/records.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { journal, nounOf, put, write } from '../write.ts';
+import { drillThatCounts } from './core/last-drill.ts';
 
 export const rehearsalKey = ({ name }: Pick<Rehearsal, 'name'>): string => keyOf('rehearsal', { name });
 
@@ -78,8 +79,8 @@ export function conclude(
     if (stored.result !== undefined) return { next };
     const volume = nounOf('volume', record);
     const last = { at: result.at, hasPassed: outcome === 'passed', text: result.text, rehearsal: seen.name };
-    const noted =
-      volume && volume.id === seen.key ? [put(volumeKey(volume), { ...volume, lastDrill: last })] : [];
+    const lastDrill = drillThatCounts(volume?.lastDrill, last, seen.at);
+    const noted = volume && volume.id === seen.key ? [put(volumeKey(volume), { ...volume, lastDrill })] : [];
     return { next, puts: [resultLine(context, call, next), ...noted] };
   };
   return changeRehearsal(context, call, seen, change, drilled);

@@ -1,0 +1,8 @@
+/** Which result a volume keeps when its drills overlap. */
+import type { Volume } from '../../../model/volume.ts';
+
+type Drill = NonNullable<Volume['lastDrill']>;
+
+/** A drill that began before a failure may have tried an older backup, so its pass clears nothing. */
+export const drillThatCounts = (stored: Drill | undefined, ended: Drill, begunAt: number): Drill =>
+  ended.hasPassed && stored?.hasPassed === false && stored.at > begunAt ? stored : ended;
