@@ -53,6 +53,14 @@ test('an image that no cell has: the plan says what is at stake, and only an upd
   expect(world.lrp('db')?.mounts).toEqual([own]);
 });
 
+test('a migration from the image of its database has no data at stake', async () => {
+  const world = await worldWith(['/data']);
+  const job = { completes: 'must' } as const;
+  await world.apply(shopOf(job));
+  await world.pass(3_000);
+  expect((await world.plan(shopOf({ ...job, memoryMb: 64 }))).services[0]?.deletes).toEqual([]);
+});
+
 test('a cell that is busy for a moment is asked again', async () => {
   const world = await worldWith(['/data']);
   // Both cells miss the question about the digest, and the first one about the folders.

@@ -34,6 +34,8 @@ const instancesOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =
  * @param declared the `VOLUME`s of the images that run
  */
 export function foldersAtStake(state: ClusterState, lrp: DesiredLrp, declared: readonly string[]): string[] {
+  // A migration often uses the image of its database. Nothing reads what it leaves there.
+  if (lrp.completes === 'must') return [];
   const all = instancesOf(state, lrp.guid);
   const running = all.filter((one) => one.state === 'RUNNING');
   const isSafe = (path: string): boolean =>
