@@ -5,6 +5,7 @@ import { cliScene, runningPut } from '../../test/kit/cli/cli-scene.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../model/ids.ts';
 import { encode } from '../store/core/codec.ts';
 import { actualKey, desiredKey, presenceKey, taskKey } from '../store/core/keys.ts';
+import { withSize } from './main.ts';
 
 const scene = cliScene();
 const { start, skep, seedLrp } = scene;
@@ -211,4 +212,13 @@ describe('the cluster', () => {
     run.signal('SIGTERM');
     expect(await run.code).toBe(143);
   });
+});
+
+test.each([
+  [{ isTTY: true, columns: 0, rows: 0 }, [80, 24]],
+  [{ isTTY: true, columns: 120, rows: 40 }, [120, 40]],
+  [{ columns: undefined, rows: undefined }, [undefined, undefined]],
+])('only a terminal without a size gets the usual one: %j', (given, size) => {
+  const { columns, rows } = withSize({ ...given, write: () => true, once: () => undefined });
+  expect([columns, rows]).toEqual(size);
 });

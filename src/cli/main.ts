@@ -20,7 +20,7 @@ import { escapeLines } from './core/escape.ts';
 import { exitCodeOf, exitCodes, exitMeanings } from './core/exit-codes.ts';
 import { namePlaces } from './core/short-names.ts';
 import { plainGlobals, valuedGlobals } from './flags.ts';
-import type { Host, Io } from './io.ts';
+import type { Host, Io, OutStream } from './io.ts';
 import { verbs } from './run/all-verbs.ts';
 import { contextFiles } from './run/context-files.ts';
 import { pathOf, usageOf, wrongUse } from './usage.ts';
@@ -186,10 +186,16 @@ function report(error: unknown, io: Io): number {
   return exitCodeOf(error.code);
 }
 
+/** A serial console, `docker exec -t` and some CI systems give a terminal of 0 by 0. */
+export function withSize<T extends OutStream>(stream: T): T {
+  if (stream.isTTY !== true) return stream;
+  return Object.assign(stream, { columns: stream.columns || 80, rows: stream.rows || 24 });
+}
+
 function processIo(): Io {
   return {
-    stdout: process.stdout,
-    stderr: process.stderr,
+    stdout: withSize(process.stdout),
+    stderr: withSize(process.stderr),
     // Only for commands that read input: opening it takes a moment.
     get stdin() {
       return process.stdin;

@@ -54,6 +54,7 @@ test.each([
   ['ps . -o name', 'shop_db\nshop_web\n'],
   ['apps . -o name', 'shop_db\nshop_web\n'],
   ['why . -o name', 'shop_db\nshop_web\n'],
+  ['why shop -o name', 'shop_db\nshop_web\n'],
   ['ps shop -o name', 'shop_db\nshop_web\n'],
   ['-p shop ps -o name', 'shop_db\nshop_web\n'],
   ['-f ../../other/x.yml ps -o name', ''],

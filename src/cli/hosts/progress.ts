@@ -18,6 +18,6 @@ export function hostProgress(cli: Cli, names: readonly string[]): (name: string)
     if (lines.get(name) === line) return;
     lines.set(name, line);
     if (draw === undefined) cli.note(line);
-    else draw([...lines.values()].map((one) => clip(one, (stderr.columns || 80) - 1)));
+    else draw([...lines.values()].map((one) => clip(one, (stderr.columns ?? 80) - 1)));
   };
 }

@@ -6,7 +6,7 @@ import { type StoryKind, storyKinds } from '../../api/story/story-command.ts';
 import type { Story } from '../../api/story/story-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { listServices } from '../applications/apps.ts';
-import { here } from '../applications/here.ts';
+import { here, orApplication } from '../applications/here.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { parseTime } from '../core/period.ts';
@@ -74,10 +74,11 @@ export function whyCommand(host: Host): Command {
         if (name.includes(':')) return await trace(cli, name, flags.from);
         const target = parseTarget(name);
         const query = target.index === undefined ? {} : { index: target.index };
-        const guid = await findSubject(cli, target.name).catch((error: unknown) =>
-          storyOfNow(cli, target, error),
-        );
+        const guid = await findSubject(cli, target.name)
+          .catch((error: unknown) => storyOfNow(cli, target, error))
+          .catch(async (error: unknown) => ({ wholeOf: await orApplication(cli, name, error) }));
         if (typeof guid !== 'string') {
+          if ('wholeOf' in guid) return await listServices(cli, guid.wholeOf);
           await printStory(cli, guid);
           if (guid.kind === 'cell') await printPaths(cli, [target.name]);
           return undefined;

@@ -96,12 +96,10 @@ export async function printReport(cli: Cli, rehearsal: Rehearsal): Promise<void>
   if (phase === 'over') cli.note('The copy is removed. The real services and their data were not changed.');
   if (phase !== 'kept') return;
   const { guid = 'LRP' } = services.find(({ state, goal }) => state === 'done' && goal !== 'completed') ?? {};
-  cli.note(`The copy stays until ${timeText(cli, since + keepMs)}:`);
-  for (const command of [
-    `exec -it ${guid} sh`,
-    `forward ${guid} PORT`,
-    `logs --app ${name}`,
-    `rehearsal rm ${name}`,
-  ])
+  cli.note(
+    `The copy stays until ${timeText(cli, since + keepMs)}. An operator of the cluster can look inside:`,
+  );
+  for (const command of [`exec -it ${guid} sh`, `forward ${guid} PORT`, `logs --app ${name}`])
     cli.note(`  skep ${command}`);
+  cli.note(`To remove it now: skep rehearsal rm ${name}`);
 }

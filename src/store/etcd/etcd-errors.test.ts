@@ -33,6 +33,14 @@ test.each([
   expect(failure.cause).toBe(error);
 });
 
+test('a failed connection names only its cause', () => {
+  const text =
+    'No connection established. Last error: Error: connect ECONNREFUSED 127.0.0.1:1. Resolution note: ';
+  expect(toFailure(grpc(14, text), 'get').message).toBe(
+    'etcd: get: no connection: connect ECONNREFUSED 127.0.0.1:1',
+  );
+});
+
 test('a failure that is known already stays as it is', () => {
   const failure = toFailure(grpc(14, 'etcdserver: no leader'), 'range');
   expect(toFailure(failure, 'something else')).toBe(failure);

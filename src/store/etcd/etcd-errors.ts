@@ -56,6 +56,12 @@ const byStatus: ReadonlyMap<number, Omit<Row, 'says'>> = new Map([
   [16, { kind: 'final', code: 'Unauthorized', hint: 'this etcd needs credentials' }],
 ]);
 
+/** grpc-js wraps the cause of a failed connection in words about its own state. */
+export const plainly = (text: string): string =>
+  text
+    .replace(/^No connection established\. Last error: (Error: )?/, 'no connection: ')
+    .replace(/\. Resolution note: *$/, '');
+
 /** @param what the call and the member: `range on 127.0.0.1:7401` */
 export function toFailure(error: unknown, what: string): StoreFailure {
   if (error instanceof StoreFailure) return error;
@@ -67,7 +73,7 @@ export function toFailure(error: unknown, what: string): StoreFailure {
   const text = String(details || message || error);
   const row = byText.find(({ says }) => says.test(text)) ?? byStatus.get(Number(code));
   const hint = row?.hint === undefined ? {} : { hint: row.hint };
-  const said = `etcd: ${what}: ${text}`;
+  const said = `etcd: ${what}: ${plainly(text)}`;
   return new StoreFailure(row?.kind ?? 'final', row?.code ?? 'Internal', said, { ...hint, cause: error });
 }
 

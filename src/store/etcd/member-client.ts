@@ -7,6 +7,7 @@ import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { MemberStatus } from '../members.ts';
+import { plainly } from './etcd-errors.ts';
 import { type Connection, dial, type Method, type StoreCredentials, type StoreMaterial } from './grpc.ts';
 import { maintenance } from './messages.ts';
 
@@ -58,7 +59,7 @@ export async function callMember<T>(
     if (signal.aborted) throw signal.reason;
     if (error instanceof SkepError) throw error;
     const said = (error as Partial<ServiceError>).details || messageOf(error);
-    throw new SkepError('Unavailable', `${what}: ${said}`, { hint: hints.failed, cause: error });
+    throw new SkepError('Unavailable', `${what}: ${plainly(said)}`, { hint: hints.failed, cause: error });
   }
 }
 
