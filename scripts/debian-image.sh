@@ -33,7 +33,7 @@ for folder in bin sbin lib lib64; do ln -s "usr/$folder" "$root/$folder"; done
 # With an empty list of installed packages, apt fetches all that these depend on. Their scripts do not run.
 fetch() {
   # shellcheck disable=SC2086 # a list of names
-  apt-get -qq -y --no-install-recommends --download-only -o Dir::State::status=/dev/null -o "Dir::Cache::archives=$work/debs" \
+  apt-get -qq -y --no-install-recommends --download-only -o Debug::NoLocking=1 -o Dir::State::status=/dev/null -o "Dir::Cache::archives=$work/debs" \
     -o APT::Sandbox::User=root install busybox-static dash util-linux $packages >&2
 }
 fetch || { apt-get -qq update >&2 && fetch; }
