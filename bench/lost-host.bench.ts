@@ -44,6 +44,8 @@ async function measureOne(contender: Contender, samples: number, say: BenchOptio
     power.push(loss);
     if (round === samples - 1) break;
     await rig(['start', victim], 180_000);
+    // A host that is still starting may miss the removal.
+    await whenWhole([contender]);
     await removeAll(contender, service);
   }
   return summary(power, returned);

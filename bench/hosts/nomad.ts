@@ -185,7 +185,7 @@ chmod 700 ${hook}; sync /opt/nomad`,
 const jobs: Omit<Contender, 'name' | 'servers' | 'stopProcesses' | 'startProcesses' | 'checkWhole'> = {
   desire: (name, instances, at, lost) =>
     runJob({ name, instances, args: ['httpd', '-f', '-p', '80', '-h', '/www'], port: 80, notOn: lost }, at),
-  remove: async (job, at) => void (await ask(at, 'DELETE', `/job/${job}?purge=true`, undefined, 10_000)),
+  remove: async (job, at) => void (await ask(at, 'DELETE', `/job/${job}`, undefined, 10_000)),
   async slots(job, at) {
     return (await allocations(job, at))
       .filter(({ DesiredStatus }) => DesiredStatus === 'run')
