@@ -19,6 +19,12 @@ export function free(bytes: Uint8Array): void {
     (buffer as ArrayBuffer).transfer(0);
 }
 
+/** Like `free`, for what zlib returns. That is the beginning of a larger buffer, which nobody else uses. */
+export function freeWhole({ buffer }: Uint8Array): void {
+  // Small buffers share Node's pool.
+  if (buffer.byteLength > Buffer.poolSize) (buffer as ArrayBuffer).transfer(0);
+}
+
 /** Each chunk lasts only until the reader asks for the next. */
 export async function* freeing(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {

@@ -21,6 +21,7 @@ import {
   platformOf,
   platformText,
 } from '../model/image-content.ts';
+import { free, freeWhole } from './buffers.ts';
 import { type Clock, within } from './clock.ts';
 import { errorBodyOf, errorFromBody, SkepError } from './core/errors.ts';
 import type { Socket } from './socket.ts';
@@ -232,7 +233,11 @@ export async function sendImage(
     const total = bytesOf(parts);
     let sent = 0;
     for (const piece of piecesOf(parts)) {
-      await wire.send(await promisify(zstdCompress)(await archive.read(piece), fastest));
+      const data = await archive.read(piece);
+      const packed = await promisify(zstdCompress)(data, fastest);
+      free(data);
+      await wire.send(packed);
+      freeWhole(packed);
       sent += piece.bytes;
       watcher?.onProgress(sent, total);
     }

@@ -85,6 +85,7 @@ export interface SavedImage extends ImageContent {
 export interface ImageArchive {
   /** Not empty. */
   readonly images: readonly SavedImage[];
+  /** The caller owns the bytes, and may free them. */
   read(piece: Piece): Promise<Uint8Array>;
   close(): Promise<void>;
 }

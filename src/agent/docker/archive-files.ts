@@ -5,6 +5,7 @@ import { join, posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import type { z } from 'zod';
+import { free, freeing } from '../../base/buffers.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { contentOf, readJson } from '../../base/image-wire.ts';
 import { configMaxBytes, type ImageArchive, type Layer, type SavedImage } from '../../model/image-content.ts';
@@ -42,7 +43,7 @@ export class ArchiveFiles {
     this.#known = known;
   }
 
-  /** Several may run at once. */
+  /** Several may run at once. It frees the chunks of the source. */
   async add(path: string, source: Bytes): Promise<void> {
     if (this.byPath.size >= filesMax) throw new Error(`it has more than ${filesMax} files`);
     // It reads at once, because a source that fails before that loses its reason.
@@ -50,7 +51,7 @@ export class ArchiveFiles {
     const hash = createHash('sha256');
     const waiting = Buffer.allocUnsafe(writeBytes);
     let bytes = 0;
-    for await (const data of unpacked(source)) {
+    for await (const data of freeing(unpacked(source))) {
       hash.update(data);
       for (let from = 0; from < data.length; ) {
         const part = data.subarray(from, from + writeBytes - (bytes % writeBytes));
@@ -61,6 +62,7 @@ export class ArchiveFiles {
       }
     }
     await (await file).appendFile(waiting.subarray(0, bytes % writeBytes));
+    free(waiting);
     this.#ends.push({ file, at: at + bytes });
     const stored = { file, at, bytes, digest: `sha256:${hash.digest('hex')}` };
     this.byPath.set(posix.normalize(path), stored);

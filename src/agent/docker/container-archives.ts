@@ -1,7 +1,5 @@
 /** Copies files from and to a container. The agent loads this at its first use. */
-import { once } from 'node:events';
-import { type IncomingMessage, request } from 'node:http';
-import { json } from 'node:stream/consumers';
+import type { IncomingMessage } from 'node:http';
 import type Docker from 'dockerode';
 import { z } from 'zod';
 import { dataFrameBytes } from '../../api/cells/copy-forward.ts';
@@ -11,6 +9,7 @@ import type { ContainerFiles } from '../copy/ports.ts';
 import { isGvisor } from '../core/isolation.ts';
 import { engineStatus } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
+import { uploadTar } from './upload-tar.ts';
 
 /** The tar may come from a client on a slow line. The connection to that client has a much shorter deadline. */
 const writeDeadlineMs = 24 * 3_600_000;
@@ -65,7 +64,9 @@ export function containerFiles(engine: Engine, id: string, lock: () => () => voi
       const call = { what: `write to ${path}`, signal, deadlineMs: writeDeadlineMs };
       const query = new URLSearchParams({ path, noOverwriteDirNonDir: 'true', copyUIDGID: 'false' });
       await engine
-        .call(call, (_, inner) => put(engine, `/containers/${id}/archive?${query}`, tar, inner))
+        .call(call, (_, inner) =>
+          uploadTar(engine, { method: 'PUT', path: `/containers/${id}/archive?${query}` }, tar, inner),
+        )
         .finally(lock());
     },
   };
@@ -87,33 +88,5 @@ async function stat(docker: Docker, id: string, path: string, abortSignal: Abort
       hint: 'check that each part before the last one is a directory',
       cause: error,
     });
-  }
-}
-
-/** dockerode does not say when it has written a chunk, so each would need new memory. */
-async function put(
-  { address }: Engine,
-  path: string,
-  tar: AsyncIterable<Uint8Array>,
-  signal: AbortSignal,
-): Promise<void> {
-  const to = address.kind === 'socket' ? { socketPath: address.path } : address;
-  // Without keep-alive, an engine that refuses would close before its reason can be read.
-  const headers = { 'content-type': 'application/x-tar', connection: 'keep-alive' };
-  const upload = request({ ...to, method: 'PUT', path, headers, signal, agent: false });
-  upload.on('error', () => undefined);
-  const send = async (): Promise<void> => {
-    for await (const chunk of tar) if (await new Promise((ended) => upload.write(chunk, ended))) return;
-    upload.end();
-  };
-  send().catch((error: unknown) => upload.destroy(error as Error));
-  try {
-    const [answer] = (await once(upload, 'response')) as [IncomingMessage];
-    const { statusCode } = answer;
-    if (statusCode === 200) return;
-    const said = await json(answer).catch(() => undefined);
-    throw Object.assign(new Error(`HTTP status ${statusCode}`), { statusCode, json: said });
-  } finally {
-    upload.destroy();
   }
 }

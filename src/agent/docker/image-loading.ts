@@ -1,8 +1,9 @@
 /** Gives the engine an image without the layers that it has. Each kind of store has its own way to leave them out. */
 import { hash } from 'node:crypto';
-import { Readable } from 'node:stream';
+import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { pack } from 'tar-stream';
+import { freeing } from '../../base/buffers.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { engineDeadlineMs } from '../../base/image-wire.ts';
 import type { ImageContent } from '../../model/image-content.ts';
@@ -12,6 +13,7 @@ import type { Engine } from './engine.ts';
 import { askInfo, hasContainerdStore } from './engine-info.ts';
 import { jsonLines } from './frames.ts';
 import { removeImage } from './image-store.ts';
+import { uploadTar } from './upload-tar.ts';
 
 type Files = Readonly<Record<string, string | Uint8Array>>;
 
@@ -106,35 +108,29 @@ function load(
   files: Files,
   signal: AbortSignal,
 ): Promise<void> {
-  return engine.call(
-    { what: 'load the image', signal, deadlineMs: engineDeadlineMs },
-    async (docker, outer) => {
-      const ended = new AbortController();
-      const abortSignal = AbortSignal.any([outer, ended.signal]);
-      const tar = pack();
-      const body = Readable.from(tar, { objectMode: false });
-      const answer = async (): Promise<void> => {
-        for await (const line of jsonLines(
-          (await docker.loadImage(body, { quiet: true, abortSignal })) as Readable,
-        )) {
-          const {
-            error,
-            errorDetail,
-            stream = '',
-          } = line as { error?: string; errorDetail?: { message?: string }; stream?: string };
-          const failure =
-            errorDetail?.message ?? error ?? (stream.startsWith('Error unpacking') ? stream : undefined);
-          if (failure !== undefined) throw new Error(failure);
-        }
-      };
-      try {
-        await Promise.all([writeArchive(tar, layers, files), answer()]);
-      } finally {
-        ended.abort();
-        tar.destroy();
-      }
-    },
-  );
+  const call = { what: 'load the image', signal, deadlineMs: engineDeadlineMs };
+  return engine.call(call, async (_, inner) => {
+    const tar = pack();
+    const upload = { method: 'POST', path: '/images/load?quiet=true', read: requireLoaded } as const;
+    try {
+      await Promise.all([writeArchive(tar, layers, files), uploadTar(engine, upload, freeing(tar), inner)]);
+    } finally {
+      tar.destroy();
+    }
+  });
+}
+
+async function requireLoaded(answer: Readable): Promise<void> {
+  for await (const line of jsonLines(answer)) {
+    const {
+      error,
+      errorDetail,
+      stream = '',
+    } = line as { error?: string; errorDetail?: { message?: string }; stream?: string };
+    const failure =
+      errorDetail?.message ?? error ?? (stream.startsWith('Error unpacking') ? stream : undefined);
+    if (failure !== undefined) throw new Error(failure);
+  }
 }
 
 /** The manifest comes last, so the engine loads nothing from an archive that ends early. */

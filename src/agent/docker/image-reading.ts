@@ -1,7 +1,9 @@
 /** Reads an image of the engine: all of it, or at first only the layers that are new. */
+import type { IncomingMessage } from 'node:http';
+import { gatheredBody } from '../../base/buffers.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { engineDeadlineMs } from '../../base/image-wire.ts';
-import { bytesOf, type ImageArchive } from '../../model/image-content.ts';
+import { bytesOf, type ImageArchive, pieceBytes } from '../../model/image-content.ts';
 import type { KnownLayers } from './archive-files.ts';
 import type { Engine } from './engine.ts';
 import { lacksParts, readArchive } from './image-archive.ts';
@@ -91,7 +93,8 @@ async function save(
   // The reader gets the error too, but may not have begun.
   stream.on('error', () => undefined);
   try {
-    return await engine.call(call, () => readArchive(stream, `image ${image}`, folder, known));
+    const tar = gatheredBody(stream as IncomingMessage, pieceBytes);
+    return await engine.call(call, () => readArchive(tar, `image ${image}`, folder, known));
   } catch (error) {
     throw found.Descriptor !== undefined && lacksParts(error) ? incomplete(image) : error;
   } finally {

@@ -17,6 +17,7 @@ export interface ImageNames {
 }
 
 export interface LayerData extends Layer {
+  /** The reader owns each chunk, and may free it. */
   read(): AsyncIterable<Uint8Array>;
 }
 

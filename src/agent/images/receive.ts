@@ -1,5 +1,6 @@
 /** Receives the layers of an image that this host lacks, checks their hashes, and gives them to the engine. */
 import { createHash } from 'node:crypto';
+import { free, freeWhole } from '../../base/buffers.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type ImageWire, unpackPiece } from '../../base/image-wire.ts';
 import type { Log } from '../../base/log.ts';
@@ -96,7 +97,11 @@ export class Arrival {
       await wire.send({ kind: 'want', parts });
       for (const piece of piecesOf(parts)) {
         const file = this.#files.get(piece.digest);
-        await file?.write(unpackPiece(await wire.receivePiece(), piece), piece.at);
+        const packed = await wire.receivePiece();
+        const data = unpackPiece(packed, piece);
+        free(packed);
+        await file?.write(data, piece.at);
+        freeWhole(data);
         progress.bytes += piece.bytes;
         if (piece.at + piece.bytes === file?.bytes) progress.layersDone += 1;
         onProgress?.({ ...progress });

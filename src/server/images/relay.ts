@@ -1,4 +1,5 @@
 /** Passes an image from one sender to several cells. Each piece arrives once, and the server holds one at a time. */
+import { free } from '../../base/buffers.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { engineDeadlineMs, type ImageWire, offerOf, pieceDeadlineMs } from '../../base/image-wire.ts';
 import { type ImageContent, type LayerPart, partsFor, piecesOf } from '../../model/image-content.ts';
@@ -45,11 +46,14 @@ export async function relay(
     await sender.send({ kind: 'want', parts }, pieceDeadlineMs);
     for (const { digest, at, bytes } of piecesOf(parts)) {
       const piece = await sender.receivePiece(pieceDeadlineMs);
+      const count = waiting.size;
       await withEach(async (one, wanted) => {
         if (!wanted.some((part) => part.digest === digest && part.from <= at)) return;
         await one.wire.send(piece, pieceDeadlineMs);
         one.bytes += bytes;
       });
+      // A write that has timed out still uses it.
+      if (waiting.size === count) free(piece);
     }
   }
 }

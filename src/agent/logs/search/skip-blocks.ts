@@ -2,6 +2,7 @@
  * Most of a search is decompression, and most blocks lack what it looks for. So other threads decompress blocks ahead,
  * and only a block that has one of the texts is read line by line.
  */
+import { freeWhole } from '../../../base/buffers.ts';
 import type { ReadBlock } from '../log-files.ts';
 
 /** One of Node's four threads stays free for files. */
@@ -22,7 +23,7 @@ export function skipBlocksWithout(hasText: (bytes: Buffer) => boolean): SkipBloc
     const text = block.marks > 0 ? undefined : await block.textAhead?.();
     if (text === undefined) return block;
     const isWanted = hasText(text);
-    free(text);
+    freeWhole(text);
     return isWanted ? block : undefined;
   }
   return async function* (files) {
@@ -37,12 +38,6 @@ export function skipBlocksWithout(hasText: (bytes: Buffer) => boolean): SkipBloc
       yield* end;
     }
   };
-}
-
-/** V8 would let 64 MB of them pile up. Memory that is used again at once also stays in the CPU's cache. */
-function free({ buffer, length }: Buffer): void {
-  // Small buffers share their memory.
-  if (length >= Buffer.poolSize) (buffer as ArrayBuffer).transfer(0);
 }
 
 const noText = (): Buffer => Buffer.alloc(0);
