@@ -5,7 +5,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Metrics } from '../base/core/metrics.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
-import type { Dial } from '../base/socket.ts';
+import type { Dial, DirectSockets } from '../base/socket.ts';
 import type { Allowed } from '../model/container-rights.ts';
 import type { CellId } from '../model/ids.ts';
 import type { Addresses } from '../router/addresses.ts';
@@ -100,6 +100,8 @@ export interface CellOptions {
   readonly volumeFolders?: VolumeFolders | undefined;
   /** Absent: its volumes cannot move, and have no standby copies. */
   readonly copier?: Copier | undefined;
+  /** Absent: the bytes of its copies go through the leader. */
+  readonly directSockets?: DirectSockets | undefined;
   /** Absent: this cell refuses containers with mounts. */
   readonly hostPaths?: HostPaths | undefined;
   /** Absent: the data in a `VOLUME` of an image goes with its container. */

@@ -1,6 +1,7 @@
 /**
- * How a volume travels between two cells. Each talks to the server, which passes on the bytes of the copying programs,
- * and `run`, `end`, `flush` and `flushed`. Lists have one entry for each volume. Each end may send `error` instead.
+ * How a volume travels between two cells. Each talks to the server, which passes on `run`, `flush` and `flushed`. The bytes
+ * of the copying programs and `end` take a direct socket, or else the same way. Lists have one entry for each volume.
+ * Each end may send `error` instead.
  */
 import { z } from 'zod';
 import { type Clock, within } from './clock.ts';
@@ -13,6 +14,7 @@ const silenceMs = 3_600_000;
 const size = z.number().min(0);
 /** Older releases neither send nor pass one on. Then only the fingerprints compare. */
 const proof = z.string().max(100).optional();
+const listening = z.object({ port: z.number().int().min(1).max(65_535), key: z.string().max(128) });
 const each = <T extends z.ZodType>(one: T) => z.array(one).max(1_000);
 
 const messageSchema = z.discriminatedUnion('kind', [
@@ -22,9 +24,14 @@ const messageSchema = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('ready'),
     sets: each(z.object({ origin: z.string().optional(), hasLinks: z.boolean() })),
+    direct: listening.optional(),
   }),
-  /** To the sender: what the receiver has already. */
-  z.object({ kind: z.literal('targets'), sets: each(z.object({ since: size, hasLinks: z.boolean() })) }),
+  /** To the sender: what the receiver has already, and where it listens. */
+  z.object({
+    kind: z.literal('targets'),
+    direct: listening.extend({ address: z.string() }).optional(),
+    sets: each(z.object({ since: size, hasLinks: z.boolean() })),
+  }),
   /** To the sender: copy while the containers run, until the passes stop shrinking. */
   z.object({ kind: z.literal('live') }),
   z.object({ kind: z.literal('pass') }),
@@ -47,7 +54,9 @@ const messageSchema = z.discriminatedUnion('kind', [
     proofs: each(z.string()).optional(),
   }),
   z.object({ kind: z.literal('done') }),
-  z.object({ kind: z.literal('run'), set: z.number().int().min(0) }),
+  z.object({ kind: z.literal('run'), set: z.number().int().min(0), isDirect: z.boolean().optional() }),
+  /** So many more bytes have taken the direct socket. */
+  z.object({ kind: z.literal('went'), bytes: size }),
   z.object({ kind: z.literal('end') }),
   z.object({ kind: z.literal('flush') }),
   z.object({ kind: z.literal('flushed') }),

@@ -41,3 +41,24 @@ export type Dial = (
     readonly tls?: TlsSource | undefined;
   },
 ) => Promise<Socket>;
+
+/** Where a cell waits for the one socket of a copy, and the key of that socket. */
+export interface DirectTarget {
+  readonly address: string;
+  readonly port: number;
+  readonly key: string;
+}
+
+export interface DirectListener extends Omit<DirectTarget, 'address'> {
+  /** Stops listening, and returns the socket if it has come. It has when `dial` has returned. */
+  take(): Socket | undefined;
+  /** Also ends the socket. */
+  close(): void;
+}
+
+/** Sockets between two cells. base/node/direct-sockets.ts implements it. */
+export interface DirectSockets {
+  /** Makes a new key, and takes the first peer that knows it. */
+  listen(address: string): Promise<DirectListener>;
+  dial(target: DirectTarget, signal: AbortSignal): Promise<Socket>;
+}

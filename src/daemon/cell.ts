@@ -31,6 +31,7 @@ import type { Installer } from '../agent/host.ts';
 import type { Runtime } from '../agent/runtime.ts';
 import { networkProber } from '../agent/workloads/prober.ts';
 import { SkepError } from '../base/core/errors.ts';
+import { directSockets } from '../base/node/direct-sockets.ts';
 import { wsDial } from '../base/node/ws-socket.ts';
 import type { Dial } from '../base/socket.ts';
 import { withPort } from '../model/address.ts';
@@ -163,6 +164,7 @@ function mountParts({ config, clock, log }: AgentContext, live: Reloadable) {
     foreign: foreignEngine({ dockerHost: config.dockerHost || undefined, clock, log }),
     imageFiles: imageFiles(dataDir, clock, log),
     copier: rsyncCopier(clock),
+    directSockets: directSockets(),
     hostPaths: hostPaths(() => ({ ...live, dockerHost, own })),
   };
 }

@@ -17,7 +17,7 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
     const owner = await options.hostPaths?.ownerOf(path);
     return owner && ownersWarning(owner, cell.engine.status.remappedTo);
   });
-  const copies = new CellCopies(cell, options.copier, options.imageFiles);
+  const copies = new CellCopies(cell, options);
   return {
     async serve(socket, ask, signal) {
       switch (ask.action) {

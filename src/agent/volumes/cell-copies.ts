@@ -2,35 +2,43 @@
 import type { ReceiveAsk, SendAsk } from '../../api/volumes/copy-asks.ts';
 import { CopyWire } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { Socket } from '../../base/socket.ts';
+import type { Log } from '../../base/log.ts';
+import type { DirectSockets, Socket } from '../../base/socket.ts';
 import type { Copier } from './copier.ts';
 import { receiveVolumes } from './copy-receiver.ts';
 import { type Copying, inAll, sendVolumes } from './copy-sender.ts';
+import { DirectLines } from './direct-line.ts';
 
-type Cell = Omit<Copying, 'copier' | 'imageFiles' | 'wire' | 'signal'>;
+type Cell = Pick<Copying, 'volumes' | 'images' | 'clock' | 'rng'> & { readonly log: Log };
+
+interface Tools extends Pick<Copying, 'imageFiles'> {
+  readonly copier?: Copier | undefined;
+  readonly directSockets?: DirectSockets | undefined;
+}
 
 export class CellCopies {
   readonly #cell: Cell;
-  readonly #copier: Copier | undefined;
-  readonly #imageFiles: Copying['imageFiles'];
+  readonly #tools: Tools;
+  readonly #direct: DirectLines | undefined;
   /** The copy that arrives for each volume. */
   readonly #arriving = new Map<
     string,
     { readonly stop: AbortController; readonly ended: Promise<unknown> }
   >();
 
-  constructor(cell: Cell, copier: Copier | undefined, imageFiles?: Copying['imageFiles']) {
-    this.#imageFiles = imageFiles;
+  constructor(cell: Cell, tools: Tools) {
     this.#cell = cell;
-    this.#copier = copier;
+    this.#tools = tools;
+    this.#direct = tools.directSockets && new DirectLines(tools.directSockets, cell);
   }
 
   async serve(socket: Socket, ask: SendAsk | ReceiveAsk, signal: AbortSignal): Promise<void> {
     const { volumes, images, clock, rng } = this.#cell;
-    const [copier, wire] = [this.#copier, new CopyWire(socket, clock)];
+    const { copier, imageFiles } = this.#tools;
+    const wire = new CopyWire(socket, clock);
     await wire.use(async () => {
       if (copier === undefined) throw new SkepError('InvalidConfig', 'it cannot copy volumes');
-      const copying = { volumes, images, clock, rng, copier, imageFiles: this.#imageFiles, wire, signal };
+      const copying = { volumes, images, clock, rng, copier, imageFiles, direct: this.#direct, wire, signal };
       await (ask.action === 'send' ? sendVolumes(copying, ask) : this.#receive(copying, ask));
     });
   }

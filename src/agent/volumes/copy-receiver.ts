@@ -5,6 +5,7 @@ import type { CopyMessageOf } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Prover } from './copier.ts';
 import { beside, type Copying } from './copy-sender.ts';
+import type { ReceivingLine } from './direct-line.ts';
 
 type Wanted = ReceiveAsk['sets'][number];
 type Target = Wanted & { readonly path: string; readonly prover: Prover };
@@ -12,7 +13,10 @@ type Target = Wanted & { readonly path: string; readonly prover: Prover };
 /** A copy must not fill the disk that other volumes live on. */
 const reserveOf = (totalBytes: number): number => Math.min(2 ** 30, totalBytes / 20);
 
-export async function receiveVolumes(copying: Copying, { sets, images }: ReceiveAsk): Promise<void> {
+export async function receiveVolumes(
+  copying: Copying,
+  { sets, images, listenAt }: ReceiveAsk,
+): Promise<void> {
   const { volumes, copier, wire, signal } = copying;
   const { folders } = volumes;
   await copier.check(signal);
@@ -25,7 +29,21 @@ export async function receiveVolumes(copying: Copying, { sets, images }: Receive
     const prover = await copier.prover(path, `${folders.root}/${set.id}`, ready[place]?.origin === undefined);
     targets.push({ ...set, path, prover });
   }
-  await wire.send({ kind: 'ready', sets: ready });
+  const direct = listenAt === undefined ? undefined : await copying.direct?.listen(listenAt, signal);
+  try {
+    await wire.send({ kind: 'ready', sets: ready, direct: direct && { port: direct.port, key: direct.key } });
+    await obey(copying, targets, direct);
+  } finally {
+    direct?.close();
+  }
+}
+
+async function obey(
+  copying: Copying,
+  targets: readonly Target[],
+  direct: ReceivingLine | undefined,
+): Promise<void> {
+  const { volumes, copier, wire, signal } = copying;
   const next = () => wire.receive('run', 'flush', 'complete');
   let order = await next();
   for (; order.kind !== 'complete'; order = await next()) {
@@ -42,11 +60,12 @@ export async function receiveVolumes(copying: Copying, { sets, images }: Receive
     }
     const { path } = targets[order.set] ?? {};
     if (path === undefined) throw new SkepError('InvalidRequest', `this copy has no set ${order.set}`);
-    await copier.receive(path, wire.line(), signal);
+    const line = direct?.line();
+    await copier.receive(path, order.isDirect === true && line !== undefined ? line : wire.line(), signal);
   }
   for (const [place, target] of targets.entries())
     await compare(copying, target, order.proofs?.[place], order.fingerprints[place]);
-  for (const { id } of targets) await folders.complete(id, { signal });
+  for (const { id } of targets) await volumes.folders.complete(id, { signal });
   await wire.send({ kind: 'done' });
   for (const { prover } of targets) await prover.remember();
 }

@@ -8,12 +8,15 @@ import type { CellContext } from '../cell-context.ts';
 import type { Container } from '../runtime.ts';
 import type { Copier, Prover } from './copier.ts';
 import { isWorthAnotherPass, runsFor, type Survey } from './core/copy-survey.ts';
+import type { DirectLines, SendingLine } from './direct-line.ts';
 import type { ImageFiles } from './image-files.ts';
 
 export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> {
   readonly images: Pick<CellContext['images'], 'ensure'>;
   readonly copier: Copier;
   readonly imageFiles?: Pick<ImageFiles, 'hasMarks'> | undefined;
+  /** Absent: all bytes go through the server. */
+  readonly direct?: DirectLines | undefined;
   readonly wire: CopyWire;
   readonly signal: AbortSignal;
 }
@@ -72,6 +75,7 @@ class Sender {
   readonly #copying: Copying;
   readonly #sources: Source[] = [];
   #isHomeChecked = false;
+  #direct: SendingLine | undefined;
 
   constructor(copying: Copying) {
     this.#copying = copying;
@@ -88,13 +92,19 @@ class Sender {
     const canSnapshot = await Promise.all(ask.volumes.map(({ data }) => volumes.canSnapshot(data)));
     const bySnapshot = ask.maySnapshot && isSmall && canSnapshot.every(Boolean);
     await wire.send({ kind: 'offer', bytes: sizes.map(({ bytes }) => bytes) });
-    const { sets } = await wire.receive('targets');
+    const { sets, direct } = await wire.receive('targets');
     for (const [set, volume] of ask.volumes.entries()) {
       const { since = 0, hasLinks = true } = sets[set] ?? {};
       const path = volumes.folders.pathOf(volume.data);
       const prover = await copier.prover(path, `${volumes.folders.root}/${volume.data}`, since === 0);
       this.#sources.push({ volume, path, set, since, hasLinks, prover });
     }
+    this.#direct = direct && (await this.#copying.direct?.dial(direct, wire, signal));
+    await this.#obey(bySnapshot).finally(() => this.#direct?.close());
+  }
+
+  async #obey(bySnapshot: boolean): Promise<void> {
+    const { wire } = this.#copying;
     let order = await wire.receive('live', 'last');
     for (; order.kind === 'live'; order = await wire.receive('live', 'last')) {
       if (!bySnapshot) await this.#livePasses();
@@ -266,11 +276,12 @@ class Sender {
       const { set, path } = source;
       source.hasLinks ||= survey.hasLinks;
       for (const run of runsFor(survey)) {
-        await wire.send({ kind: 'run', set });
+        const line = this.#direct?.line();
+        await wire.send({ kind: 'run', set, isDirect: line !== undefined });
         await copier.send(
           from[set] ?? path,
           { ...run, isLive, hasLinks: source.hasLinks },
-          wire.line(),
+          line ?? wire.line(),
           signal,
         );
       }

@@ -35,5 +35,7 @@ export const receiveAskSchema = z.object({
     .min(1),
   /** The cell gets these images first, because their containers will start here. */
   images: z.array(z.string().max(imageMaxChars)),
+  /** The cell may wait for the sender at this address of its own. An older cell ignores it. */
+  listenAt: z.string().optional(),
 });
 export type ReceiveAsk = z.infer<typeof receiveAskSchema>;

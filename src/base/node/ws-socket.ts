@@ -266,7 +266,16 @@ function parseTarget(url: string): Target {
 const noMask = (mask: Buffer): void => void mask.fill(0);
 
 /** Opens a WebSocket, as `Dial` in base/socket.ts says. Gives up after 15 s. */
-export const wsDial: Dial = (url, { signal, headers = {}, tls }) =>
+export const wsDial: Dial = async (url, { signal, headers = {}, tls }) =>
+  await dialWith(url, signal, headers, tls && tlsConnection(tls));
+
+/** Like `wsDial`, with Node's own options for TLS. */
+export const dialWith = (
+  url: string,
+  signal: AbortSignal,
+  headers: Readonly<Record<string, string>>,
+  tls: object | undefined,
+): Promise<Socket> =>
   new Promise((resolve, reject) => {
     signal.throwIfAborted();
     const target = parseTarget(url);
@@ -276,7 +285,7 @@ export const wsDial: Dial = (url, { signal, headers = {}, tls }) =>
       perMessageDeflate: false,
       handshakeTimeout: handshakeDeadlineMs,
       headers,
-      ...(tls === undefined ? {} : { ...tlsConnection(tls), generateMask: noMask }),
+      ...(tls === undefined ? {} : { ...tls, generateMask: noMask }),
       ...(socketPath === undefined
         ? {}
         : { createConnection: () => connect(socketPath), generateMask: noMask }),

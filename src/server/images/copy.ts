@@ -1,4 +1,4 @@
-/** Gives a cell an image from another cell. Cells only dial out, so it passes through this server. */
+/** Gives a cell an image from another cell. It passes through this server. */
 
 import { type CopyQuery, doubtAbout, type Holder } from '../../api/images/image-copies.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';

@@ -1,4 +1,4 @@
-/** Copies the volumes of a job from their home to another cell. Cells only dial out, so the bytes pass through this server. */
+/** Copies the volumes of a job from their home to another cell. The bytes pass through this server unless the cells reach each other. */
 
 import type { ReceiveAsk, SendAsk } from '../../api/volumes/copy-asks.ts';
 import { free } from '../../base/buffers.ts';
@@ -75,6 +75,7 @@ export class Transfer {
   /** Resolves when the receiver is done, and rejects when it fails. */
   #received: Promise<void> = Promise.resolve();
   #text = '';
+  #way = '';
   #passes = 0;
   #bytes = 0;
 
@@ -97,7 +98,8 @@ export class Transfer {
       const seed = volume.sets.filter(({ cellId }) => cellId === to).sort((a, b) => b.at - a.at)[0]?.id;
       return { id, volumeId, domain, name, epoch, bytes: bytes[place] ?? 0, spares, seed };
     });
-    await this.#ask(to, { action: 'receive', sets, images: [...images] });
+    const address = this.#job.context.replica.state.cells.get(to)?.value.address;
+    await this.#ask(to, { action: 'receive', sets, images: [...images], listenAt: address });
     const ready = await this.#with(to, (wire) => wire.receive('ready'));
     await this.#changeSpares((spares, id) =>
       spares.filter((spare) => spare.cellId !== to || spare.id === id),
@@ -110,7 +112,8 @@ export class Transfer {
       const { baseline } = [...volume.sets, ...(volume.spares ?? [])].find(({ id }) => id === origin) ?? {};
       return { since: mayGoOn && baseline?.data === volume.data ? baseline.at : 0, hasLinks };
     });
-    await this.#with(from, (wire) => wire.send({ kind: 'targets', sets: targets }));
+    const direct = ready.direct && address ? { ...ready.direct, address } : undefined;
+    await this.#with(from, (wire) => wire.send({ kind: 'targets', sets: targets, direct }));
     this.#received = this.#relayBack();
     this.#received.catch(() => undefined);
   }
@@ -208,12 +211,16 @@ export class Transfer {
       await this.#with(from, (wire) => wire.send(order));
       for (;;) {
         const message = await this.#with(from, (wire) => wire.next());
-        if (message instanceof Uint8Array) this.#bytes += message.length;
+        if (message instanceof Uint8Array) {
+          this.#bytes += message.length;
+          this.#way = ', through the leader';
+          await this.#toReceiver(message);
+          free(message);
+        } else if (message.kind === 'went') this.#bytes += message.bytes;
         else if (message.kind === 'pass') this.#text = `copying while it is in use, pass ${++this.#passes}`;
-        else if (!['run', 'end', 'flush'].includes(message.kind)) return oneOf(message, answers);
-        if (message instanceof Uint8Array || message.kind !== 'pass') await this.#toReceiver(message);
-        if (message instanceof Uint8Array) free(message);
-        this.#job.progress(this.#text, this.#bytes);
+        else if (['run', 'end', 'flush'].includes(message.kind)) await this.#toReceiver(message);
+        else return oneOf(message, answers);
+        this.#job.progress(this.#text + this.#way, this.#bytes);
       }
     };
     const early = async (): Promise<never> => {

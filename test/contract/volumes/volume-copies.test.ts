@@ -1,4 +1,4 @@
-/** Copies from the disk of one cell to that of another, through the server's relay and the real rsync. */
+/** Copies from the disk of one cell to that of another, with the real rsync. */
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,9 +10,12 @@ import { CellCopies } from '../../../src/agent/volumes/cell-copies.ts';
 import { CellVolumes } from '../../../src/agent/volumes/cell-volumes.ts';
 import type { ReceiveAsk, SendAsk } from '../../../src/api/volumes/copy-asks.ts';
 import { refreshed, standbyCopyOf } from '../../../src/api/volumes/standby.ts';
+import { untilAborted } from '../../../src/base/clock.ts';
 import { silentLog as log } from '../../../src/base/log.ts';
+import { directSockets } from '../../../src/base/node/direct-sockets.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
+import type { Socket } from '../../../src/base/socket.ts';
 import { wordsOf } from '../../../src/model/capabilities.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import type { Volume } from '../../../src/model/volume.ts';
@@ -50,7 +53,9 @@ function cellOn(disk: string) {
   const owner = () => ({}) as never;
   const volumes = new CellVolumes({ volumeFolders: folders, runtime, clock, log, signal, owner });
   const images = { ensure: async () => undefined };
-  return { folders, copier, copies: new CellCopies({ volumes, images, clock, rng }, copier) };
+  const sockets = directSockets(0);
+  const copies = new CellCopies({ volumes, images, clock, log, rng }, { copier, directSockets: sockets });
+  return { folders, copier, sockets, copies };
 }
 
 async function twoCells(disk = tmpdir()) {
@@ -61,6 +66,7 @@ async function twoCells(disk = tmpdir()) {
   await cells.a.folders.complete(volume.data, { signal });
   const home = () => cells.a.folders.pathOf(volume.data);
   const knows = { a: wordsOf('cells'), b: wordsOf('cells') };
+  const progress = vi.fn<(text: string, bytes?: number) => void>();
 
   /** @param between runs before the last pass */
   async function copy({
@@ -70,15 +76,17 @@ async function twoCells(disk = tmpdir()) {
     const served: Promise<void>[] = [];
     const openStream = async (cellId: 'a' | 'b', { ask }: { ask: SendAsk | ReceiveAsk }) => {
       const { left, right } = socketPair();
-      served.push(cells[cellId].copies.serve(right, ask, signal).finally(() => right.close()));
+      const ended = new AbortController();
+      void right.closed.then(() => ended.abort(new Error('the stream has ended')));
+      served.push(cells[cellId].copies.serve(right, ask, ended.signal).finally(() => right.close()));
       return left;
     };
     const state = buildState({
-      cells: (['a', 'b'] as const).map((id) => volumeCell(id, { knows: knows[id] })),
+      cells: (['a', 'b'] as const).map((id) => volumeCell(id, { knows: knows[id], address: '127.0.0.1' })),
     });
     const context = { rng, clock, dispatcher: { openStream }, replica: { state } };
     const save = async (change: (one: Volume) => Volume) => void (volume = change(volume));
-    const job = { context, signal, volumes: [volume], save, progress: () => undefined };
+    const job = { context, signal, volumes: [volume], save, progress };
     const route = { from: 'a' as CellId, to: 'b' as CellId, maySnapshot: !isMove, images: [] };
     const failure = await withTransfer(job as never, route, async (transfer) => {
       await transfer.live();
@@ -94,7 +102,7 @@ async function twoCells(disk = tmpdir()) {
     expect(shell(listing, copied())).toBe(shell(listing, home()));
   }
   const copied = () => cells.b.folders.pathOf(standbyCopyOf(volume)?.id ?? '');
-  return { ...cells, knows, copy, home, copied, data: volume.data, volumeId: volume.id };
+  return { ...cells, knows, progress, copy, home, copied, data: volume.data, volumeId: volume.id };
 }
 
 describe.each([
@@ -194,4 +202,73 @@ test('a Docker volume on another disk is copied without a snapshot', async () =>
   );
   shell(twoReleases, path);
   await copy();
+});
+
+describe('the bytes', () => {
+  const bytes = 2 ** 21;
+  async function filled() {
+    const cells = await twoCells();
+    shell(`head -c ${bytes} /dev/urandom >rows`, cells.home());
+    /** Makes a copy, and returns whether its bytes went through the server. */
+    const isRelayed = async (options?: Parameters<typeof cells.copy>[0]): Promise<boolean> => {
+      cells.progress.mockClear();
+      await cells.copy(options);
+      const [text = '', count] = cells.progress.mock.lastCall ?? [];
+      expect(count).toBeGreaterThan(bytes);
+      return text.endsWith('through the leader');
+    };
+    return { ...cells, isRelayed };
+  }
+  type Cells = Awaited<ReturnType<typeof filled>>;
+
+  /** @param use gets the socket of each copy */
+  function afterDial({ a: { sockets } }: Cells, use: (socket: Socket) => void): void {
+    const { dial } = directSockets(0);
+    vi.spyOn(sockets, 'dial').mockImplementation(async (...args) => {
+      const socket = await dial(...args);
+      use(socket);
+      return socket;
+    });
+  }
+
+  test('go straight to the other cell, and are counted', async () => {
+    expect(await (await filled()).isRelayed()).toBe(false);
+  });
+
+  test.each<[string, (cells: Cells) => unknown]>([
+    [
+      'a firewall drops the connection',
+      ({ a }) => vi.spyOn(a.sockets, 'dial').mockImplementation((_, inTime) => untilAborted(inTime)),
+    ],
+    ['the port is closed', ({ a }) => vi.spyOn(a.sockets, 'dial').mockRejectedValue(new Error('refused'))],
+    [
+      'the receiver cannot listen',
+      ({ b }) => vi.spyOn(b.sockets, 'listen').mockRejectedValue(new Error('not here')),
+    ],
+    ['the socket ends before a run', (cells) => afterDial(cells, (socket) => socket.close())],
+  ])('go through the server when %s', async (_, hinder) => {
+    const cells = await filled();
+    hinder(cells);
+    expect(await cells.isRelayed()).toBe(true);
+  });
+
+  test('go through the server after a path has broken a copy', async () => {
+    const cells = await filled();
+    afterDial(cells, (socket) => {
+      const send = socket.send.bind(socket);
+      socket.send = (data) => (data.length > 100_000 ? Promise.resolve(socket.close()) : send(data));
+    });
+    await expect(cells.copy()).rejects.toMatchObject({
+      message: 'cell a: its connection to the other cell was lost',
+      hint: 'try again: the next copy goes through the leader',
+    });
+    expect(await cells.isRelayed()).toBe(true);
+  });
+
+  test('of a receiver that fails break no path, and the error is its own', async () => {
+    const cells = await filled();
+    vi.spyOn(cells.b.copier, 'receive').mockRejectedValueOnce(new Error('its disk is gone'));
+    await expect(cells.copy()).rejects.toMatchObject({ cellId: 'b' });
+    expect(await cells.isRelayed()).toBe(false);
+  });
 });

@@ -60,8 +60,15 @@ test.skipIf(because(reason))(
     expect(moved.stderr).toContain('skep volume rm data@1 wal@1');
     await goesOn('h2', await rowsOn('h1', first.data));
 
+    const notDirect = (host: string) =>
+      net.rig.must(host, 'grep volume.not_direct /var/log/agent.log || true');
+    expect(await notDirect('h1')).toBe('');
+
+    await net.rig.must('h3', 'iptables -I INPUT -p tcp --dport 7404 -j DROP');
     // The second and third refresh begin with an older copy.
     await skep('volume standby data --cell h3 --pause-limit 2m --now');
+    expect(await notDirect('h2')).toContain('port 7404 did not answer');
+    await net.rig.must('h3', 'iptables -D INPUT -p tcp --dport 7404 -j DROP');
     await skep('volume standby data --now');
     const before = await rowsOn('h2', (await volume()).data);
     await skep('volume standby data --now');
