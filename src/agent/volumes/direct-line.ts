@@ -62,7 +62,8 @@ export class DirectLines {
   async dial(target: DirectTarget, server: CopyWire, signal: AbortSignal): Promise<SendingLine | undefined> {
     const { address } = target;
     const clock = this.#clock;
-    if (clock.monotonic() - (this.#brokeAt.get(address) ?? -Infinity) < avoidMs) return undefined;
+    if (clock.monotonic() - (this.#brokeAt.get(address) ?? -Infinity) < avoidMs)
+      return this.#note(address, 'the connection broke a copy less than an hour ago');
     const late = () => new Error(`port ${target.port} did not answer within ${dialDeadlineMs / 1_000} s`);
     const socket = await withDeadline(clock, dialDeadlineMs, signal, late, (inTime) =>
       this.#sockets.dial(target, inTime),
@@ -109,7 +110,9 @@ export class DirectLines {
   }
 
   #note(address: string, error: unknown): undefined {
-    this.#log.info('volume.not_direct', { address, reason: messageOf(error) });
+    // The error of a socket is worded for somebody who dials a server. Its cause is plain.
+    const reason = messageOf((error instanceof SkepError && error.cause) || error);
+    this.#log.info('volume.not_direct', { address, reason });
   }
 }
 
