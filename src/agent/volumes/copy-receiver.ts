@@ -126,7 +126,7 @@ async function prepare(copying: Copying, sets: readonly Wanted[]): Promise<CopyM
   }
   const { freeBytes, totalBytes } = await folders.disk();
   if (needed > 0 && needed + reserveOf(totalBytes) > freeBytes) {
-    const message = `it has ${sizeText(freeBytes)} free, but the copy needs ${sizeText(needed)} and leaves ${sizeText(reserveOf(totalBytes))} free`;
+    const message = `it has ${sizeText(freeBytes)} free, but the copy needs ${sizeText(needed)}, and ${sizeText(reserveOf(totalBytes))} must stay free`;
     throw new SkepError('InsufficientResources', message, {
       hint: 'make room there, or choose another cell',
     });

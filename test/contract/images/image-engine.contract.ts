@@ -17,7 +17,7 @@ export async function sampleImage(...below: Buffer[]) {
   const data = layers.map((layer) => ({
     digest: digestOf(layer),
     bytes: layer.length,
-    read: () => Readable.from(layer),
+    read: () => Readable.from(Buffer.from(layer)),
   }));
   return { top, content, data, names: { copyOf: `${tag}@${id}`, tag } };
 }
