@@ -172,7 +172,7 @@ export async function listImages(engine: Engine, signal: AbortSignal): Promise<r
   const used = new Set(containers.map(({ ImageID }) => idOf(ImageID)));
   return images.map(({ Id, RepoTags, RepoDigests, Size = 0 }) => ({
     id: idOf(Id),
-    names: [...(RepoTags ?? []), ...(RepoDigests ?? [])]
+    names: [...new Set([...(RepoTags ?? []), ...(RepoDigests ?? [])])]
       .filter((name) => !name.startsWith('<none>'))
       .map(originalName),
     isUsed: used.has(idOf(Id)),

@@ -1,8 +1,9 @@
 /** Layers that are on their way to this host: one file for each, named by its hash. */
 import { constants, mkdir, open, readdir, rm, stat, statfs } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
-import { formatMb } from '../../base/core/text.ts';
+import { errnoOf } from '../../base/core/errno.ts';
+import { formatBytes } from '../../base/core/text.ts';
 import type { Layer } from '../../model/image-content.ts';
 import { StartError } from '../core/start-error.ts';
 import type { LayerSpool, SpooledLayer } from '../images/ports.ts';
@@ -10,6 +11,8 @@ import type { LayerSpool, SpooledLayer } from '../images/ports.ts';
 const mebibyte = 1_048_576;
 /** The store of a server is on the same disk, and grows by 64 MiB at a time. */
 const reserveBytes = 128 * mebibyte;
+
+const diskFull = (said: string) => new StartError('InsufficientResources', said, { code: 'disk-full', said });
 
 export function layerSpool(folder: string, clock: Pick<Clock, 'now'>): LayerSpool {
   return {
@@ -19,10 +22,11 @@ export function layerSpool(folder: string, clock: Pick<Clock, 'now'>): LayerSpoo
     },
     async needRoom(bytes) {
       const { bavail, bsize } = await statfs(folder);
-      const [free, needed] = [bavail * bsize, bytes + reserveBytes];
-      if (free >= needed) return;
-      const said = `the image needs ${formatMb(needed / mebibyte)} in ${folder}, and ${formatMb(free / mebibyte)} are free`;
-      throw new StartError('InsufficientResources', said, { code: 'disk-full', said });
+      if (bavail * bsize >= bytes + reserveBytes) return;
+      const [free, needed, reserve] = [bavail * bsize, bytes, reserveBytes].map(formatBytes);
+      throw diskFull(
+        `${folder} has ${free} free, but the image needs ${needed}, and ${reserve} must stay free`,
+      );
     },
     async sweep(ageMs) {
       const names = await readdir(folder).catch(() => []);
@@ -43,7 +47,13 @@ async function openLayer(path: string, { digest, bytes }: Layer): Promise<Spoole
     digest,
     bytes,
     size: async () => (await file.stat()).size,
-    write: async (data, at) => void (await file.write(data, 0, data.length, at)),
+    async write(data, at) {
+      await file.write(data, 0, data.length, at).catch((error: unknown) => {
+        throw errnoOf(error) === 'ENOSPC'
+          ? diskFull(`the disk of ${dirname(path)} is full; make room there`)
+          : error;
+      });
+    },
     async *read() {
       for (let at = 0; at < bytes; at += mebibyte) {
         const data = Buffer.alloc(Math.min(mebibyte, bytes - at));

@@ -18,7 +18,7 @@ import type { Runtime } from '../runtime.ts';
 import { pullBegun } from './core/pull-progress.ts';
 import type { ImageEngine, LayerSpool } from './ports.ts';
 import { PulledImages } from './pulled-images.ts';
-import { Arrival } from './receive.ts';
+import { Arrival, isInterruption } from './receive.ts';
 
 export interface ExchangeOptions {
   readonly cellId: string;
@@ -184,9 +184,11 @@ export class ImageExchange {
       const arrival = new Arrival({ engine, spool, log, wire, content, names, onProgress });
       try {
         id = await pulled.withRoom(() => arrival.receive(), wire.signal);
-      } finally {
-        await arrival.close(id === undefined && wire.signal.aborted);
+      } catch (error) {
+        await arrival.close(wire.signal.aborted || isInterruption(error));
+        throw error;
       }
+      await arrival.close(false);
     }
     pulled.remember(id, names.copyOf, { wasHere });
     log.info('image.received', { image, id });

@@ -30,6 +30,10 @@ export interface ArrivalOptions {
 
 class DamagedLayer extends SkepError {}
 
+/** The engine or the server has gone away. A later try can use what has arrived. */
+export const isInterruption = (error: unknown): boolean =>
+  error instanceof SkepError && error.code === 'Unavailable' && !(error instanceof DamagedLayer);
+
 export class Arrival {
   readonly #options: ArrivalOptions;
   readonly #files = new Map<string, SpooledLayer>();
@@ -46,7 +50,10 @@ export class Arrival {
       return await this.#fetchAndLoad(content.layers.slice(base?.layers));
     } catch (error) {
       const isFinal =
-        wire.signal.aborted || error instanceof DamagedLayer || causeOf(error).code === 'disk-full';
+        wire.signal.aborted ||
+        isInterruption(error) ||
+        error instanceof DamagedLayer ||
+        causeOf(error).code === 'disk-full';
       if (base === undefined || isFinal) throw error;
     }
     // Docker's containerd store wants the layers that it has only in compressed form. What this host cannot supply is asked for.

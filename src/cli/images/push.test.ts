@@ -1,7 +1,7 @@
 /** From a file through a server to cells. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { constants, gzipSync, zstdCompressSync } from 'node:zlib';
 import { expect, test, vi } from 'vitest';
@@ -93,6 +93,30 @@ test('an interrupted push resumes within the layer, and the other cell does not 
   expect(a.engine.find('web:1')).toBeUndefined();
   expect(await load(first)).toEqual({ code: 0, said: expect.stringMatching(/a got \d+K of 2M/) });
   expect(a.engine.find('web:1')?.layers.map(digestOf)).toEqual(one.layers.map(digestOf));
+});
+
+test('a cell keeps what has arrived when its engine goes away, and asks for no more', async () => {
+  const { a, load } = await imageWorld();
+  await load(first);
+  const away = vi
+    .spyOn(a.engine, 'load')
+    .mockRejectedValue(new SkepError('Unavailable', 'no engine answers'));
+  expect(await load(second)).toEqual({
+    code: 1,
+    said: expect.stringContaining('a failed: no engine answers'),
+  });
+  expect(away).toHaveBeenCalledOnce();
+  away.mockRestore();
+  expect(await load(second)).toEqual({ code: 0, said: expect.stringContaining('a had all layers') });
+});
+
+test('a disk that fills during a push is named', async () => {
+  const { a, load } = await imageWorld();
+  // After the cell has swept its directory.
+  vi.spyOn(a.engine, 'baseOf').mockImplementation(
+    async () => void symlinkSync('/dev/full', join(a.folder, spooled)),
+  );
+  expect((await load(first)).said).toContain(`a failed: the disk of ${a.folder} is full; make room there`);
 });
 
 test('a push begins again when the server has stopped waiting for a slow engine', async () => {
