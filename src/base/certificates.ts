@@ -25,11 +25,16 @@ export interface Validity {
   readonly notAfter: number;
 }
 
+const earlyMs = 5 * 60_000;
+
 /** When a new certificate is valid. It begins a little before it was made, because the clocks of hosts differ. */
 export const validityFrom = (now: number, lifeMs: number): Validity => ({
-  notBefore: now - 5 * 60_000,
+  notBefore: now - earlyMs,
   notAfter: now + lifeMs,
 });
+
+/** The latest time at which a certificate with this beginning was made. It holds whole seconds. */
+export const madeBy = (notBefore: number): number => notBefore + earlyMs + 999;
 
 export interface Issued {
   /** The leaf alone, PEM. */

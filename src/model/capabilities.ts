@@ -253,6 +253,8 @@ export const capabilities = {
     format: 1,
     fields: { actual: ['crashCause.sidecar'], task: ['crashCause.sidecar'] },
   },
+  // An older server lets the other certificates in, as it did before.
+  restoredUsers: { what: 'the users of a restored store', format: 1, fields: { restored: ['userSerials'] } },
   // The cell reports them again.
   endedSidecars: { what: 'sidecars that have ended', format: 1, fields: { actual: ['endedSidecars'] } },
   stepCrashes: {

@@ -18,6 +18,8 @@ export const restoredSchema = z.object({
   revision: z.number(),
   /** Until then, unknown containers keep running. */
   keepUntil: z.number(),
+  /** The certificates of users that the restored state knows. Absent: an earlier release has restored it. */
+  userSerials: z.array(z.string()).optional(),
 });
 export type Restored = Readonly<z.infer<typeof restoredSchema>>;
 

@@ -68,7 +68,7 @@ export async function restoreRecords(options: RestoreOptions): Promise<RestoredR
   await flush();
   const own = [
     ...old.heritage(server, restored.at),
-    { key: restoredKey, value: encode('restored', restored) },
+    { key: restoredKey, value: encode('restored', { ...restored, userSerials: old.userSerials }) },
   ];
   await commitAll(bbs, own, signal);
   await proveCount(bbs.pages, written + own.length, signal);

@@ -68,6 +68,7 @@ export async function printRestoration(cli: Cli, config: AgentConfig, done: Rest
   if (movedTo !== undefined) cli.print(`The old store is now in ${movedTo}`);
   const until = new Date(restored.keepUntil).toISOString();
   cli.print(`Containers that started after the backup run on until ${until}. To see them: skep events`);
+  cli.print('Users who were added after the backup are locked out. Add them again: skep user add');
   for (const line of rejoinLines({ config, others })) cli.print(line);
 }
 

@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Caller } from '../../api/access.ts';
 import { ticketHeader } from '../../api/paths.ts';
+import { madeBy } from '../../base/certificates.ts';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Revocation, standingOf } from '../../model/auth.ts';
@@ -105,6 +106,10 @@ function tlsCaller(options: IdentifyOptions, socket: TLSSocket, address: string)
     );
   }
   const { name, application } = identity;
+  if (isLostInRestore(options.replica.state, identity.roles, certificate)) {
+    const why = `the certificate of ${name} is newer than the backup from which the cluster was restored`;
+    return nobody(address, `${why}. An admin must add the user again`);
+  }
   const revocation = options.replica.state.revoked.get(certificate.serialNumber)?.value;
   const roles = identity.roles.filter((role) => revocation === undefined || role !== 'server');
   const actor = `${name} (${roles.join('+')}${application === undefined ? '' : ` of ${application}`}, certificate) from ${address}`;
@@ -119,6 +124,14 @@ function tlsCaller(options: IdentifyOptions, socket: TLSSocket, address: string)
     actor,
     lost,
   };
+}
+
+/** The restored store has no record of such a certificate, so nobody could list or revoke it. Hosts must return. */
+function isLostInRestore({ restored }: ClusterState, roles: readonly Role[], certificate: X509Certificate) {
+  const { at, userSerials } = restored?.value ?? {};
+  if (at === undefined || userSerials === undefined || roles.includes('cell') || roles.includes('server'))
+    return false;
+  return madeBy(certificate.validFromDate.getTime()) < at && !userSerials.includes(certificate.serialNumber);
 }
 
 /** The server certificate of a removed server is still valid for a cell. */

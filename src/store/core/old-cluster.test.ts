@@ -4,7 +4,7 @@ import { buildActual, buildCell, buildTask, clusterRecords } from '../../../test
 import { quorumSchema, serversRejoinMs } from '../../model/quorum.ts';
 import { rosterSchema } from '../../model/roster.ts';
 import { decode, type Noun } from './codec.ts';
-import { type Key, parseKey, root } from './keys.ts';
+import { certificatePrefix, type Key, parseKey, root } from './keys.ts';
 import { OldCluster } from './old-cluster.ts';
 
 function heritage(records: Parameters<typeof clusterRecords>[0]): Map<string, Noun> {
@@ -64,4 +64,13 @@ test('of each cell is noted which containers the old state knows', () => {
   const of = heritage({ actual, tasks, cells: ['a', 'idle'] });
   expect(of.get('stray/cell/a')).toMatchObject({ epoch: 9, known: ['i0', 'i1', 't1'] });
   expect(of.get('stray/cell/idle')).toMatchObject({ epoch: 9, known: [] });
+});
+
+test('the certificates of users are noted, and not those of hosts or those that cannot be read', () => {
+  const old = new OldCluster();
+  const record = { v: 1, name: 'a', notAfter: 2, issuedAt: 1, issuedBy: 'root', keyHash: '' };
+  for (const [serial, roles] of Object.entries({ A1: ['admin'], B2: [], C3: ['server', 'cell'] }))
+    old.see(`${certificatePrefix}${serial}`, JSON.stringify({ ...record, serial, roles }));
+  old.see(`${certificatePrefix}D4`, '{');
+  expect(old.userSerials).toEqual(['A1', 'B2']);
 });

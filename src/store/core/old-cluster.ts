@@ -3,6 +3,7 @@
  * place. Who lived then may not live now, so nobody counts as present: the brain waits for the cells, and the quorum
  * for the servers.
  */
+import { certificateSchema } from '../../model/auth.ts';
 import { defaultZone } from '../../model/cell.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import { quorumAwaiting } from '../../model/quorum.ts';
@@ -10,7 +11,7 @@ import type { Strays } from '../../model/restored.ts';
 import type { Roster, RosterMember } from '../../model/roster.ts';
 import { claimant } from './claims.ts';
 import { decode, encode } from './codec.ts';
-import { parseKey, quorumKey, rosterKey, straysKey } from './keys.ts';
+import { certificatePrefix, parseKey, quorumKey, rosterKey, straysKey } from './keys.ts';
 import type { Put } from './records.ts';
 
 export class OldCluster {
@@ -18,6 +19,7 @@ export class OldCluster {
   readonly #servers: string[] = [];
   /** Instance guids and task attempts, by cell. */
   readonly #known = new Map<CellId, string[]>();
+  readonly #userSerials: string[] = [];
   #roster: Roster | undefined;
 
   /** The servers of the old cluster. */
@@ -25,8 +27,14 @@ export class OldCluster {
     return this.#servers;
   }
 
+  /** The serial numbers of the certificates of its users. */
+  get userSerials(): string[] {
+    return [...this.#userSerials];
+  }
+
   /** Notes one record. Records that cannot be read are skipped. */
   see(text: string, value: string): void {
+    if (text.startsWith(certificatePrefix)) this.#seeCertificate(value);
     const key = parseKey(text);
     switch (key?.kind) {
       case 'actual': {
@@ -69,6 +77,15 @@ export class OldCluster {
         return { key: straysKey(cellId), value: encode('strays', strays) };
       }),
     ];
+  }
+
+  #seeCertificate(value: string): void {
+    try {
+      const { serial, roles } = certificateSchema.parse(JSON.parse(value));
+      if (!roles.includes('cell') && !roles.includes('server')) this.#userSerials.push(serial);
+    } catch {
+      // Nobody can revoke it, so it does not count.
+    }
   }
 
   #know(cellId: CellId | undefined, unique: string | undefined): void {

@@ -1,0 +1,37 @@
+/** Who may speak to a store that was restored from a backup. */
+import { expect, onTestFinished, test } from 'vitest';
+import { type Holder, startTlsServer } from '../../../test/kit/tls-server.ts';
+import { encode } from '../../store/core/codec.ts';
+import { restoredKey } from '../../store/core/keys.ts';
+
+const limits = () => ({ signal: AbortSignal.timeout(10_000) });
+
+async function restoredServer(keepsSerials: boolean) {
+  const server = await startTlsServer();
+  onTestFinished(() => server.close());
+  const known = await server.holder('ann', ['admin']);
+  const unknown = await server.holder('bob', ['admin']);
+  const cell = await server.holder('host-b', ['cell']);
+  await server.clock.advance(3_000);
+  const at = server.clock.now();
+  const restored = { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: at } as const;
+  const value = encode('restored', keepsSerials ? { ...restored, userSerials: [known.serial] } : restored);
+  await server.bbs.commit([{ compare: [], puts: [{ key: restoredKey, value }] }], limits());
+  await expect.poll(() => server.replica.state.restored).toBeDefined();
+  const later = await server.holder('bob', ['admin']);
+  const nameOf = async (holder: Holder) => (await server.client(holder).call('whoAmI', {}, limits())).name;
+  return { nameOf, known, unknown, cell, later };
+}
+
+test('a certificate of a user that the backup does not know is refused, because nobody could revoke it', async () => {
+  const { nameOf, known, unknown, cell, later } = await restoredServer(true);
+  await expect(nameOf(unknown)).rejects.toThrow('the certificate of bob is newer than the backup');
+  expect(await Promise.all([known, later].map(nameOf))).toEqual(['ann', 'bob']);
+  // A host that joined after the backup is still known by its name.
+  await expect(nameOf(cell)).rejects.toThrow('host-b (cell) may not');
+});
+
+test('a restore by an earlier release locks nobody out', async () => {
+  const { nameOf, unknown } = await restoredServer(false);
+  expect(await nameOf(unknown)).toBe('bob');
+});
