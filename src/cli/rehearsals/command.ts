@@ -13,7 +13,7 @@ import { printReport, watch } from './rehearse.ts';
 
 const manual = `
 'skep up --rehearse' and 'skep volume backup VOLUME --drill' begin one. The name of an
-application stands for its newest rehearsal.
+application stands for its newest rehearsal. 'rm' takes the newest that still has a copy.
 
 Examples:
   $ skep rehearsal ls
@@ -47,15 +47,23 @@ export function rehearsalCommand(host: Host): Command {
   return command;
 }
 
-async function find({ client, signal }: Cli, name: string): Promise<Rehearsal> {
-  const { rows } = await client.call('listRehearsals', { query: {} }, { signal });
+const everyOne = async ({ client, signal }: Cli): Promise<readonly Rehearsal[]> =>
+  (await client.call('listRehearsals', { query: {} }, { signal })).rows;
+
+const hasCopy = ({ phase }: Rehearsal): boolean => phase !== 'over';
+
+/** @param rows the newest first */
+export const toRemove = (rows: readonly Rehearsal[], name: string): Rehearsal =>
+  find([...rows.filter(hasCopy), ...rows], name);
+
+function find(rows: readonly Rehearsal[], name: string): Rehearsal {
   const found = rows.find((one) => one.name === name) ?? rows.find(({ application }) => application === name);
   if (found !== undefined) return found;
   throw new SkepError('ResourceNotFound', `there is no rehearsal "${name}"`, { hint: 'skep rehearsal ls' });
 }
 
 async function showOne(cli: Cli, name: string): Promise<undefined> {
-  await printReport(cli, await find(cli, name));
+  await printReport(cli, find(await everyOne(cli), name));
   return undefined;
 }
 
@@ -80,12 +88,15 @@ async function list(cli: Cli, domain: string | undefined): Promise<undefined> {
 }
 
 async function remove(cli: Cli, typed: string): Promise<undefined> {
-  const { name: id, application: name, phase } = await find(cli, typed);
+  const rows = await everyOne(cli);
+  const { name: id, application: name, phase } = toRemove(rows, typed);
   if (phase !== 'over') await confirm(cli, escapeText(`End ${id}, and delete its copy of the data?`));
   const ending = await cli.client.call('endRehearsal', { params: { name, id } }, { signal: cli.signal });
   const ended = await watch(cli, ending);
   if (isData(cli)) await printData(cli, ended);
   for (const note of ended.notes.slice(ending.notes.length)) cli.warn(escapeText(`Warning: ${note}.`));
-  cli.note(`The copy ${id} is removed.`);
+  cli.note(`The copy ${id} ${phase === 'over' ? 'was removed before' : 'is removed'}.`);
+  const left = rows.filter((one) => hasCopy(one) && one.application === typed && one.name !== id);
+  for (const one of left) cli.note(`${name} has another copy: skep rehearsal rm ${one.name}`);
   return undefined;
 }
