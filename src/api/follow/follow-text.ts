@@ -29,12 +29,16 @@ export function pauseText({ cause, by }: { readonly cause: PauseCause; readonly 
   }[cause];
 }
 
+/** The rehearsal of the commit cannot begin yet. */
+export const awaitsRehearsal = (head: Standing['head']): boolean =>
+  head?.state === 'rehearsing' && head.rehearsal === undefined;
+
 export function headNews({ name, head }: Pick<Standing, 'name' | 'head'>): FollowNews {
   if (head === undefined) return { word: 'new', text: 'Skep has not read a commit yet' };
   const { state, text } = head;
   const words = {
     waiting: 'waits for you',
-    rehearsing: 'is being rehearsed',
+    rehearsing: awaitsRehearsal(head) ? 'waits for its rehearsal' : 'is being rehearsed',
     applying: 'is being applied',
     applied: 'is in force',
     refused: 'is refused',
@@ -42,6 +46,7 @@ export function headNews({ name, head }: Pick<Standing, 'name' | 'head'>): Follo
   }[state];
   const sentence = `commit ${shortCommit(head.commit)} ${words}${text ? `: ${text}` : ''}`;
   if (state === 'waiting') return { word: state, text: sentence, hint: `skep app approve ${name}` };
+  if (awaitsRehearsal(head)) return { word: state, text: sentence, hint: 'skep rehearsal ls' };
   if (state !== 'refused' && state !== 'failed') return { word: state, text: sentence };
   return {
     word: state,

@@ -282,7 +282,8 @@ const kinds = {
   'follow.failing': {
     subject: 'application',
     warning: 'repositories cannot be followed',
-    means: 'Skep has failed for 5 minutes to get the newest commit of its repository',
+    means:
+      'Skep has failed for 5 minutes to get the newest commit of its repository, or to begin its rehearsal',
   },
   'follow.paused': {
     subject: 'application',

@@ -4,7 +4,8 @@ import { buildService, buildShop } from '../../../test/kit/applications/applicat
 import { begin, params, shop, url } from '../../../test/kit/applications/follow-scene.ts';
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import type { Caller } from '../../api/access.ts';
-import { commitCell } from '../../api/follow/follow-text.ts';
+import type { FollowView } from '../../api/follow/follow-shapes.ts';
+import { commitCell, followLines } from '../../api/follow/follow-text.ts';
 import { untilAborted } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -297,4 +298,21 @@ test('the loop asks the cells about images: one that only hosts have needs a gra
     state: 'refused',
     details: [expect.stringContaining('no grant for the image web:2')],
   });
+});
+
+test('a commit whose rehearsal cannot begin becomes a problem, and goes on when a copy is removed', async () => {
+  const { world, problems, view } = await begin(shop(1), true);
+  const keep = () => world.call('startRehearsal', { params, body: { spec: shop(1), keepMs: 3_600_000 } });
+  const [{ name: id }] = [await keep(), await keep(), await keep()];
+  world.git.push(shop(2));
+  await world.until(() => world.state.follows.get('shop')?.value.head?.state === 'rehearsing');
+  expect(followLines((await view()) as FollowView)[1]?.text).toMatch(
+    /^commit \w+ waits for its rehearsal: shop has 3 rehearsals already; skep rehearsal ls$/,
+  );
+  expect(problems()).toEqual([]);
+  await world.pass(5 * 60_000);
+  expect(problems()).toEqual(['follow.failing']);
+  await world.call('endRehearsal', { params: { ...params, id } });
+  await world.until(() => world.lrp('web')?.image === 'web:2');
+  expect(problems()).toEqual([]);
 });

@@ -51,7 +51,7 @@ export async function demandRehearsal(context: ApiContext, call: Call, demand: D
     );
   } catch (error) {
     if (isTermOver(call, error)) throw error;
-    if (mayPass(error)) return { state: 'going', text: `the rehearsal waits: ${messageOf(error)}` };
+    if (mayPass(error)) return { state: 'going', text: messageOf(error) };
     return verdictOf(await storeRefusal(context, call, demand, refusalText(error)));
   }
 }

@@ -1,5 +1,5 @@
 /** The problems of followed repositories. */
-import { headNews, pauseText } from '../../../api/follow/follow-text.ts';
+import { awaitsRehearsal, headNews, pauseText } from '../../../api/follow/follow-text.ts';
 import { type FoundProblem, problem } from '../../../api/status/problem.ts';
 import type { Follow } from '../../../model/follow.ts';
 import type { Millis } from '../../../model/ids.ts';
@@ -41,6 +41,11 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
   }
   const news = headNews(follow);
   const draft = { ...about, since: head?.since, text: `${name}: ${news.text}` };
+  const isHeld = awaitsRehearsal(head) && now - (head?.since ?? now) >= failureShownAfterMs;
+  if (isHeld && found.length === 0)
+    found.push(
+      problem('follow.failing', { ...draft, short: `${name} gets no commits`, hint: news.hint ?? hint }),
+    );
   if (head?.state === 'waiting')
     found.push(
       problem('follow.waiting', { ...draft, short: `a commit of ${name} waits`, hint: news.hint ?? hint }),
