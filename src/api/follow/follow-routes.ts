@@ -32,7 +32,11 @@ export const followRoutes = {
       /** The login for HTTPS. */
       token: z
         .strictObject({
-          user: z.string().regex(/^[!-9;-~]{1,256}$/, 'must be a name without a space or a colon'),
+          /** Absent: the user of the earlier token for this git server, or `git`. */
+          user: z
+            .string()
+            .regex(/^[!-9;-~]{1,256}$/, 'must be a name without a space or a colon')
+            .optional(),
           value: z.string().regex(/^[!-~]{1,4096}$/, 'must be one line without a space'),
         })
         .optional(),

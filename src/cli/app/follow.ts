@@ -81,7 +81,7 @@ export function followCommand(host: Host): Command {
       collect,
     )
     .option('--token-stdin', 'read a token for HTTPS from standard input')
-    .option('--user <name>', 'the user of the token (default: git)')
+    .option('--user <name>', 'the user of the token (default: as before, or git)')
     .option('--ca <file>', 'trust this CA for HTTPS');
   withFollowFlags(command)
     .addHelpText('after', manual)
@@ -185,7 +185,7 @@ async function setUp(
   const body = {
     ...settings,
     token: flags.tokenStdin
-      ? { user: flags.user ?? 'git', value: await readPassword(cli, 'Token') }
+      ? { user: flags.user ?? (isKnown ? undefined : 'git'), value: await readPassword(cli, 'Token') }
       : undefined,
     hostKeys: flags.hostKey || (isSsh && !isKnown) ? await trustedKeys(cli, url, flags.hostKey) : undefined,
   };

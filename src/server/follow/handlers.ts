@@ -55,7 +55,8 @@ async function accessOf(
   if (parseGitUrl(url).kind === 'https') {
     if (body.key ?? body.hostKeys)
       throw wrong('key', 'keys are for SSH, and this URL is for HTTPS', 'use --token-stdin');
-    const token = body.token ?? kept?.token;
+    const user = body.token?.user ?? kept?.token?.user ?? 'git';
+    const token = body.token ? { user, value: body.token.value } : kept?.token;
     const ca = body.ca === undefined ? before?.ca : readCertificates(body.ca, 'CA').join('');
     return { shown: { login: token ? 'token' : 'none', hostKeys: [], ca }, sealed: { url, token } };
   }
