@@ -77,3 +77,6 @@ export const imageWatchSchema = z.object({
   replaced: z.array(z.string()),
 });
 export type ImageWatch = Readonly<z.infer<typeof imageWatchSchema>>;
+
+/** The message of a definition that such an update has made. */
+export const automaticUpdate = 'automatic update';

@@ -47,6 +47,17 @@ export function watchOf(lrp: DesiredLrp, old: ImageWatch | undefined): ImageWatc
   return { v: 1, guid, domain, image, imageDigest, notBefore, tried, replaced };
 }
 
+/** New settings give an image that was refused another try, with a new rehearsal. */
+export function withSettings(watch: ImageWatch, { watchImage }: DesiredLrp, now: Millis): ImageWatch {
+  const { newer, askedFor } = watch;
+  const isRetried = newer?.refusal !== undefined && watchText(askedFor) !== watchText(watchImage);
+  return {
+    ...watch,
+    askedFor: watchImage,
+    ...(isRetried && { newer: { ...newer, refusal: undefined, since: now } }),
+  };
+}
+
 /** After a failure the pauses grow. */
 export function askAt(
   { askedAt, askedFor, failure }: ImageWatch,

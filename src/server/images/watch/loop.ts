@@ -15,7 +15,7 @@ import { isOnlyOnHosts } from '../core/image-outlook.ts';
 import { AskingDesk, askable, runningImages } from '../images.ts';
 import { pushedId } from '../pushed.ts';
 import { sourcesOf } from '../registry-sources.ts';
-import { askAt, isAbout, isPaused, watchOf, whyUnwatchable, withNews } from './findings.ts';
+import { askAt, isAbout, isPaused, watchOf, whyUnwatchable, withNews, withSettings } from './findings.ts';
 import { changeWatch, type Watched, watchedIn } from './records.ts';
 import { beginDueUpdate } from './update.ts';
 
@@ -74,10 +74,9 @@ async function askRegistry(context: ApiContext, watched: readonly Watched[], cal
       const failure = whyUnwatchable(lrp, isOwn);
       const own = failure === undefined ? news : { failure };
       if (own === undefined) continue;
-      await changeWatch(context, call, lrp.guid, (old) => ({
-        ...withNews(watchOf(lrp, old), own, clock.now()),
-        askedFor: lrp.watchImage,
-      }));
+      await changeWatch(context, call, lrp.guid, (old) =>
+        withSettings(withNews(watchOf(lrp, old), own, clock.now()), lrp, clock.now()),
+      );
     }
     if (news?.retryAfterMs !== undefined) return;
   }

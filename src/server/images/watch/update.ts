@@ -5,7 +5,7 @@ import { type UpdateWish, updateWishSchema } from '../../../api/updates/update-s
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { type DesiredLrp, definitionOf, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { Millis } from '../../../model/ids.ts';
-import { type ImageWatch, isUpdateTime } from '../../../model/image-watch.ts';
+import { automaticUpdate, type ImageWatch, isUpdateTime } from '../../../model/image-watch.ts';
 import { phaseOf } from '../../../model/rollout.ts';
 import { volumesOf } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
@@ -90,7 +90,7 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
     const { state, name, text } = await demandRehearsal(context, call, {
       application: lrp.domain,
       purpose: 'watch',
-      key: `${lrp.guid} ${definitionOf(lrp)} ${newer.digest}`,
+      key: `${lrp.guid} ${definitionOf(lrp)} ${newer.digest} ${newer.since}`,
       subject: () => newImageSubject(context, lrp, newer, call.signal),
     });
     if (state === 'going') return false;
@@ -103,7 +103,7 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
   // This comes first, so that no `skep up` can meet the new image without it.
   await change((old) => ({ ...old, replaced: withOne(old.replaced, lrp.image) }));
   try {
-    const about = { imageDigest: newer.digest, ifDefinition: lrp.generation, message: 'automatic update' };
+    const about = { imageDigest: newer.digest, ifDefinition: lrp.generation, message: automaticUpdate };
     await beginUpdate(context, lrp, { ...wish, ...about }, call);
   } catch (error) {
     if (!(error instanceof SkepError) || !['InvalidRequest', 'ResourceNotFound'].includes(error.code))
