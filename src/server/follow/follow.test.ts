@@ -316,3 +316,30 @@ test('a commit whose rehearsal cannot begin becomes a problem, and goes on when 
   await world.until(() => world.lrp('web')?.image === 'web:2');
   expect(problems()).toEqual([]);
 });
+
+test('a new token keeps the user of the old one, but only on the same git server', async () => {
+  const { world, settled } = await begin();
+  const loginFor = async (next: string, token: { user?: string; value: string }) => {
+    await world.call('setFollow', { params, body: { url: next, token } });
+    await settled();
+    return world.git.asked.at(-1)?.token;
+  };
+  await loginFor(url, { user: 'bob', value: 'one' });
+  expect(await loginFor(url, { value: 'two' })).toEqual({ user: 'bob', value: 'two' });
+  expect(await loginFor('https://other.test/shop', { value: 'three' })).toEqual({
+    user: 'git',
+    value: 'three',
+  });
+});
+
+test('an automatic update is no change by hand', async () => {
+  const { world, push, view } = await begin();
+  const [old, newer] = ['a', 'b'].map((letter) => `sha256:${letter.repeat(64)}`) as [string, string];
+  const watchImage = { autoUpdate: '00:00-24:00', everyMs: 60_000 };
+  world.registry.set('web:17.2', { digest: old, major: '17' });
+  await push(buildShop([buildService('web', { image: 'web:17.2', watchImage })]));
+  world.registry.set('web:17.4', { digest: newer });
+  world.registry.set('web:17.2', { digest: old, later: { tag: '17.4', digest: newer } });
+  await world.until(() => world.lrp('web')?.image === 'web:17.4');
+  expect((await view())?.byHand).toEqual([]);
+});

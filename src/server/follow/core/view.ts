@@ -5,6 +5,7 @@ import { someOf } from '../../../base/core/text.ts';
 import type { Application } from '../../../model/application-record.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { Baseline, Follow } from '../../../model/follow.ts';
+import { automaticUpdate } from '../../../model/image-watch.ts';
 import type { Rehearsal } from '../../../model/rehearsal.ts';
 import { changedFields } from '../../../model/same-meaning.ts';
 import { mapUses } from '../../../model/secret-use.ts';
@@ -58,10 +59,17 @@ const unpinned = (lrp: DesiredLrp): DesiredLrp =>
 function serviceChanges(state: ClusterState, was: Baseline['services'][number], lrp: DesiredLrp | undefined) {
   if (lrp === undefined) return [`${was.name} removed`];
   if (lrp.epoch !== was.epoch) return [`${was.name} replaced`];
-  const before = lrpAt(state, lrp, was.definition);
+  const history = historyOf(state, lrp);
+  // No commit takes an automatic update back, so the comparison begins after it.
+  const since = history
+    .filter(({ number }) => number > was.definition && number <= lrp.generation)
+    .toReversed();
+  const firstByHand = since.findIndex(({ message }) => message !== automaticUpdate);
+  const automatic = firstByHand === -1 ? since : since.slice(0, firstByHand);
+  const before = lrpAt(state, lrp, automatic.at(-1)?.number ?? was.definition);
   const fields = before === undefined ? ['definition'] : changedFields(unpinned(before), unpinned(lrp));
   const shown = fields.length > 1 ? fields.filter((field) => field !== 'imageDigest') : fields;
-  const by = historyOf(state, lrp).find(({ number }) => number === lrp.generation)?.by;
+  const by = history.find(({ number }) => number === lrp.generation)?.by;
   const settings = Object.entries(settingsOf(lrp)).filter(([name, text]) => was.settings[name] !== text);
   return [
     ...(shown.length > 0 ? [`${was.name}: ${someOf(shown, 4)}${byText(by)}`] : []),
