@@ -40,8 +40,10 @@ export function uncounted(state: ClusterState): ClusterState {
   const ofCopies = new Counts();
   for (const guid of copies) {
     ofCopies.desired(undefined, desired.get(guid)?.value);
-    for (const { ordinary } of actual.get(guid)?.values() ?? [])
+    for (const { ordinary, suspect } of actual.get(guid)?.values() ?? []) {
       if (ordinary) ofCopies.actual(ordinary.key, 'ordinary', undefined, ordinary.value);
+      if (suspect) ofCopies.actual(suspect.key, 'suspect', undefined, suspect.value);
+    }
   }
   const real = (group: LrpGroup): LrpGroup => {
     const all = [...group.all].filter((guid) => !copies.has(guid));
@@ -71,6 +73,13 @@ export function uncounted(state: ClusterState): ClusterState {
       instancesRunning: counts.instancesRunning - ofCopies.instancesRunning,
       completed: counts.completed - ofCopies.completed,
       crashed: counts.crashed - ofCopies.crashed,
+      suspect: counts.suspect - ofCopies.suspect,
+      suspectsByCell: new Map(
+        [...counts.suspectsByCell].flatMap(([cellId, all]) => {
+          const count = all - (ofCopies.suspectsByCell.get(cellId) ?? 0);
+          return count > 0 ? [[cellId, count] as const] : [];
+        }),
+      ),
       unplaced: realKeys(counts.unplaced),
       stuck: realKeys(counts.stuck),
       withImageData: realKeys(counts.withImageData),

@@ -9,6 +9,7 @@ import {
 import type { ApplicationInput } from '../../model/application.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { watchProblems } from '../images/watch/view.ts';
+import { uncounted } from './problems.ts';
 import { rehearsalsOf } from './records.ts';
 
 const params = { name: 'shop' };
@@ -145,4 +146,36 @@ test.each([
       ? [expect.stringMatching(/not passed its rehearsal \(skep rehearsal show shop-/)]
       : [],
   );
+});
+
+test.each([
+  ['rehearses it again', { everyMs: 120_000, rehearse: true }, 2],
+  ['ends the refusal with the rehearsals', { everyMs: 60_000 }, 1],
+])('after a failed rehearsal of a newer image, a new setting %s', async (_, setting, rehearsals) => {
+  const shop = (more: object) =>
+    buildShop([buildService('db', { image: 'db:17.2', watchImage: { autoUpdate: '00:00-24:00', ...more } })]);
+  const world = await running(shop({ everyMs: 60_000, rehearse: true }));
+  world.badImages.add('db:17.4');
+  world.registry.set('db:17.4', { digest: digest('b') });
+  world.registry.set('db:17.2', { digest: digest('a'), later: { tag: '17.4', digest: digest('b') } });
+  await world.until(() => rehearsalsOf(world.state)[0]?.phase === 'over');
+  world.badImages.clear();
+  await world.pass(180_000);
+  expect(world.lrp('db')?.image).toBe('db:17.2');
+  await world.up(shop(setting));
+  await world.pass(180_000);
+  expect([world.lrp('db')?.image, rehearsalsOf(world.state).length]).toEqual(['db:17.4', rehearsals]);
+});
+
+test('the instances of a copy on a lost cell are not counted', async () => {
+  const spec = buildShop([buildService('db')]);
+  const world = await running(spec);
+  const { report } = await rehearsed(world, spec, 3_600_000);
+  const guid = `${report.name}_db` as ProcessGuid;
+  const cellOf = (one: ProcessGuid) => world.state.actual.get(one)?.get(0)?.ordinary?.value.cellId;
+  const [lost = '', real] = [cellOf(guid), cellOf('shop_db' as ProcessGuid)];
+  await world.setCell(lost, false);
+  await world.until(() => world.state.counts.suspect > 0);
+  const { suspect, suspectsByCell } = uncounted(world.state).counts;
+  expect([suspect, [...suspectsByCell]]).toEqual(real === lost ? [1, [[lost, 1]]] : [0, []]);
 });

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState, builtAt } from '../../../../test/kit/builders.ts';
 import { crowd } from '../../../../test/kit/scheduler/plan-world.ts';
 import { buildVolume, mountOf, volumeCell, volumePlay } from '../../../../test/kit/volumes/volume-play.ts';
-import type { CellId } from '../../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { placementSchema } from '../../../model/placement.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { auctionCells } from '../auction/usage.ts';
@@ -92,4 +92,15 @@ test('the home of a volume is not called away while it is only thought away', as
     buildVolume('data', 'a'),
   );
   expect(survival(state).worstCells).toMatchObject([{ name: 'a', reason: 'volume data is on cell a' }]);
+});
+
+test('the copy of a rehearsal need not survive', () => {
+  const state = buildState({
+    desired: [
+      { ...buildDesired({ instances: 2, memoryMb: 400 }), rehearsal: { id: 'a', of: 'db' as ProcessGuid } },
+    ],
+    actual: [running(0, 'a1'), running(1, 'b1')],
+    cells: [zoned('a1', 'a', 600), zoned('b1', 'b', 600)],
+  });
+  expect(survival(state)).toMatchObject({ cell: true, zone: true });
 });

@@ -138,7 +138,9 @@ interface Outcome {
 
 function displacedWork(state: ClusterState, cellId: CellId): Work[] {
   const { instances, pendingTasks } = displacedBy(state, [cellId]);
-  return [...instances.map(({ work }) => afterLoss(state, work)), ...pendingTasks];
+  // Nobody needs the copy of a rehearsal.
+  const real = instances.filter(({ work }) => state.desired.get(work.guid)?.value.rehearsal === undefined);
+  return [...real.map(({ work }) => afterLoss(state, work)), ...pendingTasks];
 }
 
 function* playAuction(

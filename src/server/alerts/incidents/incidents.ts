@@ -94,7 +94,8 @@ function incidentOf(scene: Scene, root: FoundProblem, effects: readonly FoundPro
   const isAwaited = code === 'cell.lost' && haveTimeToReturn(state, [subject as CellId], now);
   const unwell = new Set(effects.filter((one) => one.code === 'lrp.unhealthy').map((one) => one.subject));
   const ran = new Set(all.flatMap((one) => (one.code === 'cell.lost' ? [...scene.ranOn(one.subject)] : [])));
-  const moved = [...ran].filter((guid) => !unwell.has(guid)).sort();
+  const isCopy = (guid: ProcessGuid) => state.desired.get(guid)?.value.rehearsal !== undefined;
+  const moved = [...ran].filter((guid) => !unwell.has(guid) && !isCopy(guid)).sort();
   const applications = [
     ...all.flatMap((one) => applicationsOf(state, one)),
     ...moved.flatMap((guid) => state.desired.get(guid)?.value.domain ?? []),
