@@ -21,7 +21,7 @@ const known: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /certificate (verification|problem)/i,
-    'the certificate of the git server is not trusted. For a private CA, repeat `skep app follow` with --ca FILE',
+    'the certificate of the git server is not trusted. For a private CA, repeat `skep app follow` with --ca FILE, which must hold the CA that signed it',
   ],
   [/exec: git: not found|command .git.: No such/, 'git is not installed: apt-get install git'],
   [/ssh: not found|command .ssh-key\w+.: No such/, 'ssh is not installed: apt-get install openssh-client'],
