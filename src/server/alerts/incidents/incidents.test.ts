@@ -27,7 +27,7 @@ import { buildVolume, mountOf, volumeTexts } from '../../../../test/kit/volumes/
 import { type Draft, problem } from '../../../api/status/problem.ts';
 import type { ProblemCode } from '../../../api/status/problem-codes.ts';
 import { intBetween, seededRng } from '../../../base/core/rng.ts';
-import type { CellId } from '../../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { volumeBackupSchema } from '../../../model/volume-backup.ts';
 import { applicationKey, serverKey } from '../../../store/core/keys.ts';
 import { mayLast } from './incidents.ts';
@@ -78,6 +78,8 @@ describe('one cause is one incident', () => {
         route('shop.test', 'shop_db'),
         lrp('blog_web', [running]),
         event({ type: 'instance.suspect', at: builtAt, subject: 'blog_web/0', cellId: 'b' }),
+        lrp('copy_web', [running], { rehearsal: { id: 'copy', of: 'blog_web' as ProcessGuid } }),
+        event({ type: 'instance.suspect', at: builtAt, subject: 'copy_web/0', cellId: 'b' }),
         lrp('wiki_web', [running]),
         event({ type: 'instance.suspect', at: builtAt - minute, subject: 'wiki_web/0', cellId: 'b' }),
       ],
