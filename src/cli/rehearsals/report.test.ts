@@ -16,3 +16,11 @@ test('a report has the last output once', () => {
   expect(lines.filter((line) => line.includes('no such table'))).toHaveLength(1);
   expect(lines.at(-1)).toBe('The rehearsal shop-rehearsal-a has FAILED: migrate: exit 1');
 });
+
+test('the report of a newer image names the images, because nobody has seen its plan', () => {
+  const services = [{ name: 'db', image: 'db:17.4', state: 'done', goal: 'healthy' }];
+  const lines = (purpose: string) =>
+    reportLines({ name: 'a', purpose, volumes: [], notes: [], services } as unknown as Rehearsal);
+  expect(lines('watch')).toContain('Images: db=db:17.4');
+  expect(lines('up').join()).not.toContain('Images');
+});

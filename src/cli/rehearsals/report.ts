@@ -71,7 +71,9 @@ export function progressLines(rehearsal: Rehearsal): string[] {
 }
 
 export function reportLines(rehearsal: Rehearsal): string[] {
-  const { name, services, notes, result } = rehearsal;
+  const { name, purpose, services, notes, result } = rehearsal;
+  // Nobody has seen the plan of these.
+  const namesImages = (purpose === 'watch' || purpose === 'follow') && services.length > 0;
   // The result quotes the log too, for those who see only that.
   const failed = services.flatMap((one) => (one.state === 'failed' ? `${one.name}: ${one.text}` : []));
   const what = `The ${rehearsalNoun(rehearsal)} ${name}`;
@@ -80,6 +82,7 @@ export function reportLines(rehearsal: Rehearsal): string[] {
     ...services.flatMap(({ name: own, log = [] }) =>
       log.length === 0 ? [] : ['', `The last lines of ${own}:`, ...log.map((line) => `  ${line}`), ''],
     ),
+    ...(namesImages ? [`Images: ${services.map((one) => `${one.name}=${one.image}`).join(', ')}`] : []),
     ...notes.map((note) => `Note: ${note}.`),
     result === undefined
       ? `${what} is in progress.`
