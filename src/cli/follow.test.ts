@@ -5,7 +5,7 @@ import type { Lack } from '../api/status/in-force.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Cli } from './cli.ts';
 import { type Following, follow, whenChanged } from './follow.ts';
-import { settle } from './in-force.ts';
+import { settle, settleServices } from './in-force.ts';
 
 const away = new SkepError('Unavailable', 'h1 is away');
 const erase = '\r\u001b[1A\u001b[J';
@@ -54,6 +54,16 @@ test('so does the wait for a change of the network', async () => {
   const end = settle(s.cli, 'skep routes', s.ask);
   await s.clock.advance(5_000);
   expect(await end).toEqual({ lacks: [] });
+});
+
+test('a server of release 0.1 cannot say what its hosts lack, and that fails no command', async () => {
+  const refusing = (field: string): Cli => {
+    const s = scene([new SkepError('InvalidRequest', `${field}: is not a known field`, { field })]);
+    return { ...s.cli, client: { call: s.ask } } as unknown as Cli;
+  };
+  expect(await settleServices(refusing('lacks'), { domain: 'shop' })).toEqual([]);
+  expect(await settleServices(refusing('guid'), { guid: 'web' })).toEqual([]);
+  await expect(settleServices(refusing('domain'), { domain: 'shop' })).rejects.toThrow('domain');
 });
 
 test('a terminal gets a picture, which never covers a note and is gone at the end', async () => {

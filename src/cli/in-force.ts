@@ -1,6 +1,7 @@
 /** Ends a command that has changed the network: with status 0 only when the hosts have put the change in force. */
 import type { RouteList } from '../api/routes/edge-routes.ts';
 import { type EdgeChange, edgeLacks, type Lack } from '../api/status/in-force.ts';
+import { SkepError } from '../base/core/errors.ts';
 import type { Cli } from './cli.ts';
 import { escapeText } from './core/escape.ts';
 import { exitCodes } from './core/exit-codes.ts';
@@ -72,7 +73,15 @@ export async function settleServices(
 ): Promise<readonly Lack[]> {
   const { lacks } = await settle(cli, 'skep status', async () => {
     const query = { ...which, lacks: 'true', limit: 1 };
-    return { lacks: (await cli.client.call('listServices', { query }, { signal: cli.signal })).lacks ?? [] };
+    try {
+      const list = await cli.client.call('listServices', { query }, { signal: cli.signal });
+      return { lacks: list.lacks ?? [] };
+    } catch (error) {
+      // A server of release 0.1 knows neither field. The change is made, and nobody can say more about it.
+      if (error instanceof SkepError && (error.field === 'lacks' || error.field === 'guid'))
+        return { lacks: [] };
+      throw error;
+    }
   });
   return lacks;
 }
