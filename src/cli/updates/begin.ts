@@ -31,11 +31,7 @@ export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: P
     else await printPlan(cli, plan);
     return plan.unplaced.length === 0 ? exitCodes.done : exitCodes.unplaced;
   }
-  if (isNothing(plan)) {
-    cli.note(`${guid} runs this already: nothing was changed`);
-    if (isData(cli)) await printData(cli, { guid, definition: plan.definition, fields: [] });
-    return exitCodes.done;
-  }
+  if (isNothing(plan)) return await leaveAsItIs(cli, guid, plan, flags);
   show(cli, guid, plan, cli.note);
   await ask(cli, guid, plan, flags);
   const ifDefinition = plan.definition === undefined ? {} : { ifDefinition: plan.definition };
@@ -51,6 +47,17 @@ export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: P
     return exitCodes.done;
   }
   return flags.detach === true ? exitCodes.done : await untilScaled(cli, guid, flags);
+}
+
+/** An earlier command may have begun this very update. A script that is repeated needs its result. */
+async function leaveAsItIs(cli: Cli, guid: ProcessGuid, plan: Plan, flags: PolicyFlags): Promise<number> {
+  cli.note(`${guid} runs this already: nothing was changed`);
+  const data = { definition: plan.definition, fields: [] };
+  const rollout = flags.detach === true ? undefined : (await findLrp(cli, guid)).rollout;
+  if (rollout?.phase === 'watching')
+    return await watchUpdate(cli, guid, { id: rollout.id, skipsWatch: skipsWatch(cli, flags), data });
+  if (isData(cli)) await printData(cli, { guid, ...data });
+  return exitCodes.done;
 }
 
 /** Nothing had to be replaced, so only the number of instances has changed. */

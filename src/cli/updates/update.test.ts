@@ -86,6 +86,21 @@ describe('an update', () => {
     expect(await run.code).toBe(1);
   });
 
+  test('a command that is repeated during the watch has the status of the update', async () => {
+    const { run, asked } = await watched([], { terminal: true });
+    await run.code;
+    const fresh = { state: 'RUNNING', cellId: 'c-1', routable: true, definition: 2 } as const;
+    await scene.seed({ actual: [0, 1].map((index) => buildActual({ ...fresh, index })) });
+    const same = ['update', 'web', '-e', 'A=b', '-y'];
+    expect(await skep([...same, '-d'])).toMatchObject({ code: 0, out: '' });
+    const early = await skep([...same, '--until', 'healthy', '-o', 'json']);
+    expect(JSON.parse(early.out)).toMatchObject({ definition: 2, fields: [], phase: 'watching' });
+    const again = start(same);
+    await until(() => expect(again.err.text).toContain('Skep watches them'));
+    await end(asked, 2, crash);
+    expect(await again.code).toBe(1);
+  });
+
   test('every option of run changes its field, and nothing else', async () => {
     const flags = ['-m', '64', '-p', '81', '--tag', 'edge', '--label', 'a=b', '--no-disk', '--user', 'www'];
     const more = ['--before', 'bin/migrate --all', '--canary', '1', '--message', 'smaller', '-n', '3'];

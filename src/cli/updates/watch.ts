@@ -15,6 +15,8 @@ export interface Watched {
   readonly wasAborted?: boolean;
   /** It returns when all is new and healthy. */
   readonly skipsWatch?: boolean;
+  /** More fields for `-o json`. */
+  readonly data?: object;
 }
 
 /** Returns the exit status: 0 all is new, 1 the LRP has returned, 4 another update replaced it, 9 paused. */
@@ -36,7 +38,7 @@ export async function watchUpdate(cli: Cli, guid: ProcessGuid, watched: Watched)
   });
   const verdict = end && updateVerdict(guid, end, wasAborted, skipsWatch);
   if (end === undefined || verdict === undefined) return exitCodeOf('ResourceConflict');
-  const code = await tell(cli, guid, end, verdict);
+  const code = await tell(cli, guid, { ...watched.data, ...end }, verdict);
   if (verdict.why !== undefined && !isReasonTold) cli.warn(`Why: ${verdict.why}`);
   for (const line of verdict.advice) cli.warn(line);
   if (end.until !== undefined) tellWatch(cli, end.until, howToWatch);
