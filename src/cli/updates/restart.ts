@@ -90,10 +90,17 @@ async function namesOf(cli: Cli, names: readonly string[], { stop }: Flags): Pro
 const stopsFirstText = (guid: string, folders: readonly string[]): string =>
   `An instance of ${guid} stops first, so that the new one gets its data in ${folders.join(', ')}. On a cordoned cell the data stays behind: skep volume kept`;
 
-type Wishes = RouteInput<'restart'>['body']['lrps'];
+const endsWatchText = (guid: string, from: number): string =>
+  `Warning: this restart ends the watch of ${guid}, so its update no longer rolls back by itself. If it fails: skep rollback ${guid} ${from}`;
+
+interface Wishes {
+  readonly lrps: RouteInput<'restart'>['body']['lrps'];
+  /** Those whose update is watched, each with the definition before. */
+  readonly watched: ReadonlyMap<ProcessGuid, number>;
+}
 
 async function restart(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
-  const lrps = await wishesOf(cli, names);
+  const { lrps, watched } = await wishesOf(cli, names);
   const body = { lrps, atOnce: flags.maxParallel, timeoutMs: flags.timeout };
   for (const { guid } of lrps) await tellImageData(cli, { guid }, { container: stopsFirstText });
   await warnOfJobsInside(cli, {}, (instance) => {
@@ -101,6 +108,7 @@ async function restart(cli: Cli, names: readonly string[], flags: Flags): Promis
     return lrps.some(({ guid, indexes }) => guid === name && (indexes?.includes(index) ?? true));
   });
   const begun = await begin(cli, body);
+  for (const [guid, from] of watched) cli.warn(endsWatchText(guid, from));
   for (const [place, { guid, id }] of begun.entries()) {
     const rest = begun.slice(place).map((one) => one.guid);
     const code = await watchRestart(cli, guid, id, rest);
@@ -112,18 +120,21 @@ async function restart(cli: Cli, names: readonly string[], flags: Flags): Promis
 /** An instance that is named twice, by itself and with its LRP, is replaced once. */
 async function wishesOf(cli: Cli, names: readonly string[]): Promise<Wishes> {
   const wishes = new Map<ProcessGuid, Set<number> | undefined>();
+  const watched = new Map<ProcessGuid, number>();
   for (const name of names) {
     const { name: lrp, index } = parseTarget(name);
-    const { desired } = await findLrp(cli, lrp);
+    const { desired, rollout } = await findLrp(cli, lrp);
     const { guid } = desired;
     requireWholeName(lrp, guid);
     requireIndex(desired, index);
+    if (rollout?.phase === 'watching' && rollout.from !== undefined) watched.set(guid, rollout.from);
     const known = wishes.has(guid) ? wishes.get(guid) : new Set<number>();
     wishes.set(guid, index === undefined ? undefined : known?.add(index));
   }
-  return [...wishes].map(([guid, indexes]) =>
+  const lrps = [...wishes].map(([guid, indexes]) =>
     indexes === undefined ? { guid } : { guid, indexes: [...indexes] },
   );
+  return { lrps, watched };
 }
 
 /** An index may be named beside its whole LRP, so the server does not hear of it. */

@@ -101,6 +101,16 @@ describe('an update', () => {
     expect(await again.code).toBe(1);
   });
 
+  test('a restart says that it ends the watch', async () => {
+    await (await watched([], { terminal: true })).run.code;
+    const run = start(['restart', 'web']);
+    await until(() => expect(rollout()?.kind).toBe('restart'));
+    await end(rollout() as Rollout);
+    expect(await run.code).toBe(0);
+    expect(run.err.text).toContain('this restart ends the watch of web');
+    expect(run.err.text).toContain('skep rollback web 1');
+  });
+
   test('every option of run changes its field, and nothing else', async () => {
     const flags = ['-m', '64', '-p', '81', '--tag', 'edge', '--label', 'a=b', '--no-disk', '--user', 'www'];
     const more = ['--before', 'bin/migrate --all', '--canary', '1', '--message', 'smaller', '-n', '3'];
