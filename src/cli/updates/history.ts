@@ -69,7 +69,9 @@ const columnsOf = (lrp: LrpView, now: number): Column<DefinitionView>[] => [
 ];
 
 function stateOf({ rollout }: LrpView, { number, isWanted, failed }: DefinitionView): string {
-  if (rollout?.to !== undefined && rollout.endedAt === undefined) {
+  if (rollout?.phase === 'watching') {
+    if (number === rollout.to) return 'being watched';
+  } else if (rollout?.to !== undefined && rollout.endedAt === undefined) {
     const isReturning = rollout.phase === 'returning';
     if (number === rollout.from) return isReturning ? 'returning' : 'being replaced';
     if (number === rollout.to && !isReturning) return updateWord(rollout.phase);

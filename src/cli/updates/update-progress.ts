@@ -36,7 +36,7 @@ function phaseNews(guid: string, { phase, before, from, to, of, until, problem }
       const left = Math.ceil(((until ?? at) - at) / 1_000) * 1_000;
       const time = left <= 0 ? '' : ` for ${formatDuration(left)}`;
       return [
-        `${plural(of, 'instance')} of ${guid} ${of === 1 ? 'runs' : 'run'} definition ${to}. Skep watches them${time}`,
+        `${plural(of, 'instance')} of ${guid} ${of === 1 ? 'runs' : 'run'} definition ${to}. Skep watches ${of === 1 ? 'it' : 'them'}${time}`,
       ];
     }
     case 'returning': {

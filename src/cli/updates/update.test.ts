@@ -101,6 +101,13 @@ describe('an update', () => {
     expect(await again.code).toBe(1);
   });
 
+  test('the history calls the watch by its name', async () => {
+    await (await watched([], { terminal: true })).run.code;
+    const { out } = await skep(['history', 'web']);
+    expect(out).toContain('being watched');
+    expect(out).not.toContain('being replaced');
+  });
+
   test('a restart says that it ends the watch', async () => {
     await (await watched([], { terminal: true })).run.code;
     const run = start(['restart', 'web']);

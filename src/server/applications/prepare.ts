@@ -48,7 +48,7 @@ import { compareSchedules, type ScheduleChange, scheduleDifference } from './sch
 import { type ComparedSecret, compareSecrets, secretsAfter, withVersions } from './secrets.ts';
 import { sidecarWarnings, withWholeSidecars } from './sidecars.ts';
 import { compareVolumes, outdatedWarnings, type VolumeChange, volumesAfter } from './volumes.ts';
-import { withoutWatch } from './watched.ts';
+import { watchedUntil, withoutWatch } from './watched.ts';
 
 type Wish = HandlerInput<'planApplication'>['body'];
 
@@ -119,7 +119,7 @@ export async function prepare(
   const schedules = compareSchedules(state, target, kept, now);
   const differences = [
     ...schedules.map(scheduleDifference),
-    ...ownDifferences(state, application, current, target),
+    ...ownDifferences(state, application, current, target, now),
   ];
   const warnings = [
     ...emptied.map(emptyWarning),
@@ -321,12 +321,15 @@ function ownDifferences(
   application: Application | undefined,
   current: Revision | undefined,
   target: Revision,
+  now: number,
 ): Difference[] {
   if (application === undefined || current === undefined)
     return Object.keys(target.middlewares).map((name) => ({ field: `middleware ${name}`, after: 'new' }));
   const { outcome } = application.history[0];
   const isOpen = application.apply.kind === 'down' || outcome !== 'done';
-  const before = application.apply.kind === 'down' ? 'down' : (outcome ?? 'still being applied');
+  const isWatched = watchedUntil({ state, application, revision: current, now }) !== undefined;
+  const going = isWatched ? 'being watched' : 'still being applied';
+  const before = application.apply.kind === 'down' ? 'down' : (outcome ?? going);
   const names = new Set([...Object.keys(current.middlewares), ...Object.keys(target.middlewares)]);
   const textOf = ({ middlewares }: Revision, name: string): string | undefined =>
     Object.hasOwn(middlewares, name)

@@ -136,6 +136,7 @@ test('the next apply inherits a watch, and its failure counts against both revis
 
 test('a rollback during the watch does not count the revision as one that worked', async () => {
   const world = await changed();
+  expect(JSON.stringify(await world.plan({ to: 1 }))).toContain('2 (being watched)');
   await world.apply({ to: 1 });
   expect(await outcomes(world)).toEqual(['done', 'overtaken', 'done']);
   expect(images(world)).toEqual(['db:1', 'web:1']);
