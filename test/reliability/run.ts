@@ -248,7 +248,9 @@ async function everything(): Promise<number> {
       : []),
     ...(isWanted(hostAddRow) ? [async () => reportMore([await playHostAdd()], withSystemd)] : []),
     ...(upkeepRows.some(isWanted) ? [onSystemdHosts] : []),
-    ...(isWanted(followRow) ? [async () => reportMore([await playFollow()], 'this machine')] : []),
+    ...(isWanted(followRow)
+      ? [async () => reportMore([await playFollow()], 'three hosts in namespaces of this machine')]
+      : []),
     ...(isWanted(watchedImagesRow)
       ? [async () => reportMore([await playWatchedImages()], 'this machine')]
       : []),

@@ -1,11 +1,12 @@
-/** Row 107: three servers of the built program follow a repository behind sshd on loopback. It needs no rig. */
-import { execFileSync } from 'node:child_process';
+/** Row 107: three servers follow a repository behind a real sshd. They are hosts of a rig, because a rehearsal needs service addresses. */
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import type { FollowView } from '../../../src/api/follow/follow-shapes.ts';
 import { messageOf } from '../../../src/base/core/errors.ts';
-import type { LocalAgent } from '../../../src/cli/run/local-cluster.ts';
 import { type Files, GitServer } from '../../kit/applications/git-server.ts';
-import { type E2eCluster, e2eCluster, eventually, run, testImage } from '../../kit/e2e-cluster.ts';
+import { eventually, testImage } from '../../kit/e2e-cluster.ts';
 import { buildProgram } from '../../kit/program.ts';
+import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { Notes } from '../notes.ts';
 import type { Played } from '../session.ts';
 
@@ -34,25 +35,20 @@ const cron = `  cron: { image: '${testImage}', init: true, restart: always, mem_
 
 class Scene {
   readonly notes: Notes;
-  readonly cluster: E2eCluster;
+  readonly cluster: NetworkHosts;
   readonly git: GitServer;
   readonly url: string;
   /** The server that gets the commands. */
-  agent: LocalAgent;
+  host = 'h1';
 
-  constructor(notes: Notes, cluster: E2eCluster, git: GitServer, url: string) {
+  constructor(notes: Notes, cluster: NetworkHosts, git: GitServer, url: string) {
     [this.notes, this.cluster, this.git, this.url] = [notes, cluster, git, url];
-    this.agent = cluster.agents[0] as LocalAgent;
   }
 
   /** Shows the command with what it prints, and throws for another status. */
-  async type(line: string | readonly string[], status = 0, input = ''): Promise<string> {
+  async type(line: string | readonly string[], status = 0): Promise<string> {
     const words = typeof line === 'string' ? line.split(' ') : line;
-    const { code, stdout, stderr } = await run(process.execPath, [this.git.at('dist/skep.mjs'), ...words], {
-      env: { ...process.env, SKEP_SERVER: this.agent.api, NO_COLOR: '1' },
-      input,
-      deadlineMs: patienceMs,
-    });
+    const { code, stdout, stderr } = await this.cluster.skep(words, this.host);
     const said = stderr + stdout;
     this.notes.say([`# skep ${words.join(' ')}`, ...said.trimEnd().split('\n')].join(`\n${' '.repeat(16)}`));
     if (code !== status) throw new Error(`skep ${words.join(' ')} exits with ${code}`);
@@ -63,11 +59,11 @@ class Scene {
     return { signal: new AbortController().signal, deadlineMs: 30_000 };
   }
 
-  status = () => this.cluster.client(this.agent).call('status', {}, this.#limits);
+  status = () => this.cluster.api(this.host).call('status', {}, this.#limits);
 
   until(name: string, commit: string, state: string): Promise<FollowView> {
     return eventually(`the commit of ${name} is ${state}`, patienceMs, async () => {
-      const { rows } = await this.cluster.client(this.agent).call('listFollows', {}, this.#limits);
+      const { rows } = await this.cluster.api(this.host).call('listFollows', {}, this.#limits);
       const view = rows.find((one) => one.name === name);
       if (view?.head?.commit === commit && view.head.state === state) return view;
       throw new Error(JSON.stringify(view?.failure ?? view?.head));
@@ -83,32 +79,47 @@ class Scene {
   inside = async (name: string, script = 'echo $VERSION $DB_PASSWORD $(cat /site.conf)') =>
     (await this.type(['exec', `${name}_web`, '--', 'sh', '-c', script])).trim();
 
-  /** The ids of its containers, with the times at which they started. */
+  /** One line for each container of all hosts, with its LRP and its id. */
+  async containers(flags = ''): Promise<string[]> {
+    const { hosts, rig } = this.cluster;
+    const list = `docker ps ${flags} --format '{{.Label "skep.guid"}} {{.ID}}'`;
+    return (await Promise.all(hosts.map((host) => rig.must(host, list)))).join('').split('\n').sort();
+  }
+
   containersOf = async (name: string): Promise<string> =>
-    (await this.cluster.containers())
-      .flatMap(({ instance, id, startedAt }) => (instance.startsWith(`${name}_`) ? `${id} ${startedAt}` : []))
-      .sort()
-      .join();
+    (await this.containers()).filter((line) => line.startsWith(`${name}_`)).join();
 }
 
 export async function playFollow(): Promise<Played> {
   process.stderr.write(`\nrow ${followRow.id}: ${followRow.fault}\n`);
   const [notes, git] = [new Notes(), new GitServer()];
   let failure: string | undefined;
-  let cluster: E2eCluster | undefined;
+  let cluster: NetworkHosts | undefined;
+  let sshd: ChildProcess | undefined;
   try {
     await buildProgram(git.at('dist'));
-    cluster = await e2eCluster({
-      cells: 3,
-      servers: 3,
-      program: [process.execPath, git.at('dist/skep.mjs')],
-    });
-    await play(new Scene(notes, cluster, git, await git.overSsh()));
+    cluster = await networkHosts({ servers: 3, bundle: git.at('dist/skep.mjs') });
+    const { rig } = cluster;
+    const address = rig.addressOf('client');
+    const serve = [
+      '/usr/sbin/sshd',
+      '-D',
+      '-f',
+      git.at('sshd'),
+      `-oListenAddress=${address}`,
+      '-oPidFile=none',
+    ];
+    sshd = spawn('nsenter', [`--net=${rig.networkOf('client')}`, ...serve], { stdio: 'ignore' });
+    await eventually('sshd answers', 60_000, () =>
+      rig.must('h1', `ssh-keyscan ${address} | grep ssh-ed25519`),
+    );
+    await play(new Scene(notes, cluster, git, `ssh://root@${address}${git.at('stacks.git')}`));
   } catch (error) {
     failure = messageOf(error);
     notes.say(`BROKE OFF ${failure}`);
   } finally {
-    await cluster?.stop();
+    sshd?.kill();
+    await cluster?.remove();
     git.stop();
   }
   const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
@@ -127,7 +138,8 @@ async function followBoth(scene: Scene): Promise<void> {
   );
   const keys: string[] = [];
   for (const name of ['shop', 'blog']) {
-    await scene.type(`secret set ${name}_DB_PASSWORD`, 0, `of-${name}`);
+    writeFileSync(`${scene.cluster.rig.rootOf(scene.host)}/root/password`, `of-${name}`);
+    await scene.type(`secret set ${name}_DB_PASSWORD --from-file /root/password`);
     const said = await scene.type(`app follow ${name} ${url} ${name} --every 5s --host-key ${fingerprint}`);
     keys.push(/^ssh-ed25519 .*/m.exec(said)?.[0] ?? '');
   }
@@ -172,7 +184,7 @@ async function byHand(scene: Scene): Promise<void> {
 
 async function refused(scene: Scene): Promise<void> {
   const link = {
-    'shop/a.env': { link: scene.agent.configPath },
+    'shop/a.env': { link: '/etc/skep/agent.yaml' },
     'shop/compose.yaml': composeFile('3', { more: '    env_file: a.env' }),
   };
   await scene.push(link, 'Read a file of the server', 'refused');
@@ -204,21 +216,19 @@ async function rehearsed(scene: Scene): Promise<void> {
 async function withoutLeader(scene: Scene): Promise<string> {
   const { notes, cluster } = scene;
   const commit = await scene.push({ 'shop/compose.yaml': composeFile('4') }, 'Mend it', 'rehearsing');
-  const leader = cluster.agentNamed((await scene.status()).leader?.server ?? '');
-  scene.agent = cluster.agents.find((one) => one !== leader) as LocalAgent;
-  await cluster.kill(leader, 'SIGKILL');
+  const leader = (await scene.status()).leader?.server ?? '';
+  scene.host = cluster.hosts.find((host) => host !== leader) ?? '';
+  await cluster.signalAgent(leader, 'KILL');
   await eventually('another server leads', patienceMs, async () => {
-    if (((await scene.status()).leader?.server ?? leader.name) === leader.name) throw new Error('not yet');
+    if (((await scene.status()).leader?.server ?? leader) === leader) throw new Error('not yet');
   });
-  cluster.start(leader);
+  await cluster.startAgent(leader);
   await scene.until('shop', commit, 'applied');
   notes.holds(
     'the leader dies during a rehearsal, and the next one applies the commit',
     (await scene.inside('shop', 'echo $VERSION $(cat /data/rows)')) === '4 real-row',
   );
-  const left = (await cluster.containers({ all: true })).filter(({ instance }) =>
-    /-rehearsal-/.test(instance),
-  );
+  const left = (await scene.containers('--all')).filter((line) => line.includes('-rehearsal-'));
   notes.count('containers of copies that are left', left.length, 0);
   return commit;
 }
