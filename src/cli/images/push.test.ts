@@ -113,9 +113,10 @@ test('a cell keeps what has arrived when its engine goes away, and asks for no m
 test('a disk that fills during a push is named', async () => {
   const { a, load } = await imageWorld();
   // After the cell has swept its directory.
-  vi.spyOn(a.engine, 'baseOf').mockImplementation(
-    async () => void symlinkSync('/dev/full', join(a.folder, spooled)),
-  );
+  vi.spyOn(a.engine, 'baseOf').mockImplementation(async () => {
+    symlinkSync('/dev/full', join(a.folder, spooled));
+    return undefined;
+  });
   expect((await load(first)).said).toContain(`a failed: the disk of ${a.folder} is full; make room there`);
 });
 
