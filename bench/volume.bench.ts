@@ -3,8 +3,7 @@
  * container notes each write with its time, and it was away from its last write on one host to its first on the other.
  *
  * Beside `skep volume move`: rsync, `docker stop`, rsync again, `docker run`, with the same container and hosts, and with
- * the data on the disk before the start. Skep's bytes pass through a third host with TLS. Those of rsync go straight to
- * the other host over ssh.
+ * the data on the disk before the start. The bytes of both go straight to the other host, with TLS or over ssh.
  */
 import { eventually, testImage } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
