@@ -27,6 +27,9 @@ export type Role = z.infer<typeof roleSchema>;
 export const userRoles = ['viewer', 'operator', 'admin'] as const satisfies readonly Role[];
 export type UserRole = (typeof userRoles)[number];
 
+export const hasHostRole = (roles: readonly Role[]): boolean =>
+  roles.includes('cell') || roles.includes('server');
+
 /** `none`: open to callers without a certificate. */
 export type Right = 'none' | 'read' | 'change' | 'admin' | 'console' | 'server' | 'cell' | 'host';
 

@@ -1,6 +1,7 @@
 /** Lets the bytes of a copy go straight from cell to cell. The orders still come from the server, and end with its stream. */
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { CopyWire } from '../../base/copy-wire.ts';
+import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { DirectListener, DirectSockets, DirectTarget, Socket } from '../../base/socket.ts';
@@ -9,7 +10,7 @@ import type { Line } from './copier.ts';
 /** A firewall may drop the connection in silence. */
 const dialDeadlineMs = 3_000;
 const progressEveryMs = 1_000;
-/** After a path has broken a copy, the next copies go through the server for so long. */
+/** Copies go through the server for so long after a direct connection has broken. */
 const avoidMs = 3_600_000;
 /**
  * The line also breaks when the other cell fails. The server then knows the cause and ends the copy, so each end waits
@@ -63,7 +64,7 @@ export class DirectLines {
     const { address } = target;
     const clock = this.#clock;
     if (clock.monotonic() - (this.#brokeAt.get(address) ?? -Infinity) < avoidMs)
-      return this.#note(address, 'the connection broke a copy less than an hour ago');
+      return this.#note(address, 'a direct connection to this address broke in the last hour');
     const late = () => new Error(`port ${target.port} did not answer within ${dialDeadlineMs / 1_000} s`);
     const socket = await withDeadline(clock, dialDeadlineMs, signal, late, (inTime) =>
       this.#sockets.dial(target, inTime),
@@ -110,8 +111,10 @@ export class DirectLines {
   }
 
   #note(address: string, error: unknown): undefined {
-    // The error of a socket is worded for somebody who dials a server. Its cause is plain.
-    const reason = messageOf((error instanceof SkepError && error.cause) || error);
+    // The message of a socket's error speaks of a server, so this takes its cause.
+    const cause = (error instanceof SkepError && error.cause) || error;
+    const reason =
+      errnoOf(cause) === 'ECONNREFUSED' ? 'the other host refused the connection' : messageOf(cause);
     this.#log.info('volume.not_direct', { address, reason });
   }
 }

@@ -9,7 +9,7 @@ import { madeBy } from '../../base/certificates.ts';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Revocation, standingOf } from '../../model/auth.ts';
-import { identityOfNames, type Role } from '../../model/identity.ts';
+import { hasHostRole, identityOfNames, type Role } from '../../model/identity.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Tickets } from '../context.ts';
 
@@ -126,11 +126,10 @@ function tlsCaller(options: IdentifyOptions, socket: TLSSocket, address: string)
   };
 }
 
-/** The restored store has no record of such a certificate, so nobody could list or revoke it. Hosts must return. */
+/** The restored store has no record of such a certificate, so nobody could list or revoke it. Hosts are let in, so that they can return. */
 function isLostInRestore({ restored }: ClusterState, roles: readonly Role[], certificate: X509Certificate) {
   const { at, userSerials } = restored?.value ?? {};
-  if (at === undefined || userSerials === undefined || roles.includes('cell') || roles.includes('server'))
-    return false;
+  if (at === undefined || userSerials === undefined || hasHostRole(roles)) return false;
   return madeBy(certificate.validFromDate.getTime()) < at && !userSerials.includes(certificate.serialNumber);
 }
 

@@ -5,6 +5,7 @@
  */
 import { certificateSchema } from '../../model/auth.ts';
 import { defaultZone } from '../../model/cell.ts';
+import { hasHostRole } from '../../model/identity.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import { quorumAwaiting } from '../../model/quorum.ts';
 import type { Strays } from '../../model/restored.ts';
@@ -82,9 +83,9 @@ export class OldCluster {
   #seeCertificate(value: string): void {
     try {
       const { serial, roles } = certificateSchema.parse(JSON.parse(value));
-      if (!roles.includes('cell') && !roles.includes('server')) this.#userSerials.push(serial);
+      if (!hasHostRole(roles)) this.#userSerials.push(serial);
     } catch {
-      // Nobody can revoke it, so it does not count.
+      // Nobody could revoke a certificate whose record is damaged, so servers refuse it.
     }
   }
 
