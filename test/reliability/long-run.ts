@@ -1,24 +1,32 @@
 /** Row 80: the files of `npm test` that have more cases or seeds in a long run (test/kit/long-run.ts). */
+
 import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Played } from './session.ts';
+import type { Playable } from './definition.ts';
+import type { Notes } from './notes.ts';
 
-export const longRunRow = { id: 80, fault: 'all slow faults of the tests, and all their seeds' } as const;
+export const longRunRow: Playable = {
+  id: 80,
+  name: 'long-run',
+  fault: 'the slow faults of the tests, with all their seeds',
+  outcome: 'every test passes',
+  headline: /^the tests/,
+  play: playLongRun,
+};
 
 const project = fileURLToPath(new URL('../..', import.meta.url));
 const deadlineMs = 90 * 60_000;
 
-export function playLongRun(): Played {
-  process.stderr.write(`\nrow ${longRunRow.id}: ${longRunRow.fault}\n`);
-  const began = Date.now();
+function playLongRun(notes: Notes): void {
   const files = globSync('test/**/*.test.ts', { cwd: project }).filter((file) =>
     /\/(long-run|fixed-seeds)\.ts'/.test(readFileSync(join(project, file), 'utf8')),
   );
   const { status, stdout } = spawnSync('sh', ['scripts/test.sh', ...files], {
     cwd: project,
-    env: { ...process.env, SKEP_LONG_RUN: '1' },
+    // The script sweeps a directory of its own. Inside ours, the paths of sockets could get too long.
+    env: { ...process.env, SKEP_LONG_RUN: '1', TMPDIR: undefined },
     stdio: ['ignore', 'pipe', 2],
     encoding: 'utf8',
     maxBuffer: 2 ** 28,
@@ -27,11 +35,5 @@ export function playLongRun(): Played {
   process.stderr.write(stdout);
   const value = stdout.trim().split('\n').at(-1) ?? '';
   const isMet = status === 0 && value.endsWith(' 0 failed');
-  return {
-    ...longRunRow,
-    seconds: Math.round((Date.now() - began) / 1_000),
-    figures: [{ what: `tests of ${files.length} files`, value, limit: 'none failed or skipped', isMet }],
-    verdict: undefined,
-    failure: undefined,
-  };
+  notes.holds(`the tests of ${files.length} files pass, and none is skipped`, isMet, value);
 }

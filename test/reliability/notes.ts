@@ -1,15 +1,25 @@
 /** What a row measures and says while it is played. */
 
-export interface Figure {
+export interface Measurement {
   readonly what: string;
   readonly value: string;
   readonly limit: string;
   readonly isMet: boolean;
+  /** How much of its budget it has used, to find the worst one. */
+  readonly used: number;
+  /** What was seen in place of what must hold. */
+  readonly detail?: string;
 }
 
 export class Notes {
-  readonly figures: Figure[] = [];
-  readonly startedAt = Date.now();
+  readonly measurements: Measurement[];
+  readonly startedAt: number;
+
+  /** @param shared notes to continue */
+  constructor(shared?: Notes) {
+    this.measurements = shared?.measurements ?? [];
+    this.startedAt = shared?.startedAt ?? Date.now();
+  }
 
   say(text: string): void {
     process.stderr.write(
@@ -20,22 +30,38 @@ export class Notes {
   /** A time that was measured, and the longest that is good. */
   time(what: string, ms: number, limitMs: number): void {
     const shown = `${(ms / 1_000).toFixed(ms < 1_000 ? 2 : 1)} s`;
-    this.#note({ what, value: shown, limit: `≤ ${limitMs / 1_000} s`, isMet: ms <= limitMs });
+    this.#note({
+      what,
+      value: shown,
+      limit: `≤ ${limitMs / 1_000} s`,
+      isMet: ms <= limitMs,
+      used: ms / limitMs,
+    });
   }
 
   /** Something that was counted; what is good is a count too. */
   count(what: string, value: number, limit: number, isAtLeast = false): void {
     const isMet = isAtLeast ? value >= limit : value <= limit;
-    this.#note({ what, value: String(value), limit: `${isAtLeast ? '≥' : '≤'} ${limit}`, isMet });
+    const used = isAtLeast ? limit / (value || 1) : value / (limit || 1);
+    const shown = limit === 0 && !isAtLeast ? '0' : `${isAtLeast ? '≥' : '≤'} ${limit}`;
+    this.#note({ what, value: String(value), limit: shown, isMet, used });
   }
 
   /** Something that must hold. */
   holds(what: string, isMet: boolean, detail = ''): void {
-    this.#note({ what, value: isMet ? 'yes' : `no${detail && `: ${detail}`}`, limit: 'yes', isMet });
+    this.#note({
+      what,
+      value: isMet ? 'yes' : 'no',
+      limit: 'yes',
+      isMet,
+      used: 0,
+      detail: isMet ? '' : detail,
+    });
   }
 
-  #note(figure: Figure): void {
-    this.figures.push(figure);
-    this.say(`${figure.isMet ? 'ok  ' : 'MISS'} ${figure.what}: ${figure.value} (${figure.limit})`);
+  #note(measurement: Measurement): void {
+    this.measurements.push(measurement);
+    const { what, value, limit, isMet, detail = '' } = measurement;
+    this.say(`${isMet ? 'ok  ' : 'MISS'} ${what}: ${value} (${limit})${detail && ` ${detail}`}`);
   }
 }

@@ -2,12 +2,14 @@
  * One row of the fault list as it is played: what it may do to the hosts, what it measures and what it says. Every
  * fault that may cost a container its life goes through here, so that the checker knows of it.
  */
+
 import type { Status } from '../../src/api/status/status-shapes.ts';
 import { messageOf } from '../../src/base/core/errors.ts';
 import { type Rng, seededRng } from '../../src/base/core/rng.ts';
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
 import { eventually } from '../kit/e2e-cluster.ts';
 import type { EngineEvent, Kill, Loss, StoreChange, Write } from './checker/evidence.ts';
+import type { RowDescription } from './definition.ts';
 import { type Cluster, hosts, servers } from './hosts/cluster.ts';
 import type { Engines } from './hosts/engines.ts';
 import { type Load, sleeper, startLoad } from './hosts/load.ts';
@@ -22,13 +24,9 @@ export interface Lab {
   readonly engines: Engines;
   readonly marks: Marks;
   store: StoreWatch;
-  /** Release files: the one that was installed, and the next. */
-  readonly releases: readonly [string, string];
 }
 
-export interface RowDefinition {
-  readonly id: number;
-  readonly fault: string;
+export interface RowDefinition extends RowDescription {
   /** A row without load makes its own changes: it replaces the store, or counts everything. */
   readonly hasLoad?: boolean;
   play(row: Row): Promise<void>;
@@ -47,8 +45,8 @@ export class Row extends Notes {
   readonly writes: Write[] = [];
   load: Load | undefined;
 
-  constructor(lab: Lab, id: number, seed: number) {
-    super();
+  constructor(notes: Notes, lab: Lab, id: number, seed: number) {
+    super(notes);
     this.lab = lab;
     this.rng = seededRng(seed * 1_000 + id);
     this.prefix = `r${id}x${seed}-${(Date.now() % 1e7).toString(36)}`;

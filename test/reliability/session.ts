@@ -3,63 +3,63 @@
  * breaks, waits until desired is actual again, and holds everything that was seen against the promises.
  */
 
-import { messageOf } from '../../src/base/core/errors.ts';
-import { systemClock } from '../../src/base/node/system-clock.ts';
+import { existsSync } from 'node:fs';
 import { eventually } from '../kit/e2e-cluster.ts';
 import { differences } from './checker/agreement.ts';
-import { check, type Verdict } from './checker/check.ts';
-import { hosts, servers, startAgent } from './hosts/cluster.ts';
-import { rig, rootOf, shell } from './hosts/rig.ts';
-import type { Figure } from './notes.ts';
+import { type CheckResult, check } from './checker/check.ts';
+import type { Playable } from './definition.ts';
+import { hosts, openCluster, servers } from './hosts/cluster.ts';
+import { followEngines } from './hosts/engines.ts';
+import { install } from './hosts/install.ts';
+import { countMarks } from './hosts/marks.ts';
+import { fileOn, rigFolder } from './hosts/rig.ts';
+import { currentRevision, watchStore } from './hosts/store-watch.ts';
+import type { Notes } from './notes.ts';
 import { call, type Lab, Row, type RowDefinition } from './row.ts';
 
-export interface Played {
-  readonly id: number;
-  readonly fault: string;
-  readonly seconds: number;
-  readonly figures: readonly Figure[];
-  /** Undefined when the row broke off before anything could be judged, or when it has no cluster with a load. */
-  readonly verdict: Verdict | undefined;
-  /** Why it broke off. */
-  readonly failure: string | undefined;
-}
-
-/** What D.2 gives a cluster after a heal until desired is actual. */
+/** How long a cluster has after a heal, until desired is actual. */
 const agreeWithinMs = 30_000;
 
-export async function play(lab: Lab, definition: RowDefinition, seed: number): Promise<Played> {
-  const began = Date.now();
-  process.stderr.write(`\nrow ${definition.id}: ${definition.fault}\n`);
-  const row = new Row(lab, definition.id, seed);
-  const done = (verdict: Verdict | undefined, failure: string | undefined): Played => ({
-    id: definition.id,
-    fault: definition.fault,
-    seconds: Math.round((Date.now() - began) / 1_000),
-    figures: row.figures,
-    verdict,
-    failure,
-  });
-  try {
-    await lab.cluster.whole();
-    if (definition.hasLoad !== false) row.startLoad();
-    await definition.play(row);
-    await row.load?.stop();
-    await agree(row);
-    await lab.store.caughtUp();
-    // Before the row is cleared away, which is no part of what is judged.
-    const verdict = judge(row);
-    for (const violation of verdict.violations) row.say(`VIOLATION ${violation}`);
-    await clean(row);
-    return done(verdict, undefined);
-  } catch (error) {
-    row.say(`BROKE OFF ${messageOf(error)}`);
-    await row.load?.stop();
-    await mend(row).catch((reason) => row.say(`could not be mended: ${messageOf(reason)}`));
-    return done(undefined, messageOf(error));
-  }
+/** The first row of a process opens it. */
+let sharedLab: Lab | undefined;
+
+export const withCluster = (definition: RowDefinition): Playable => ({
+  ...definition,
+  async play(notes, seed) {
+    sharedLab ??= await openLab(notes);
+    await play(new Row(notes, sharedLab, definition.id, seed), definition);
+  },
+});
+
+async function openLab(notes: Notes): Promise<Lab> {
+  const isNew = !existsSync(fileOn('h5', 'etc/skep/agent.yaml'));
+  if (isNew) await install(notes);
+  const cluster = await openCluster(rigFolder);
+  await cluster.whole();
+  const from = isNew ? 1 : (await currentRevision(cluster.store, servers)) + 1;
+  return {
+    cluster,
+    store: watchStore(cluster.store, servers, from),
+    engines: followEngines(hosts),
+    marks: await countMarks(),
+  };
 }
 
-function judge(row: Row): Verdict {
+async function play(row: Row, definition: RowDefinition): Promise<void> {
+  await row.lab.cluster.whole();
+  if (definition.hasLoad !== false) row.startLoad();
+  await definition.play(row);
+  await row.load?.stop();
+  await agree(row);
+  await row.lab.store.caughtUp();
+  // Before the row is cleared away, which is no part of what is judged.
+  const { violations, ...counted } = judge(row);
+  row.say(`the checker has read ${JSON.stringify(counted)}`);
+  row.holds('writes, claims, containers and tasks are right', violations.length === 0, violations.join('; '));
+  await clean(row);
+}
+
+function judge(row: Row): CheckResult {
   const { store, engines, marks } = row.lab;
   const isOurs = ({ guid }: { readonly guid: string }): boolean => guid.startsWith(row.prefix);
   return check(
@@ -116,18 +116,4 @@ async function clean({ lab, prefix }: Row): Promise<void> {
     const left = (await lab.engines.running()).filter(({ guid }) => guid.startsWith(prefix));
     if (left.length > 0) throw new Error(`${left.length} are left`);
   });
-}
-
-/** After a row that broke off: network whole, hosts up, agents running, nothing of the row left. */
-async function mend(row: Row): Promise<void> {
-  await rig('heal');
-  for (const host of hosts) {
-    if (rootOf(host) === undefined) await rig('start', host);
-    await shell(host, 'kill -s CONT $(cat /run/skep/agent.pid) $(pidof etcd)');
-    const agent = await shell(host, 'kill -0 $(cat /run/skep/agent.pid)');
-    if (agent.code !== 0) await startAgent(host);
-  }
-  await row.lab.cluster.whole();
-  await clean(row);
-  await systemClock.sleep(1_000, new AbortController().signal);
 }

@@ -1,24 +1,31 @@
-/** Row 84: watched images, with Debian's docker-registry on loopback and one real agent. It needs no rig. */
+/** Row 84: watched images, with Debian's docker-registry on loopback and one real agent. */
+
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { messageOf } from '../../src/base/core/errors.ts';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import { clockTime } from '../../src/model/image-watch.ts';
 import { docker } from '../kit/cells/docker.ts';
 import { type E2eCluster, e2eCluster, eventually } from '../kit/e2e-cluster.ts';
 import { dockerRegistry, pushImage } from '../kit/images/docker-registry.ts';
-import type { Played } from './session.ts';
+import type { Playable } from './definition.ts';
+import type { Notes } from './notes.ts';
 
-export const watchedImagesRow = {
+export const watchedImagesRow: Playable = {
   id: 84,
-  fault: 'a tag moves, a good and a bad version appear, and the store is restored to before the update',
-} as const;
+  name: 'watched-images',
+  fault:
+    'with a real registry: a tag moves, a good and a bad version appear, and the store is restored to before the update',
+  outcome:
+    'alerts name the new images, manifests get only HEAD, the update keeps to its hours, a bad one goes back, and the older image never starts on the newer data',
+  packages: ['docker-registry'],
+  play: playWatchedImages,
+};
 
 const patienceMs = 240_000;
 
-interface Scene {
+interface Fixture {
   readonly cluster: E2eCluster;
   /** Of the proxy before the registry. */
   readonly host: string;
@@ -40,7 +47,7 @@ const until = (what: string, isSo: () => Promise<boolean> | boolean) =>
     if (!(await isSo())) throw new Error('not yet');
   });
 
-const says = ({ skep }: Scene, words: string, pattern: RegExp) =>
+const says = ({ skep }: Fixture, words: string, pattern: RegExp) =>
   eventually(`skep ${words} says ${pattern}`, patienceMs, async () => {
     const said = await skep(words);
     if (!pattern.test(said)) throw new Error(said);
@@ -48,13 +55,13 @@ const says = ({ skep }: Scene, words: string, pattern: RegExp) =>
   });
 
 /** The versions that have started on the volume of db, without repeats. */
-async function writers({ skep }: Scene): Promise<string> {
+async function writers({ skep }: Fixture): Promise<string> {
   const lines = (await skep('exec db/0 -- cat /data/writers')).trim().split('\n');
   return lines.filter((line, place) => line !== lines[place - 1]).join(' ');
 }
 
-async function reported(scene: Scene): Promise<void> {
-  const { cluster, host, asked, alerts, skep, push, holds } = scene;
+async function reported(fixture: Fixture): Promise<void> {
+  const { cluster, host, asked, alerts, skep, push, holds } = fixture;
   for (const [name, tag] of Object.entries({ web: 'stable', db: '1.1' })) {
     await push(`${name}:${tag}`, 'first');
     const words = `run ${name} ${host}/${name}:${tag} -m 32 -v ${name}:/data --watch-image -- sh -c`;
@@ -78,8 +85,8 @@ async function reported(scene: Scene): Promise<void> {
   );
 }
 
-async function updated(scene: Scene, backup: string): Promise<void> {
-  const { asked, skep, holds } = scene;
+async function updated(fixture: Fixture, backup: string): Promise<void> {
+  const { asked, skep, holds } = fixture;
   const hours = (from: number, to: number): string =>
     `--time-zone UTC --auto-update ${[from, to].map((hour) => clockTime(Date.now() + hour * 3_600_000)).join('-')}`;
   asked.length = 0;
@@ -88,39 +95,39 @@ async function updated(scene: Scene, backup: string): Promise<void> {
     'it has asked twice',
     () => asked.filter((line) => line.endsWith('db/manifests/1.2')).length > 1,
   );
-  holds('outside its hours, nothing is updated', (await writers(scene)) === 'first');
+  holds('outside its hours, nothing is updated', (await writers(fixture)) === 'first');
   await skep(`backup save ${backup}`);
   await skep(`update db ${hours(-1, 1)} --yes`);
-  await until('db is updated', async () => (await writers(scene)) === 'first 1.2');
+  await until('db is updated', async () => (await writers(fixture)) === 'first 1.2');
   holds('within its hours, the service gets the newer version', true);
 }
 
-async function restored(scene: Scene, backup: string): Promise<void> {
-  const { cluster, skep, holds } = scene;
+async function restored(fixture: Fixture, backup: string): Promise<void> {
+  const { cluster, skep, holds } = fixture;
   const [agent] = cluster.agents as [LocalAgent];
   await skep('restart web');
   const etcd = cluster.etcdPid(agent);
   await cluster.kill(agent, 'SIGKILL');
   if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
-  await says(scene, `backup restore ${backup} --config ${agent.configPath} --yes`, /records restored/);
+  await says(fixture, `backup restore ${backup} --config ${agent.configPath} --yes`, /records restored/);
   cluster.start(agent);
   const way = /skep (update db --image \S+:1\.2)\./;
-  const [, words = ''] = way.exec(await says(scene, 'status', way)) ?? [];
-  await says(scene, 'why db', way);
-  await says(scene, 'exec web/0 -- cat /data/writers', /first\nfirst\nfirst/);
+  const [, words = ''] = way.exec(await says(fixture, 'status', way)) ?? [];
+  await says(fixture, 'why db', way);
+  await says(fixture, 'exec web/0 -- cat /data/writers', /first\nfirst\nfirst/);
   holds('after the restore, a service that was only restarted returns by itself', true);
   await skep(`${words} --yes`);
   holds(
     'the command of skep status revives the other, and its older image never ran',
-    (await writers(scene)) === 'first 1.2',
+    (await writers(fixture)) === 'first 1.2',
   );
 }
 
-async function wentBack(scene: Scene): Promise<void> {
-  const { alerts, skep, push, holds } = scene;
+async function wentBack(fixture: Fixture): Promise<void> {
+  const { alerts, skep, push, holds } = fixture;
   await push('db:1.3', 'bad');
   await skep('update db --auto-update 00:00-24:00 --yes');
-  await until('it has gone back', async () => (await writers(scene)) === 'first 1.2 bad 1.2');
+  await until('it has gone back', async () => (await writers(fixture)) === 'first 1.2 bad 1.2');
   const alert = () => alerts.find((one) => one.includes('image.rollback'));
   await until('the rollback is an alert', () => alert() !== undefined);
   holds('a bad version goes back, and its alert speaks of the data', /data/.test(alert() ?? ''));
@@ -159,18 +166,14 @@ async function frontOf(registry: string) {
   return { host, asked, alerts, close };
 }
 
-export async function playWatchedImages(): Promise<Played> {
-  process.stderr.write(`\nrow ${watchedImagesRow.id}: ${watchedImagesRow.fault}\n`);
-  const began = Date.now();
-  const figures: Played['figures'][number][] = [];
+async function playWatchedImages(notes: Notes): Promise<void> {
   const registry = await dockerRegistry();
   const front = await frontOf(registry.host);
-  let failure: string | undefined;
   let cluster: E2eCluster | undefined;
   try {
     const own = await e2eCluster({ cells: 1, servers: 1 });
     cluster = own;
-    const scene: Scene = {
+    const fixture: Fixture = {
       ...front,
       cluster,
       async skep(words) {
@@ -178,24 +181,17 @@ export async function playWatchedImages(): Promise<Played> {
         return stdout + stderr;
       },
       push: (name, label) => pushImage(`${registry.host}/${name}`, { label, change: `ENV VERSION=${label}` }),
-      holds(what, isMet) {
-        process.stderr.write(`  ${what}: ${isMet}\n`);
-        figures.push({ what, value: isMet ? 'yes' : 'no', limit: 'yes', isMet });
-      },
+      holds: (what, isMet) => notes.holds(what, isMet),
     };
     const backup = join(cluster.folder, 'before.skep-backup');
-    await scene.skep(`alert add http://${front.host}/hook`);
-    await reported(scene);
-    await updated(scene, backup);
-    await restored(scene, backup);
-    await wentBack(scene);
-  } catch (error) {
-    failure = messageOf(error);
+    await fixture.skep(`alert add http://${front.host}/hook`);
+    await reported(fixture);
+    await updated(fixture, backup);
+    await restored(fixture, backup);
+    await wentBack(fixture);
   } finally {
     await cluster?.stop();
     await front.close();
     await registry.close();
   }
-  const seconds = Math.round((Date.now() - began) / 1_000);
-  return { ...watchedImagesRow, seconds, figures, verdict: undefined, failure };
 }

@@ -5,7 +5,7 @@ import { causeless } from './containers.ts';
 import type { Evidence } from './evidence.ts';
 import { repeatedTasks } from './tasks.ts';
 
-export interface Verdict {
+export interface CheckResult {
   readonly violations: readonly string[];
   readonly acknowledged: number;
   readonly unsure: number;
@@ -17,7 +17,7 @@ export interface Verdict {
 }
 
 /** @param marks how often each task said that it ran */
-export function check(evidence: Evidence, marks: ReadonlyMap<string, number>): Verdict {
+export function check(evidence: Evidence, marks: ReadonlyMap<string, number>): CheckResult {
   const { writes, history, events } = evidence;
   const claims = doubleClaims(history);
   const containers = causeless(evidence);

@@ -1,26 +1,42 @@
 /** Rows that run the contract tests of the container engine against the other engines that the manual names. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Played } from '../session.ts';
+import type { Playable } from '../definition.ts';
+import type { Notes } from '../notes.ts';
 
 const withEngine = fileURLToPath(new URL('with-engine.sh', import.meta.url));
 
-interface EngineRow {
-  readonly id: number;
-  readonly fault: string;
-  /** As with-engine.sh names it. */
-  readonly engine: string;
-}
+export const podman4: Playable = {
+  id: 61,
+  name: 'podman-4',
+  fault: 'the engine is Podman 4',
+  outcome: 'the contract tests of the engine pass',
+  headline: /skipped/,
+  play: (notes) => playEngine(notes, 'podman-4'),
+};
 
-export const engineRows: readonly EngineRow[] = [
-  { id: 61, fault: 'the engine is Podman 4', engine: 'podman-4' },
-  { id: 62, fault: 'the engine is Podman 5', engine: 'podman-5' },
-  { id: 63, fault: 'Docker has the containerd image store', engine: 'docker-containerd' },
-];
+export const podman5: Playable = {
+  id: 62,
+  name: 'podman-5',
+  fault: 'the engine is Podman 5',
+  outcome: 'the contract tests of the engine pass',
+  headline: /skipped/,
+  play: (notes) => playEngine(notes, 'podman-5'),
+};
+
+export const containerdStore: Playable = {
+  id: 63,
+  name: 'containerd-store',
+  fault: 'the engine is Docker with the containerd image store',
+  outcome: 'the contract tests of the engine pass',
+  headline: /skipped/,
+  play: (notes) => playEngine(notes, 'docker-containerd'),
+};
 
 /** What vitest reports. */
 interface Report {
@@ -40,9 +56,8 @@ const deadlineMs = 45 * 60_000;
 const skippedMax = 15;
 const passedMin = 100;
 
-export async function playEngine({ id, fault, engine }: EngineRow): Promise<Played> {
-  process.stderr.write(`\nrow ${id}: ${fault}\n`);
-  const began = Date.now();
+/** @param engine as with-engine.sh names it */
+async function playEngine(notes: Notes, engine: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'skep-reliability-'));
   const file = join(directory, 'report.json');
   try {
@@ -59,34 +74,22 @@ export async function playEngine({ id, fault, engine }: EngineRow): Promise<Play
       timeout: deadlineMs,
     });
     const [status] = (await once(child, 'exit')) as [number | null];
-    const figures = existsSync(file) ? figuresOf(JSON.parse(readFileSync(file, 'utf8')) as Report) : [];
-    const isExplained = status === 0 || figures.some(({ isMet }) => !isMet);
-    const failure = isExplained ? undefined : `the engine or its tests exited with status ${status}`;
-    return {
-      id,
-      fault,
-      seconds: Math.round((Date.now() - began) / 1_000),
-      figures,
-      verdict: undefined,
-      failure,
-    };
+    if (existsSync(file)) judge(notes, JSON.parse(readFileSync(file, 'utf8')) as Report);
+    if (status !== 0) throw new Error(`the engine or its tests exited with status ${status}`);
   } finally {
     rmSync(directory, { recursive: true });
   }
 }
 
-function figuresOf({
-  numPassedTests: passed,
-  numPendingTests: skipped,
-  testResults,
-}: Report): Played['figures'] {
+function judge(
+  notes: Notes,
+  { numPassedTests: passed, numPendingTests: skipped, testResults }: Report,
+): void {
   const failed = testResults.flatMap(({ name, status, assertionResults }) => {
     const tests = assertionResults.filter((one) => one.status === 'failed').map(({ fullName }) => fullName);
     return status === 'failed' && tests.length === 0 ? [name] : tests;
   });
-  return [
-    { what: 'tests passed', value: String(passed), limit: `≥ ${passedMin}`, isMet: passed >= passedMin },
-    { what: 'skipped', value: String(skipped), limit: `≤ ${skippedMax}`, isMet: skipped <= skippedMax },
-    { what: 'failed', value: failed.join('; ') || 'none', limit: 'none', isMet: failed.length === 0 },
-  ];
+  notes.holds('no test fails', failed.length === 0, failed.join('; '));
+  notes.count('tests that pass', passed, passedMin, true);
+  notes.count(`${passed} tests pass; skipped`, skipped, skippedMax);
 }

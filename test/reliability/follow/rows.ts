@@ -1,16 +1,24 @@
 /** Row 107: three servers follow a repository behind a real sshd. They are hosts of a rig, because a rehearsal needs service addresses. */
+
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import type { FollowView } from '../../../src/api/follow/follow-shapes.ts';
-import { messageOf } from '../../../src/base/core/errors.ts';
 import { type Files, GitServer } from '../../kit/applications/git-server.ts';
 import { eventually, testImage } from '../../kit/e2e-cluster.ts';
 import { buildProgram } from '../../kit/program.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
+import type { Playable } from '../definition.ts';
 import { Notes } from '../notes.ts';
-import type { Played } from '../session.ts';
 
-export const followRow = { id: 107, fault: 'a push over SSH changes one of two applications' };
+export const followRow: Playable = {
+  id: 107,
+  name: 'git',
+  fault:
+    'two applications [follow one repository](git.md) over SSH; pushes update one, remove a service, link to a file of the server and fail a rehearsal, and the leader is killed',
+  outcome: 'a push updates its application, and the other one keeps its container',
+  packages: ['git', 'openssh-server', 'openssh-client'],
+  play: playFollow,
+};
 
 const patienceMs = 300_000;
 
@@ -33,7 +41,7 @@ volumes: { data: {} }
 
 const cron = `  cron: { image: '${testImage}', init: true, restart: always, mem_limit: 32m, command: [sleep, '100000'] }`;
 
-class Scene {
+class Fixture {
   readonly notes: Notes;
   readonly cluster: NetworkHosts;
   readonly git: GitServer;
@@ -90,10 +98,8 @@ class Scene {
     (await this.containers()).filter((line) => line.startsWith(`${name}_`)).join();
 }
 
-export async function playFollow(): Promise<Played> {
-  process.stderr.write(`\nrow ${followRow.id}: ${followRow.fault}\n`);
-  const [notes, git] = [new Notes(), new GitServer()];
-  let failure: string | undefined;
+async function playFollow(notes: Notes): Promise<void> {
+  const git = new GitServer();
   let cluster: NetworkHosts | undefined;
   let sshd: ChildProcess | undefined;
   try {
@@ -113,21 +119,16 @@ export async function playFollow(): Promise<Played> {
     await eventually('sshd answers', 60_000, () =>
       rig.must('h1', `ssh-keyscan ${address} | grep ssh-ed25519`),
     );
-    await play(new Scene(notes, cluster, git, `ssh://root@${address}${git.at('stacks.git')}`));
-  } catch (error) {
-    failure = messageOf(error);
-    notes.say(`BROKE OFF ${failure}`);
+    await play(new Fixture(notes, cluster, git, `ssh://root@${address}${git.at('stacks.git')}`));
   } finally {
     sshd?.kill();
     await cluster?.remove();
     git.stop();
   }
-  const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
-  return { ...followRow, seconds, figures: notes.figures, verdict: undefined, failure };
 }
 
-async function followBoth(scene: Scene): Promise<void> {
-  const { notes, git, url } = scene;
+async function followBoth(fixture: Fixture): Promise<void> {
+  const { notes, git, url } = fixture;
   const files = (name: string, more: string) => ({
     [`${name}/compose.yaml`]: composeFile('1', { more }),
     [`${name}/site.conf`]: 'conf',
@@ -138,115 +139,115 @@ async function followBoth(scene: Scene): Promise<void> {
   );
   const keys: string[] = [];
   for (const name of ['shop', 'blog']) {
-    writeFileSync(`${scene.cluster.rig.rootOf(scene.host)}/root/password`, `of-${name}`);
-    await scene.type(`secret set ${name}_DB_PASSWORD --from-file /root/password`);
-    const said = await scene.type(`app follow ${name} ${url} ${name} --every 5s --host-key ${fingerprint}`);
+    writeFileSync(`${fixture.cluster.rig.rootOf(fixture.host)}/root/password`, `of-${name}`);
+    await fixture.type(`secret set ${name}_DB_PASSWORD --from-file /root/password`);
+    const said = await fixture.type(`app follow ${name} ${url} ${name} --every 5s --host-key ${fingerprint}`);
     keys.push(/^ssh-ed25519 .*/m.exec(said)?.[0] ?? '');
   }
   notes.holds(
     'a key that is not added yet is named',
-    /deploy key/.test(await scene.type('app sync shop', 1)),
+    /deploy key/.test(await fixture.type('app sync shop', 1)),
   );
   git.allow(keys.join('\n'));
   notes.holds(
     'an image that only the hosts have needs a grant',
-    /no grant for the image/.test(await scene.type('app sync shop', 1)),
+    /no grant for the image/.test(await fixture.type('app sync shop', 1)),
   );
   for (const name of ['shop', 'blog']) {
-    await scene.type(`user grant ${name} --image ${testImage}`);
-    await scene.type(`app sync ${name}`);
+    await fixture.type(`user grant ${name} --image ${testImage}`);
+    await fixture.type(`app sync ${name}`);
   }
-  await scene.until('blog', first, 'applied');
+  await fixture.until('blog', first, 'applied');
   notes.holds(
     'a container gets the password of the cluster, and the file of the repository',
-    (await scene.inside('blog')) === '1 of-blog conf',
+    (await fixture.inside('blog')) === '1 of-blog conf',
   );
 }
 
-async function byHand(scene: Scene): Promise<void> {
-  const { notes } = scene;
-  await scene.push({ 'shop/compose.yaml': composeFile('2') }, 'Remove cron', 'waiting');
-  const problems = JSON.stringify(await scene.status());
+async function byHand(fixture: Fixture): Promise<void> {
+  const { notes } = fixture;
+  await fixture.push({ 'shop/compose.yaml': composeFile('2') }, 'Remove cron', 'waiting');
+  const problems = JSON.stringify(await fixture.status());
   notes.holds('a removal waits, and is a problem', problems.includes('it removes the service cron'));
-  await scene.type('app approve shop --yes');
+  await fixture.type('app approve shop --yes');
   notes.holds(
     'a rollback says that it pauses',
-    /pauses the following/.test(await scene.type('rollback shop 1 --yes')),
+    /pauses the following/.test(await fixture.type('rollback shop 1 --yes')),
   );
-  await scene.type('apps');
+  await fixture.type('apps');
   notes.holds(
     'the history shows what was done by hand',
-    /by hand since: revision 4/.test(await scene.type('history shop')),
+    /by hand since: revision 4/.test(await fixture.type('history shop')),
   );
-  await scene.type('app resume shop', 11);
-  await scene.type('app approve shop --yes');
+  await fixture.type('app resume shop', 11);
+  await fixture.type('app approve shop --yes');
 }
 
-async function refused(scene: Scene): Promise<void> {
+async function refused(fixture: Fixture): Promise<void> {
   const link = {
     'shop/a.env': { link: '/etc/skep/agent.yaml' },
     'shop/compose.yaml': composeFile('3', { more: '    env_file: a.env' }),
   };
-  await scene.push(link, 'Read a file of the server', 'refused');
-  scene.notes.holds(
+  await fixture.push(link, 'Read a file of the server', 'refused');
+  fixture.notes.holds(
     'a link that leads outside is refused',
-    /leads out of the repository/.test(await scene.type('app status shop')),
+    /leads out of the repository/.test(await fixture.type('app status shop')),
   );
-  await scene.push(
+  await fixture.push(
     { 'shop/a.env': null, 'shop/compose.yaml': composeFile('2') },
     'Take that back',
     'applied',
   );
 }
 
-async function rehearsed(scene: Scene): Promise<void> {
-  const { notes, url } = scene;
-  await scene.type(`app follow shop ${url} shop --every 5s --rehearse`);
-  await scene.inside('shop', 'echo real-row >/data/rows');
-  const before = await scene.containersOf('shop');
-  await scene.push({ 'shop/compose.yaml': composeFile('3', { refuse: 'real-row' }) }, 'Break it', 'failed');
+async function rehearsed(fixture: Fixture): Promise<void> {
+  const { notes, url } = fixture;
+  await fixture.type(`app follow shop ${url} shop --every 5s --rehearse`);
+  await fixture.inside('shop', 'echo real-row >/data/rows');
+  const before = await fixture.containersOf('shop');
+  await fixture.push({ 'shop/compose.yaml': composeFile('3', { refuse: 'real-row' }) }, 'Break it', 'failed');
   notes.holds(
     'a commit that fails only on the real data fails its rehearsal, and the real container stays',
-    /not passed its rehearsal/.test(await scene.type('app status shop')) &&
-      (await scene.containersOf('shop')) === before,
+    /not passed its rehearsal/.test(await fixture.type('app status shop')) &&
+      (await fixture.containersOf('shop')) === before,
   );
 }
 
 /** Returns the commit. */
-async function withoutLeader(scene: Scene): Promise<string> {
-  const { notes, cluster } = scene;
-  const commit = await scene.push({ 'shop/compose.yaml': composeFile('4') }, 'Mend it', 'rehearsing');
-  const leader = (await scene.status()).leader?.server ?? '';
-  scene.host = cluster.hosts.find((host) => host !== leader) ?? '';
+async function withoutLeader(fixture: Fixture): Promise<string> {
+  const { notes, cluster } = fixture;
+  const commit = await fixture.push({ 'shop/compose.yaml': composeFile('4') }, 'Mend it', 'rehearsing');
+  const leader = (await fixture.status()).leader?.server ?? '';
+  fixture.host = cluster.hosts.find((host) => host !== leader) ?? '';
   await cluster.signalAgent(leader, 'KILL');
   await eventually('another server leads', patienceMs, async () => {
-    if (((await scene.status()).leader?.server ?? leader) === leader) throw new Error('not yet');
+    if (((await fixture.status()).leader?.server ?? leader) === leader) throw new Error('not yet');
   });
   await cluster.startAgent(leader);
-  await scene.until('shop', commit, 'applied');
+  await fixture.until('shop', commit, 'applied');
   notes.holds(
     'the leader dies during a rehearsal, and the next one applies the commit',
-    (await scene.inside('shop', 'echo $VERSION $(cat /data/rows)')) === '4 real-row',
+    (await fixture.inside('shop', 'echo $VERSION $(cat /data/rows)')) === '4 real-row',
   );
-  const left = (await scene.containers('--all')).filter((line) => line.includes('-rehearsal-'));
+  const left = (await fixture.containers('--all')).filter((line) => line.includes('-rehearsal-'));
   notes.count('containers of copies that are left', left.length, 0);
   return commit;
 }
 
-async function play(scene: Scene): Promise<void> {
-  const { notes } = scene;
-  await followBoth(scene);
-  const [blog, began] = [await scene.containersOf('blog'), Date.now()];
-  await scene.push({ 'shop/compose.yaml': composeFile('2', { more: cron }) }, 'Update the shop', 'applied');
+async function play(fixture: Fixture): Promise<void> {
+  const { notes } = fixture;
+  await followBoth(fixture);
+  const [blog, began] = [await fixture.containersOf('blog'), Date.now()];
+  await fixture.push({ 'shop/compose.yaml': composeFile('2', { more: cron }) }, 'Update the shop', 'applied');
   notes.time('from the push until the update has ended', Date.now() - began, 60_000);
-  notes.holds('shop runs the commit', (await scene.inside('shop')) === '2 of-shop conf');
-  await byHand(scene);
-  await refused(scene);
-  await rehearsed(scene);
-  const { current } = await scene.until('blog', await withoutLeader(scene), 'applied');
+  notes.holds('shop runs the commit', (await fixture.inside('shop')) === '2 of-shop conf');
+  await byHand(fixture);
+  await refused(fixture);
+  await rehearsed(fixture);
+  const { current } = await fixture.until('blog', await withoutLeader(fixture), 'applied');
   notes.holds(
     'blog has seen the last commit, and keeps its container and its one revision',
-    blog !== '' && (await scene.containersOf('blog')) === blog && current?.revision === 1,
+    blog !== '' && (await fixture.containersOf('blog')) === blog && current?.revision === 1,
   );
-  for (const line of ['app status', 'app pause blog', 'app unfollow shop --yes']) await scene.type(line);
+  for (const line of ['app status', 'app pause blog', 'app unfollow shop --yes']) await fixture.type(line);
 }

@@ -1,7 +1,9 @@
 /** A part of row 100. Row 107 shows what following does; here git, ssh and the reader run within the limits of the unit. */
 import { eventually } from '../../kit/e2e-cluster.ts';
+import { laptop } from '../hosts/laptop.ts';
+import { bareRig as rig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
-import { laptop, rig, type } from './world.ts';
+import { type } from './world.ts';
 
 const image = 'skep-test/nginx:1';
 

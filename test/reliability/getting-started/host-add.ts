@@ -1,43 +1,52 @@
 /** Row 100: the two lines of the README from a checkout, and then what goes wrong later. */
-import { readFileSync, writeFileSync } from 'node:fs';
+
+import { writeFileSync } from 'node:fs';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { checkout } from '../../kit/install/install.ts';
+import type { Playable } from '../definition.ts';
+import { laptop, useNextVersion } from '../hosts/laptop.ts';
+import { nextVersion } from '../hosts/releases.ts';
+import { fileOn, bareRig as rig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
-import type { Played } from '../session.ts';
 import { followUnderSystemd } from './follow.ts';
 import { threeHosts } from './page.ts';
-import { checkCluster, fileOn, inWorld, laptop, loadImages, rig, type, usePebble } from './world.ts';
+import { checkCluster, loadImages, makeWorld, type, usePebble } from './world.ts';
 
-export const hostAddRow = {
+export const hostAddRow: Playable = {
   id: 100,
-  fault: "the README's two lines; then broken connections, and a lost laptop",
+  name: 'host-add',
+  fault:
+    "the README's two lines; then a fourth host behind a jump host loses its connection twice, and the laptop is lost",
+  outcome:
+    'each host serves HTTPS, no token shows in `ps`, another admin upgrades, and a server under systemd [follows a repository](git.md)',
+  packages: ['pebble', 'git'],
+  play: playHostAdd,
 };
 
 const all = ['h1', 'h2', 'h3', 'h4'];
-const nextVersion = '99.0.0';
 
-export const playHostAdd = (): Promise<Played> =>
-  inWorld(hostAddRow, async (notes) => {
-    await rig.must(laptop, `ln -sf ${checkout}/bin/skep /usr/local/bin/; echo DB_PASSWORD=sesame >shop/.env`);
-    const watch = `while :; do grep -lsa 'SKEP1-[a-z2-7]\\{52\\}' /proc/[0-9]*/cmdline; sleep 0.2; done`;
-    for (const host of [laptop, 'h2']) await rig.run(['spawn', host, 'tokens', 'sh', '-c', watch]);
-    const [add = '', up = ''] = threeHosts;
-    const from = Date.now();
-    await answerYes(notes, add);
-    notes.time('three bare hosts are a cluster', Date.now() - from, 600_000);
-    for (const host of [laptop, 'h2']) {
-      const seen = await rig.must(host, 'kill $(cat /run/tokens.pid); cat /var/log/tokens.log');
-      notes.holds(`no command line on ${host} had a token`, seen === '', seen);
-    }
-    await loadImages();
-    await type(notes, usePebble);
-    await answerYes(notes, up);
-    await checkCluster(notes);
-    await addOverBadLine(notes);
-    await loseLaptop(notes);
-    await removeLastKeeper(notes);
-    await followUnderSystemd(notes);
-  });
+async function playHostAdd(notes: Notes): Promise<void> {
+  await makeWorld();
+  await rig.must(laptop, `ln -sf ${checkout}/bin/skep /usr/local/bin/; echo DB_PASSWORD=sesame >shop/.env`);
+  const watch = `while :; do grep -lsa 'SKEP1-[a-z2-7]\\{52\\}' /proc/[0-9]*/cmdline; sleep 0.2; done`;
+  for (const host of [laptop, 'h2']) await rig.run(['spawn', host, 'tokens', 'sh', '-c', watch]);
+  const [add = '', up = ''] = threeHosts;
+  const from = Date.now();
+  await answerYes(notes, add);
+  notes.time('three bare hosts are a cluster', Date.now() - from, 600_000);
+  for (const host of [laptop, 'h2']) {
+    const seen = await rig.must(host, 'kill $(cat /run/tokens.pid); cat /var/log/tokens.log');
+    notes.holds(`no command line on ${host} had a token`, seen === '', seen);
+  }
+  await loadImages();
+  await type(notes, usePebble);
+  await answerYes(notes, up);
+  await checkCluster(notes);
+  await addOverBadLine(notes);
+  await loseLaptop(notes);
+  await removeLastKeeper(notes);
+  await followUnderSystemd(notes);
+}
 
 /** At a terminal, as the reader does. */
 const answerYes = (notes: Notes, line: string): Promise<string> =>
@@ -81,17 +90,8 @@ async function addOverBadLine(notes: Notes): Promise<void> {
 async function loseLaptop(notes: Notes): Promise<void> {
   const pinned = 'grep ^PINNED_KEY= /opt/skep/current/install.sh';
   const before = await rig.must('h1', pinned);
-  const parts = 'bin src scripts packaging install.sh package.json';
-  await rig.must(
-    laptop,
-    `rm -r .config/skep; mkdir next; cd ${checkout}; cp -r ${parts} ~/next; ln -s $PWD/node_modules ~/next/`,
-  );
-  const manifest = fileOn(laptop, 'root/next/package.json');
-  writeFileSync(
-    manifest,
-    readFileSync(manifest, 'utf8').replace(/"version": ".*"/, `"version": "${nextVersion}"`),
-  );
-  await rig.must(laptop, 'ln -sf ~/next/bin/skep /usr/local/bin/');
+  await rig.must(laptop, 'rm -r .config/skep');
+  await useNextVersion();
   await type(notes, 'skep host add root@host-c');
   await type(notes, 'skep upgrade --yes');
   const after = await onAll(`skep --version; ${pinned}`);

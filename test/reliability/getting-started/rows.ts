@@ -1,36 +1,33 @@
 /** Row 81: the commands of docs/getting-started.md, typed on a laptop that has the npm package, for three bare hosts. */
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { checkout, otherCheckout } from '../../kit/install/install.ts';
+import type { Playable } from '../definition.ts';
+import { laptop } from '../hosts/laptop.ts';
+import { fileOn, bareRig as rig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
-import type { Played } from '../session.ts';
 import { commands } from './page.ts';
-import {
-  authorise,
-  checkCluster,
-  fileOn,
-  inWorld,
-  laptop,
-  loadImages,
-  rig,
-  type,
-  usePebble,
-} from './world.ts';
+import { authorise, checkCluster, loadImages, makeWorld, type, usePebble } from './world.ts';
 
-export const gettingStartedRow = {
+export const gettingStartedRow: Playable = {
   id: 81,
-  fault: 'none: the commands of "Getting started" for three bare hosts',
+  name: 'getting-started',
+  fault: 'none: a new user types the commands of [getting started](getting-started.md)',
+  outcome: 'each host serves HTTPS, and a restore over SFTP brings a dropped table back',
+  packages: ['pebble'],
+  play: playGettingStarted,
 };
 
-export const playGettingStarted = (): Promise<Played> =>
-  inWorld(gettingStartedRow, async (notes) => {
-    await installPackage();
-    for (const { place, command } of commands) if (place === 'laptop') await follow(notes, command);
-    await checkCluster(notes);
-    await checkRestore(notes);
-  });
+async function playGettingStarted(notes: Notes): Promise<void> {
+  await makeWorld();
+  await installPackage();
+  for (const { place, command } of commands) if (place === 'laptop') await follow(notes, command);
+  await checkCluster(notes);
+  await checkRestore(notes);
+}
 
 /** The laptop reaches no registry, so npm takes what the package depends on from this checkout. */
 async function installPackage(): Promise<void> {

@@ -2,29 +2,16 @@
  * What the reader has before the first command: a laptop, and bare hosts with systemd and sshd. The fourth host is also
  * `nas`. The name server and the CA (pebble) run beside the laptop.
  */
+
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { messageOf } from '../../../src/base/core/errors.ts';
-import { eventually, run } from '../../kit/e2e-cluster.ts';
-import { checkout } from '../../kit/install/install.ts';
-import { rigOf } from '../../kit/rig.ts';
-import { rigName } from '../hosts/rig.ts';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import { imageOf, loadImage } from '../hosts/images.ts';
+import { laptop } from '../hosts/laptop.ts';
+import { fileOn, bareRig as rig } from '../hosts/rig.ts';
 import { Notes } from '../notes.ts';
-import type { Played } from '../session.ts';
 import { composeFile } from './page.ts';
 
-export const rig = rigOf({
-  name: `${rigName.slice(0, 4)}gs`,
-  network: '10.0.0',
-  env: { RIG_INIT: 'systemd', RIG_SHARE: checkout },
-});
-export const fileOn = (host: string, path: string): string => {
-  const root = rig.rootOf(host);
-  if (root === undefined) throw new Error(`${host} is off`);
-  return join(root, path);
-};
-
-export const laptop = 'client';
 const hosts = ['h1', 'h2', 'h3'];
 const nas = 'h4';
 const names = { 'host-a': 'h1', 'host-b': 'h2', 'host-c': 'h3', 'host-d': 'h4' };
@@ -35,30 +22,6 @@ export const usePebble = `skep https set --directory https://${address}:14000/di
 /** The CA that signs the certificates of routes. */
 const rootFile = '/root/pebble-root.pem';
 
-export async function inWorld(
-  row: { id: number; fault: string },
-  play: (notes: Notes) => Promise<void>,
-): Promise<Played> {
-  process.stderr.write(`\nrow ${row.id}: ${row.fault}\n`);
-  const notes = new Notes();
-  let failure: string | undefined;
-  const interrupt = (): void => void rig.attempt(['down']);
-  process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
-  try {
-    await rig.run(['down']);
-    await makeWorld();
-    await play(notes);
-  } catch (error) {
-    failure = messageOf(error);
-    notes.say(`BROKE OFF ${failure}`);
-  } finally {
-    await rig.run(['down']);
-    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
-  }
-  const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
-  return { ...row, seconds, figures: notes.figures, verdict: undefined, failure };
-}
-
 /** On the laptop, beside the Compose file. Returns all that it printed. */
 export async function type(notes: Notes, command: string, status = 0): Promise<string> {
   const line = `exec 2>&1; cd shop; export CURL_CA_BUNDLE=${rootFile}; ${command}`;
@@ -68,7 +31,7 @@ export async function type(notes: Notes, command: string, status = 0): Promise<s
   return stdout;
 }
 
-async function makeWorld(): Promise<void> {
+export async function makeWorld(): Promise<void> {
   // The first time, this makes the system of the hosts.
   await rig.run(['up', '4'], 1_200_000);
   await rig.run(['weigh', '4']);
@@ -89,17 +52,9 @@ async function makeWorld(): Promise<void> {
 
 /** The hosts reach no registry, so images from Debian's packages get the names of the page. Call it once they have Docker. */
 export async function loadImages(): Promise<void> {
-  const env = { ...process.env, DOCKER_HOST: `unix://${fileOn('h1', 'run/docker.sock')}` };
   for (const [name, tag] of Object.entries({ nginx: 'nginx:1.27', postgres: 'postgres:17' })) {
-    const made = await run('sh', [join(checkout, 'scripts/debian-image.sh'), name], {
-      env,
-      deadlineMs: 600_000,
-    });
-    if (made.code !== 0) throw new Error(`the image ${name} could not be made: ${made.stderr.slice(-1_000)}`);
-    for (const host of hosts) {
-      await rig.run(['load', made.stdout.trim(), host]);
-      await rig.must(host, `docker tag skep-test/${name}:1 ${tag}`);
-    }
+    await loadImage(name, hosts);
+    for (const host of hosts) await rig.must(host, `docker tag ${imageOf(name)} ${tag}`);
   }
 }
 

@@ -1,10 +1,10 @@
 /**
- * The cluster on the hosts: set up by the commands of the manual, reached over TLS with a context of its own. Agents
- * are started and ended here as a service manager would.
+ * The cluster on the hosts: reached over TLS with a context of its own. Agents
+ * are started and ended here: by systemd, or as it would.
  */
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+
+import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { wsDial } from '../../../src/base/node/ws-socket.ts';
@@ -12,12 +12,11 @@ import { tlsOf } from '../../../src/cli/contexts.ts';
 import { type Context, parseContext } from '../../../src/cli/core/context.ts';
 import { type Client, createClient } from '../../../src/client/client.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
-import { addressOf, must, rig, rootOf, shell } from './rig.ts';
+import { addressOf, fileOn, must, rig, rootOf, shell } from './rig.ts';
 import type { StoreFiles } from './store-watch.ts';
 
 export const servers = ['h1', 'h2', 'h3'] as const;
 export const hosts = [...servers, 'h4', 'h5'] as const;
-const manual = fileURLToPath(new URL('../../../docs/installing.md', import.meta.url));
 
 export interface Cluster {
   readonly context: Context;
@@ -31,56 +30,7 @@ export interface Cluster {
   whole(withinMs?: number): Promise<void>;
 }
 
-/** What a service manager does at boot. */
-export const bootHook = `#!/bin/sh
-mkdir -p /run/skep
-cd /
-echo $$ >/run/skep/agent.pid
-PATH=/opt/skep/current:$PATH
-exec /opt/skep/current/node /opt/skep/current/skep.mjs agent --config /etc/skep/agent.yaml >>/var/log/skep/agent.log 2>&1
-`;
-
-export interface TypedCommand {
-  readonly host: string;
-  readonly command: string;
-}
-
-/** The lines of the manual's block that begin with a host's prompt; host-a is h1 and so on. */
-export function manualCommands(): TypedCommand[] {
-  const block =
-    /## A cluster by hand[\s\S]*?```sh\n([\s\S]*?)```/.exec(readFileSync(manual, 'utf8'))?.[1] ?? '';
-  const typed = block.split('\n').flatMap((line) => {
-    const match = /^host-([a-e])# (.*?)(?: {2,}#.*)?$/.exec(line);
-    if (match === null) return [];
-    return [{ host: `h${(match[1] as string).charCodeAt(0) - 96}`, command: match[2] as string }];
-  });
-  return [...typed, ...typed.flatMap(anotherCell)];
-}
-
-/** The fifth host does as the fourth. */
-function anotherCell({ host, command }: TypedCommand): TypedCommand[] {
-  if (command.endsWith(' host-d:')) return [{ host, command: command.replace('host-d:', 'host-e:') }];
-  return host === 'h4' ? [{ host: 'h5', command: command.replace('10.0.0.14', '10.0.0.15') }] : [];
-}
-
-/** Types one: `scp FILE... HOST:` is done by hand, for there is no sshd. */
-export async function type({ host, command }: TypedCommand): Promise<void> {
-  const copy = /^scp (.*) host-([a-e]):$/.exec(command);
-  if (copy === null) return void (await must(host, command));
-  const to = `h${(copy[2] as string).charCodeAt(0) - 96}`;
-  for (const file of (copy[1] as string).split(' ')) {
-    cpSync(join(rootOf(host) ?? '', 'root', file), join(rootOf(to) ?? '', 'root', basename(file)));
-  }
-}
-
-/** Puts the release file where the commands are typed, and the agent among what starts at boot. */
-export function prepareHost(host: string, release: string): void {
-  const root = rootOf(host);
-  if (root === undefined) throw new Error(`${host} is off`);
-  cpSync(release, join(root, 'root', basename(release)));
-  mkdirSync(join(root, 'etc/rig-boot.d'), { recursive: true });
-  writeFileSync(join(root, 'etc/rig-boot.d/skep'), bootHook, { mode: 0o755 });
-}
+export const hasSystemd = (host: string): boolean => existsSync(fileOn(host, 'run/systemd/system'));
 
 /** The context of an administrator, made by a server, and the store's certificate of it, copied into the folder. */
 export async function openCluster(folder: string): Promise<Cluster> {
@@ -152,11 +102,13 @@ export async function signalAgent(
 }
 
 export async function startAgent(host: string): Promise<void> {
-  await rig('spawn', host, 'skep-boot', '/etc/rig-boot.d/skep');
+  if (hasSystemd(host)) await must(host, 'systemctl start skep');
+  else await rig('spawn', host, 'skep-boot', '/etc/rig-boot.d/skep');
 }
 
 /** Ends the agent in order, with its etcd, and waits. */
 export async function stopAgent(host: string): Promise<void> {
+  if (hasSystemd(host)) return void (await must(host, 'systemctl stop skep'));
   await signalAgent(host, 'TERM', false);
   await eventually(`the agent of ${host} has ended`, 30_000, async () => {
     const left = await shell(host, 'kill -0 $(cat /run/skep/agent.pid) 2>/dev/null || pidof etcd');

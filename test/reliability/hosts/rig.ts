@@ -1,19 +1,34 @@
-/** The five hosts of a run. Used by everything in this folder. */
-
+/** The hosts of a run. Used by everything in this folder. */
+import { join } from 'node:path';
+import { checkout } from '../../kit/install/install.ts';
 import { rigOf } from '../../kit/rig.ts';
 import { spotsOf } from '../../kit/services/spots.ts';
 
 /** Two runs at once need different names. */
 export const rigName = process.env['RIG'] ?? 'rel';
-/** Its network is that of the README's examples, whose commands are typed as they stand. */
-const hosts = rigOf({ name: rigName, network: '10.0.0' });
+export const rigScript = join(checkout, 'test/rig/rig.sh');
 
-export const { folder: rigFolder, addressOf, rootOf, shell, must, attempt: tryRig } = hosts;
-export const rig = (...words: readonly string[]): Promise<string> => hosts.run(words);
+/** Its network is that of the README's examples, whose commands are typed as they stand. */
+const withInit = (init: string) =>
+  rigOf({ name: rigName, network: '10.0.0', env: { RIG_INIT: init, RIG_SHARE: checkout } });
+
+/** Both are the same rig. They differ only in the hosts that `up` makes. */
+export const usualRig = withInit('');
+export const bareRig = withInit('systemd');
+
+export const { folder: rigFolder, addressOf, rootOf, shell, must, attempt: tryRig } = usualRig;
+export const rig = (...words: readonly string[]): Promise<string> => usualRig.run(words);
+
+/** A file of a host, as this machine sees it. */
+export function fileOn(host: string, path: string): string {
+  const root = rootOf(host);
+  if (root === undefined) throw new Error(`${host} is off`);
+  return join(root, path);
+}
 
 /** Clients on the hosts and in their containers. */
-export const spots = spotsOf(hosts);
+export const spots = spotsOf(usualRig);
 
 /** Where the run itself is. */
 export const clientAddress = addressOf('client');
-export const clientNetwork = hosts.networkOf('client');
+export const clientNetwork = usualRig.networkOf('client');

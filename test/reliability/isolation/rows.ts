@@ -1,19 +1,24 @@
 /** Row 93: crun, gVisor, Docker's userns-remap and a cell without root, on three hosts of their own. */
+
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { messageOf } from '../../../src/base/core/errors.ts';
 import { buildProgram } from '../../kit/program.ts';
 import { type Rig, rigOf } from '../../kit/rig.ts';
+import type { Playable } from '../definition.ts';
+import { rigName } from '../hosts/rig.ts';
 import { Notes } from '../notes.ts';
-import type { Played } from '../session.ts';
 import { hostScript, prepareHosts } from './hosts.ts';
 import { type Probe, preparation, probeLists } from './probes.ts';
 
-export const isolationRow = {
+export const isolationRow: Playable = {
   id: 93,
-  fault: 'containers run with crun, gVisor, userns-remap, or without root',
+  name: 'isolation',
+  fault: 'containers run with crun, gVisor or `userns-remap`, or on a cell without root',
+  outcome:
+    'what [the table](isolation.md#what-works-where) says works, and the rest is refused with the reason',
+  play: playIsolation,
 };
 
 const checkout = fileURLToPath(new URL('../../..', import.meta.url)).replace(/\/$/, '');
@@ -26,14 +31,14 @@ async function probe(rig: Rig, notes: Notes, probes: readonly Probe[]): Promise<
   }
 }
 
-export async function playIsolation(): Promise<Played> {
-  process.stderr.write(`\nrow ${isolationRow.id}: ${isolationRow.fault}\n`);
-  const notes = new Notes();
+async function playIsolation(notes: Notes): Promise<void> {
   mkdirSync(cache, { recursive: true });
   const folder = mkdtempSync('/var/tmp/skep-isolation-');
-  const name = process.env['RIG'] ?? 'isol';
-  const rig = rigOf({ name, network: '10.77.0', env: { RIG_SHARE: `${checkout} ${cache} ${folder}` } });
-  let failure: string | undefined;
+  const rig = rigOf({
+    name: rigName,
+    network: '10.77.0',
+    env: { RIG_SHARE: `${checkout} ${cache} ${folder}` },
+  });
   try {
     execFileSync(hostScript, ['fetch'], { stdio: ['ignore', 2, 2], timeout: 600_000 });
     await buildProgram(join(folder, 'dist'));
@@ -45,12 +50,8 @@ export async function playIsolation(): Promise<Played> {
     await prepareHosts(rig, [join(folder, 'node'), join(folder, 'dist/skep.mjs')]);
     await rig.must('h1', preparation);
     await Promise.all(probeLists.map((probes) => probe(rig, notes, probes)));
-  } catch (error) {
-    failure = messageOf(error);
   } finally {
     await rig.attempt(['down']);
     rmSync(folder, { recursive: true });
   }
-  const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
-  return { ...isolationRow, seconds, figures: notes.figures, verdict: undefined, failure };
 }

@@ -1,19 +1,27 @@
 /** Row 106: `skep host add --mesh` on bare hosts with systemd, and then their upkeep from a laptop outside the mesh. */
-import { readFileSync, writeFileSync } from 'node:fs';
+
+import { writeFileSync } from 'node:fs';
 import type { MeshPath } from '../../../src/api/mesh/path-routes.ts';
 import { eventually, testImage } from '../../kit/e2e-cluster.ts';
 import { checkout } from '../../kit/install/install.ts';
-import { fileOn, inWorld, laptop, rig, type } from '../getting-started/world.ts';
+import type { Playable } from '../definition.ts';
+import { makeWorld, type } from '../getting-started/world.ts';
+import { laptop, useNextVersion } from '../hosts/laptop.ts';
+import { nextVersion } from '../hosts/releases.ts';
+import { fileOn, bareRig as rig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
-import type { Played } from '../session.ts';
 
-export const meshUpkeepRow = {
+export const meshUpkeepRow: Playable = {
   id: 106,
+  name: 'mesh-upkeep',
   fault: 'a mesh from `skep host add` gets a host, moves a volume, is upgraded, and loses a server',
+  outcome:
+    'each host reaches the service, the upgrade leaves each interface alone, and nothing of the mesh stays on the removed host',
+  packages: ['pebble'],
+  play: playMeshUpkeep,
 };
 
 const word = 'kept-in-a-volume';
-const nextVersion = '99.0.0';
 
 const composeFile = `name: shop
 services:
@@ -27,28 +35,28 @@ volumes:
   data:
 `;
 
-export const playMeshUpkeep = (): Promise<Played> =>
-  inWorld(meshUpkeepRow, async (notes) => {
-    await rig.must(laptop, `ln -sf ${checkout}/bin/skep /usr/local/bin/`);
-    await type(notes, 'skep host add root@host-a root@host-b root@host-c --mesh --yes');
-    await rig.must(
-      'h1',
-      `sh ${checkout}/scripts/test-image.sh ${testImage} && skep image push ${testImage} --cell h1`,
-    );
-    writeFileSync(fileOn(laptop, 'root/shop/compose.yaml'), composeFile);
-    await type(notes, 'skep volume create shop/data --cell h1 && skep up --yes');
-    await type(notes, `skep exec shop_db/0 -- sh -c 'echo ${word} >/data/index.html'`);
-    await served(notes, 'after the installation', ['h1', 'h2', 'h3']);
+async function playMeshUpkeep(notes: Notes): Promise<void> {
+  await makeWorld();
+  await rig.must(laptop, `ln -sf ${checkout}/bin/skep /usr/local/bin/`);
+  await type(notes, 'skep host add root@host-a root@host-b root@host-c --mesh --yes');
+  await rig.must(
+    'h1',
+    `sh ${checkout}/scripts/test-image.sh ${testImage} && skep image push ${testImage} --cell h1`,
+  );
+  writeFileSync(fileOn(laptop, 'root/shop/compose.yaml'), composeFile);
+  await type(notes, 'skep volume create shop/data --cell h1 && skep up --yes');
+  await type(notes, `skep exec shop_db/0 -- sh -c 'echo ${word} >/data/index.html'`);
+  await served(notes, 'after the installation', ['h1', 'h2', 'h3']);
 
-    await type(notes, 'skep host add root@host-d --yes');
-    await type(notes, 'skep volume move shop/data h4 --yes');
-    await served(notes, 'after the move to a new host', ['h1', 'h2', 'h3', 'h4']);
-    await upgrade(notes);
-    await type(notes, 'skep host reboot h4 --yes');
-    await served(notes, 'after a reboot', ['h1', 'h2', 'h3', 'h4']);
-    await remove(notes);
-    await revokeOneOfTwo(notes);
-  });
+  await type(notes, 'skep host add root@host-d --yes');
+  await type(notes, 'skep volume move shop/data h4 --yes');
+  await served(notes, 'after the move to a new host', ['h1', 'h2', 'h3', 'h4']);
+  await upgrade(notes);
+  await type(notes, 'skep host reboot h4 --yes');
+  await served(notes, 'after a reboot', ['h1', 'h2', 'h3', 'h4']);
+  await remove(notes);
+  await revokeOneOfTwo(notes);
+}
 
 async function served(notes: Notes, when: string, hosts: readonly string[]): Promise<void> {
   for (const host of hosts)
@@ -69,15 +77,7 @@ async function upgrade(notes: Notes): Promise<void> {
     await Promise.all(['h1', 'h2', 'h3', 'h4'].map((host) => rig.must(host, command)));
   const identity = 'cat /sys/class/net/skepwg/ifindex; pidof wireguard-go || true';
   const before = (await onAll(identity)).join();
-  const parts = 'bin src scripts packaging install.sh package.json';
-  await rig.must(
-    laptop,
-    `mkdir next; cd ${checkout}; cp -r ${parts} ~/next; ln -s $PWD/node_modules ~/next/`,
-  );
-  const manifest = fileOn(laptop, 'root/next/package.json');
-  const text = readFileSync(manifest, 'utf8');
-  writeFileSync(manifest, text.replace(/"version": ".*"/, `"version": "${nextVersion}"`));
-  await rig.must(laptop, 'ln -sf ~/next/bin/skep /usr/local/bin/');
+  await useNextVersion();
   await type(notes, 'skep upgrade --yes');
   const versions = await onAll('skep --version');
   notes.count('hosts with the old release', versions.filter((one) => one.trim() !== nextVersion).length, 0);

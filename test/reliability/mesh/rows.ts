@@ -1,4 +1,5 @@
-/** Row 104: a Compose application on a mesh of two public hosts and two behind NAT. The caller makes the release file. */
+/** Row 104: a Compose application on a mesh of two public hosts and two behind NAT. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -6,8 +7,9 @@ import type { Status } from '../../../src/api/status/status-shapes.ts';
 import { messageOf } from '../../../src/base/core/errors.ts';
 import { eventually, testImage } from '../../kit/e2e-cluster.ts';
 import { spotsOf } from '../../kit/services/spots.ts';
+import type { Playable } from '../definition.ts';
+import { releaseFile } from '../hosts/releases.ts';
 import { Notes } from '../notes.ts';
-import type { Played } from '../session.ts';
 import {
   bigBytes,
   bringUp,
@@ -20,33 +22,23 @@ import {
 } from './shop.ts';
 import { ask, hosts, install, paths, publicHosts, rig, skep, voters, whole } from './world.ts';
 
-export const meshRow = {
+export const meshRow: Playable = {
   id: 104,
+  name: 'mesh',
   fault:
-    'in a mesh with two hosts behind NAT: an update, reboots, the loss of the relay, bad lines, a revocation',
+    'a [mesh](mesh.md) of two public hosts and two behind NAT, 60 ms away: an update, the loss of the relay, bad lines, a reboot of each host, a revocation',
+  outcome:
+    'no request fails in the update, another relay takes over, captured traffic shows nothing in clear, and a revoked host reaches nothing',
+  headline: /^the relay .* loses power/,
+  packages: ['tcpdump', 'python3', 'wireguard-tools', 'wireguard-go'],
+  play: playMesh,
 };
 
-export async function playMesh(release: string): Promise<Played> {
-  process.stderr.write(`\nrow ${meshRow.id}: ${meshRow.fault}\n`);
-  const notes = new Notes();
-  let failure: string | undefined;
-  const interrupt = (): void => void rig.attempt(['down']);
-  process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
-  try {
-    await rig.run(['down']);
-    await install(release);
-    // The row is long, so one run shows all parts that fail.
-    for (const part of [layout, traffic, outerAddresses, relayLost, badLines, reboots, revoked])
-      await part(notes).catch((error: unknown) => notes.holds(`${part.name} ends`, false, messageOf(error)));
-  } catch (error) {
-    failure = messageOf(error);
-    notes.say(`BROKE OFF ${failure}\n${(await rig.shell('client', 'skep status; skep mesh paths')).stdout}`);
-  } finally {
-    await rig.run(['down']);
-    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
-  }
-  const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
-  return { ...meshRow, seconds, figures: notes.figures, verdict: undefined, failure };
+async function playMesh(notes: Notes): Promise<void> {
+  await install(releaseFile());
+  // The row is long, so one run shows all parts that fail.
+  for (const part of [layout, traffic, outerAddresses, relayLost, badLines, reboots, revoked])
+    await part(notes).catch((error: unknown) => notes.holds(`${part.name} ends`, false, messageOf(error)));
 }
 
 async function layout(notes: Notes): Promise<void> {

@@ -1,7 +1,8 @@
 /** The application of row 104: `web` on each host, and `db` behind NAT. Their answers have a word to look for. */
 import { writeFileSync } from 'node:fs';
 import { eventually, testImage } from '../../kit/e2e-cluster.ts';
-import { fileOn, rig, skep } from './world.ts';
+import { fileOn } from '../hosts/rig.ts';
+import { rig, skep } from './world.ts';
 
 export const secretWord = 'PLAIN-WORDS-OF-A-SERVICE';
 export const publishedPort = 8088;

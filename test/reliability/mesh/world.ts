@@ -1,22 +1,16 @@
 /** The hosts of row 104, installed as docs/mesh.md says: h1 and h2 are public, and h3 and h4 are 60 ms away behind NAT. */
+
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { MeshPath } from '../../../src/api/mesh/path-routes.ts';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { rigOf } from '../../kit/rig.ts';
-import { bootHook } from '../hosts/cluster.ts';
-import { rigName } from '../hosts/rig.ts';
+import { bootHook } from '../hosts/install.ts';
+import { fileOn, rigName } from '../hosts/rig.ts';
 
-export const rig = rigOf({ name: `${rigName.slice(0, 4)}me`, network: '203.0.113' });
+export const rig = rigOf({ name: rigName, network: '203.0.113' });
 export const publicHosts = ['h1', 'h2'];
 export const hosts = [...publicHosts, 'h3', 'h4'];
-
-export function fileOn(host: string, path: string): string {
-  const root = rig.rootOf(host);
-  if (root === undefined) throw new Error(`${host} is off`);
-  return join(root, path);
-}
 
 /** A command on the laptop, which is outside the mesh and has only a context. */
 export const skep = (words: string): Promise<string> => rig.must('client', `skep ${words}`);

@@ -1,19 +1,24 @@
 /** Row 109: drills of a backup of PostgreSQL, with real restic. One passes, and two fail. */
+
 import type { Volume } from '../../../src/model/volume.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
-import type { Played } from '../session.ts';
-import { homes, isClean, onHosts, query, type Scene, up } from './hosts.ts';
+import type { Playable } from '../definition.ts';
+import { type Fixture, homes, isClean, makeHosts, query, up } from './hosts.ts';
 
-export const drillRow = {
+export const drillRow: Playable = {
   id: 109,
+  name: 'drill',
   fault: 'a backup holds a database that cannot start, and then its repository is damaged',
-} as const;
+  outcome:
+    'a [drill](rehearsals.md#drills-of-backups) fails each time, the first failure is an alert, and one passes on a good backup, also on its schedule',
+  play: async (notes) => play(await makeHosts(notes)),
+};
 
 const [home, application] = [homes.ext4, `shop-${homes.ext4}`];
 const backup = `skep volume backup ${application}/data`;
 const repository = '/var/backups/skep/data';
 
-const volumeOf = async ({ rig }: Scene): Promise<Volume> =>
+const volumeOf = async ({ rig }: Fixture): Promise<Volume> =>
   JSON.parse(await rig.must('h1', `skep volume show ${application}/data -o json`)) as Volume;
 
 const until = (what: string, isSo: () => Promise<boolean>) =>
@@ -25,8 +30,8 @@ const until = (what: string, isSo: () => Promise<boolean>) =>
   );
 
 /** The running server does not notice, and the backup has the file as it is. */
-async function cannotStart(scene: Scene): Promise<void> {
-  const { notes, types, must } = scene;
+async function cannotStart(fixture: Fixture): Promise<void> {
+  const { notes, types, must } = fixture;
   const version = (text: string) => must(`skep exec ${application}_db -- sh -c 'cd $PGDATA; ${text}'`);
   await version('cp PG_VERSION /tmp/version; echo 9 >PG_VERSION');
   await must(backup);
@@ -38,29 +43,29 @@ async function cannotStart(scene: Scene): Promise<void> {
   );
   notes.holds(
     'the failed drill is an alert',
-    await until('the alert', async () => /drill of volume \S+ failed/.test(await scene.alerts())),
+    await until('the alert', async () => /drill of volume \S+ failed/.test(await fixture.alerts())),
   );
 }
 
-async function scheduled(scene: Scene): Promise<void> {
-  const { notes, types, must } = scene;
+async function scheduled(fixture: Fixture): Promise<void> {
+  const { notes, types, must } = fixture;
   await must(backup);
-  const before = JSON.stringify((await volumeOf(scene)).backup);
+  const before = JSON.stringify((await volumeOf(fixture)).backup);
   await must(`${backup} --drill --schedule 'every 1m'`);
   const hasPassed = await until(
     'a drill passes',
-    async () => (await volumeOf(scene)).lastDrill?.hasPassed === true,
+    async () => (await volumeOf(fixture)).lastDrill?.hasPassed === true,
   );
   notes.holds('a drill begins on its schedule, and passes on a good backup', hasPassed);
   await must(`${backup} --drill --schedule never; skep rehearsal ls; skep volume show ${application}/data`);
   notes.holds(
     'drills change no setting of the backups',
-    JSON.stringify((await volumeOf(scene)).backup) === before,
+    JSON.stringify((await volumeOf(fixture)).backup) === before,
   );
   notes.holds('the problem ends with it', !(await types('skep status')).said.includes('drill of'));
 }
 
-async function damaged({ notes, types, must }: Scene): Promise<void> {
+async function damaged({ notes, types, must }: Fixture): Promise<void> {
   await must(
     `pack=$(ls -S ${repository}/data/*/* | head -n 1); dd if=/dev/zero of=$pack bs=64k seek=1 count=8 conv=notrunc`,
   );
@@ -71,11 +76,11 @@ async function damaged({ notes, types, must }: Scene): Promise<void> {
   );
 }
 
-async function play(scene: Scene): Promise<void> {
-  const { notes, types, must } = scene;
+async function play(fixture: Fixture): Promise<void> {
+  const { notes, types, must } = fixture;
   await must(up(home));
   await query(
-    scene,
+    fixture,
     application,
     "INSERT INTO people (mail) SELECT 'p' || n FROM generate_series(1, 50000) n",
   );
@@ -85,18 +90,16 @@ async function play(scene: Scene): Promise<void> {
     'a drill passes without a pause: the files match, and the database is healthy',
     code === 0 && said.includes('Pause: none.') && /files match backup \w+; db became healthy/.test(said),
   );
-  await cannotStart(scene);
-  await scheduled(scene);
-  await damaged(scene);
+  await cannotStart(fixture);
+  await scheduled(fixture);
+  await damaged(fixture);
   notes.holds(
     'the real database has its rows',
-    (await query(scene, application, 'SELECT count(*) FROM people')) === '50000',
+    (await query(fixture, application, 'SELECT count(*) FROM people')) === '50000',
   );
-  await isClean(scene, 'after the drills');
+  await isClean(fixture, 'after the drills');
   notes.holds(
     'no alert is about a service of a copy',
-    !/-rehearsal-\w+_db (is|keeps)/.test(await scene.alerts()),
+    !/-rehearsal-\w+_db (is|keeps)/.test(await fixture.alerts()),
   );
 }
-
-export const playDrill = (): Promise<Played> => onHosts(drillRow, play);

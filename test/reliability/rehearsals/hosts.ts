@@ -2,7 +2,7 @@
  * The hosts of rows 108 and 109. h1 has its volumes on ext4, and h2 on XFS. The rig's client is the world outside: it has
  * a name server, a web server, and the webhook for alerts.
  */
-import { execFileSync } from 'node:child_process';
+
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,13 +11,14 @@ import { type CliResult, eventually } from '../../kit/e2e-cluster.ts';
 import { foundCluster } from '../../kit/host-cluster.ts';
 import { buildProgram } from '../../kit/program.ts';
 import { type Rig, rigOf } from '../../kit/rig.ts';
+import { loadImage } from '../hosts/images.ts';
+import { rigName } from '../hosts/rig.ts';
 import { Notes } from '../notes.ts';
-import type { Played } from '../session.ts';
 
 const checkout = join(import.meta.dirname, '../../..');
 export const homes = { ext4: 'h1', XFS: 'h2' } as const;
 
-export interface Scene {
+export interface Fixture {
   readonly rig: Rig;
   readonly notes: Notes;
   /** A shell command on h1. It is shown with what it prints. */
@@ -39,8 +40,6 @@ truncate -s 3G /var/lib/volumes.img && mkfs.xfs -q /var/lib/volumes.img && mkdir
 mount -o loop /var/lib/volumes.img /var/lib/skep/volumes`;
 
 async function prepare(rig: Rig, built: string): Promise<void> {
-  const script = join(checkout, 'scripts/debian-image.sh');
-  const image = execFileSync('sh', [script, 'postgres'], { encoding: 'utf8' }).trim();
   await buildProgram(built);
   await rig.run(['up', '2'], 300_000);
   await rig.run(['weigh', '4']);
@@ -51,8 +50,8 @@ async function prepare(rig: Rig, built: string): Promise<void> {
   for (const host of hosts) {
     cpSync(built, join(rig.rootOf(host) ?? '', 'opt/skep'), { recursive: true });
     await rig.must(host, `echo nameserver ${rig.addressOf('client')} >/etc/resolv.conf`);
-    await rig.run(['load', image, host], 300_000);
   }
+  await loadImage('postgres', hosts);
   cpSync(join(import.meta.dirname, 'compose.yaml'), join(rig.rootOf('h1') ?? '', 'root/compose.yaml'));
   await rig.must(
     'h1',
@@ -65,36 +64,22 @@ async function prepare(rig: Rig, built: string): Promise<void> {
   );
 }
 
-export async function onHosts(
-  row: { readonly id: number; readonly fault: string },
-  play: (scene: Scene) => Promise<void>,
-): Promise<Played> {
-  const rig = rigOf({ name: `r${row.id}`, env: { RIG_SHARE: checkout } });
-  const [notes, built] = [new Notes(), mkdtempSync(join(tmpdir(), 'skep-rehearsals-'))];
-  const types: Scene['types'] = async (line) => {
+export async function makeHosts(notes: Notes): Promise<Fixture> {
+  const rig = rigOf({ name: rigName, env: { RIG_SHARE: checkout } });
+  const built = mkdtempSync(join(tmpdir(), 'skep-rehearsals-'));
+  const types: Fixture['types'] = async (line) => {
     const result = await rig.shell('h1', line, 600_000);
     const said = result.stderr + result.stdout;
     notes.say([`# ${line}`, ...said.trimEnd().split('\n')].join(`\n${' '.repeat(16)}`));
     return { ...result, said };
   };
-  const must: Scene['must'] = async (line) => {
+  const must: Fixture['must'] = async (line) => {
     const { code, said } = await types(line);
     if (code !== 0) throw new Error(`${line} exits with ${code}`);
     return said;
   };
-  let failure: string | undefined;
-  try {
-    await prepare(rig, built);
-    await play({ rig, notes, types, must, alerts: () => rig.must('client', 'cat alerts') });
-  } catch (error) {
-    failure = messageOf(error);
-    notes.say(failure);
-  } finally {
-    await rig.attempt(['down']);
-    rmSync(built, { recursive: true, force: true });
-  }
-  const seconds = (Date.now() - notes.startedAt) / 1_000;
-  return { ...row, seconds, figures: notes.figures, verdict: undefined, failure };
+  await prepare(rig, built).finally(() => rmSync(built, { recursive: true, force: true }));
+  return { rig, notes, types, must, alerts: () => rig.must('client', 'cat alerts') };
 }
 
 const schema = 'CREATE TABLE IF NOT EXISTS people (id serial PRIMARY KEY, mail text)';
@@ -103,11 +88,11 @@ const schema = 'CREATE TABLE IF NOT EXISTS people (id serial PRIMARY KEY, mail t
 export const up = (home: string, flags = '', { sql = schema, greeting = 'old' } = {}): string =>
   `HOME_CELL=${home} PORT=1543${home.slice(1)} DB_PASSWORD=s3cret-w0rd SQL='${sql}' GREETING=${greeting} skep up shop-${home} --yes ${flags}`;
 
-export const query = async ({ rig }: Scene, application: string, sql: string): Promise<string> =>
+export const query = async ({ rig }: Fixture, application: string, sql: string): Promise<string> =>
   (await rig.must('h1', `skep exec ${application}_web -- psql -qAt -v ON_ERROR_STOP=1 -c "${sql}"`)).trim();
 
 /** Waits until no host has a container or a directory of a copy, and the cluster has no record of one. */
-export async function isClean({ rig, notes }: Scene, what: string): Promise<void> {
+export async function isClean({ rig, notes }: Fixture, what: string): Promise<void> {
   const left = async (): Promise<string> => {
     const onHost = `docker ps -a --format '{{.Names}}'; cat /var/lib/skep/volumes/*/set.json; true`;
     const all = await Promise.all(Object.values(homes).map((host) => rig.must(host, onHost)));

@@ -1,14 +1,20 @@
 /** Row 108: PostgreSQL with a migration that fails only on the real rows. The real service works all the time. */
+
 import type { Rehearsal } from '../../../src/model/rehearsal.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
-import type { Played } from '../session.ts';
-import { homes, isClean, onHosts, query, type Scene, up } from './hosts.ts';
+import type { Playable } from '../definition.ts';
+import { type Fixture, homes, isClean, makeHosts, query, up } from './hosts.ts';
 
-export const rehearsalRow = {
+export const rehearsalRow: Playable = {
   id: 108,
+  name: 'rehearsal',
   fault:
-    'a migration fails only on the real rows, and is rehearsed while a client writes to the real database',
-} as const;
+    'a migration fails only on the real rows of PostgreSQL, and is [rehearsed](rehearsals.md) on ext4 and XFS while a client writes',
+  outcome:
+    'the report shows the error, no request fails, no row is lost, and the copy reaches nothing outside',
+  headline: /the pause of the real/,
+  play: async (notes) => play(await makeHosts(notes)),
+};
 
 const seeded = 200_000;
 const unique = 'CREATE UNIQUE INDEX one_mail ON people (mail)';
@@ -18,11 +24,11 @@ const destructive = 'DELETE FROM people; ALTER TABLE people ADD COLUMN age int';
 const writer = `i=0; while [ ! -e /tmp/stop ]; do i=$((i+1))
 if psql -qAt -v ON_ERROR_STOP=1 -c "INSERT INTO people (mail) VALUES (\\$\\$live-$i\\$\\$)"; then echo ok; else echo FAILED; fi; sleep 0.05; done`;
 
-const newest = async ({ rig }: Scene, application: string): Promise<Rehearsal> =>
+const newest = async ({ rig }: Fixture, application: string): Promise<Rehearsal> =>
   JSON.parse(await rig.must('h1', `skep rehearsal show ${application} -o json`)) as Rehearsal;
 
-async function fails(scene: Scene, type: string, home: string): Promise<void> {
-  const { notes, types } = scene;
+async function fails(fixture: Fixture, type: string, home: string): Promise<void> {
+  const { notes, types } = fixture;
   const { code, said } = await types(up(home, '--rehearse', { sql: unique }));
   notes.holds(
     `${type}: the rehearsal fails, and shows the error of PostgreSQL`,
@@ -32,14 +38,14 @@ async function fails(scene: Scene, type: string, home: string): Promise<void> {
     `${type}: it says room and pause first`,
     /Room on h\d: .*\nPause: shop-h\d_db, for at most 15s/.test(said),
   );
-  const [volume] = (await newest(scene, `shop-${home}`)).volumes;
+  const [volume] = (await newest(fixture, `shop-${home}`)).volumes;
   const how = type === 'XFS' ? 'snapshot' : 'copy';
   notes.holds(`${type}: the data is a ${how}`, volume?.from?.how === how);
   notes.time(`${type}: the pause of the real database`, volume?.pauseMs ?? Infinity, 15_000);
 }
 
 /** Each way is tried from the real service too, so a probe that cannot work shows. */
-async function isSealed({ rig, notes }: Scene, real: string, copy: string): Promise<void> {
+async function isSealed({ rig, notes }: Fixture, real: string, copy: string): Promise<void> {
   const asks = (host: string, port: number) => `pg_isready -t 5 -h ${host} -p ${port}`;
   const addressOf = async (application: string) =>
     (await rig.must('h1', `skep exec ${application}_web -- nslookup -type=a db.${application}.skep.internal`))
@@ -72,8 +78,8 @@ async function isSealed({ rig, notes }: Scene, real: string, copy: string): Prom
   );
 }
 
-async function passes(scene: Scene, home: string): Promise<void> {
-  const { rig, notes, types, must } = scene;
+async function passes(fixture: Fixture, home: string): Promise<void> {
+  const { rig, notes, types, must } = fixture;
   const real = `shop-${home}`;
   const { code, said } = await types(
     up(home, '--rehearse --keep 20m', { sql: destructive, greeting: 'new' }),
@@ -82,7 +88,7 @@ async function passes(scene: Scene, home: string): Promise<void> {
     'a migration that works passes, with its time',
     code === 0 && /migrate +completed in \d/.test(said),
   );
-  const { name } = await newest(scene, real);
+  const { name } = await newest(fixture, real);
   const greeting = (application: string) => rig.must('h1', `skep exec ${application}_web -- cat /greeting`);
   notes.holds(
     'only the copy has the changed file',
@@ -90,49 +96,47 @@ async function passes(scene: Scene, home: string): Promise<void> {
   );
   notes.holds(
     'the kept copy has the migrated data',
-    (await query(scene, name, 'SELECT count(age) + count(*) FROM people')) === '0',
+    (await query(fixture, name, 'SELECT count(age) + count(*) FROM people')) === '0',
   );
-  await isSealed(scene, real, name);
+  await isSealed(fixture, real, name);
   await must(`skep rehearsal rm ${name} --yes`);
 }
 
-async function play(scene: Scene): Promise<void> {
-  const { rig, notes, must } = scene;
+async function play(fixture: Fixture): Promise<void> {
+  const { rig, notes, must } = fixture;
   for (const [type, home] of Object.entries(homes)) {
     const real = `shop-${home}`;
     await must(up(home));
-    await query(scene, real, `BEGIN; ${unique}; ROLLBACK`);
+    await query(fixture, real, `BEGIN; ${unique}; ROLLBACK`);
     await query(
-      scene,
+      fixture,
       real,
       `INSERT INTO people (mail) SELECT 'p' || n FROM generate_series(3, ${seeded}) n`,
     );
-    await query(scene, real, "INSERT INTO people (mail) VALUES ('twice'), ('twice')");
+    await query(fixture, real, "INSERT INTO people (mail) VALUES ('twice'), ('twice')");
     const instances = () => rig.must(home, `docker ps -q --filter label=skep.guid=${real}_db`);
     const before = await instances();
     const writing = rig.shell('h1', `skep exec ${real}_web -- sh -c '${writer}'`, 900_000);
     await eventually('the client writes', 60_000, async () => {
-      if (Number(await query(scene, real, 'SELECT count(*) FROM people')) <= seeded)
+      if (Number(await query(fixture, real, 'SELECT count(*) FROM people')) <= seeded)
         throw new Error('not yet');
     });
-    await fails(scene, type, home);
-    if (type === 'XFS') await passes(scene, home);
+    await fails(fixture, type, home);
+    if (type === 'XFS') await passes(fixture, home);
     await rig.must('h1', `skep exec ${real}_web -- touch /tmp/stop`);
     const answers = (await writing).stdout.trim().split('\n');
     const good = answers.filter((one) => one === 'ok').length;
     notes.count(`${type}: requests to the real database`, good, 20, true);
     notes.count(`${type}: of those, failed`, answers.length - good, 0);
-    const rows = Number(await query(scene, real, 'SELECT count(*) FROM people'));
+    const rows = Number(await query(fixture, real, 'SELECT count(*) FROM people'));
     notes.count(`${type}: rows that are missing or too many`, Math.abs(seeded + good - rows), 0);
     notes.holds(`${type}: the real database was never restarted`, (await instances()) === before);
-    await isClean(scene, type);
+    await isClean(fixture, type);
   }
   await must('skep rehearsal ls; skep status');
-  const alerts = await scene.alerts();
+  const alerts = await fixture.alerts();
   notes.holds(
     'the webhook has its test message, and no alert names a copy',
     alerts !== '' && !alerts.includes('-rehearsal-'),
   );
 }
-
-export const playRehearsal = (): Promise<Played> => onHosts(rehearsalRow, play);

@@ -191,8 +191,13 @@ const removeChannels = () =>
 
 export const alerts: RowDefinition = {
   id: 82,
+  name: 'alerts',
   fault:
-    'a host loses power, a service crashes, a backup fails and two of three servers die, with alerts by mail and webhook',
+    "the leader's host loses power, a service crashes, a backup fails, and two of three servers lose power",
+  outcome:
+    'a mail server and a webhook get one message for each, and one when it is over. A drain and an update send none',
+  headline: /mail and webhook/,
+  packages: ['python3-aiosmtpd'],
   hasLoad: false,
   async play(row) {
     const receivers = await startReceivers();

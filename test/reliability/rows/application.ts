@@ -6,9 +6,10 @@ import { fileURLToPath } from 'node:url';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import type { LoadReport } from '../../kit/services/connection-load.ts';
 import { hosts } from '../hosts/cluster.ts';
+import { loadImage } from '../hosts/images.ts';
 import { clearAway, types } from '../hosts/operator.ts';
 import { addressOf, must, rootOf, spots } from '../hosts/rig.ts';
-import { loadImage, mountDisks } from '../hosts/storage.ts';
+import { mountDisks } from '../hosts/storage.ts';
 import type { Row, RowDefinition } from '../row.ts';
 import { shown } from './services.ts';
 
@@ -168,8 +169,10 @@ async function downAndUp(shop: Shop): Promise<void> {
 
 export const composeApplication: RowDefinition = {
   id: 43,
-  fault:
-    'a Compose file of five services is updated, loses hosts, and goes down and up while customers order',
+  name: 'compose',
+  fault: 'five services of a Compose file are updated, lose two hosts in turn, and go down and up',
+  outcome: 'no request fails in the update, and no order is lost',
+  headline: /orders, missing/,
   hasLoad: false,
   async play(row) {
     const shop = new Shop(row);

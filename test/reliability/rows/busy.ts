@@ -2,9 +2,9 @@
 import { loadavg } from 'node:os';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
 import { hosts } from '../hosts/cluster.ts';
+import { imageOf, loadImage } from '../hosts/images.ts';
 import { clearAway } from '../hosts/operator.ts';
 import { must, rig } from '../hosts/rig.ts';
-import { imageOf, loadImage } from '../hosts/storage.ts';
 import type { Row, RowDefinition } from '../row.ts';
 import { firstUp, Shop, shopServices } from './application.ts';
 
@@ -52,7 +52,9 @@ async function operate(shop: Shop, site: string): Promise<void> {
 
 export const busyHosts: RowDefinition = {
   id: 50,
-  fault: `${loops} busy loops run on the hosts for five minutes, during an update, a skep up and a drain`,
+  name: 'busy-hosts',
+  fault: 'busy loops hold the load above 30 for five minutes, during an update, a `skep up` and a drain',
+  outcome: 'every command ends well, and every service always has a ready instance',
   hasLoad: false,
   async play(row) {
     const shop = new Shop(row);

@@ -64,7 +64,10 @@ async function countOn(row: Row, guid: string, host: string): Promise<number> {
 
 export const cellLost: RowDefinition = {
   id: 10,
-  fault: 'the power of a cell is cut',
+  name: 'cell-lost',
+  fault: 'a cell loses power',
+  outcome: 'all its instances run on other cells',
+  headline: /run elsewhere/,
   async play(row) {
     const steady = await row.runs('steady', 20);
     const had = await countOn(row, steady, 'h5');
@@ -87,8 +90,10 @@ async function cutFor(row: Row, ms: number): Promise<void> {
 
 export const blips: RowDefinition = {
   id: 11,
-  fault:
-    'a cell is cut off for 2 s, again and again for 60 s; its agent stops for 3 s; it is cut off for 3.5 s',
+  name: 'cell-flaps',
+  fault: 'a cell is cut off for 2 s again and again; its agent hangs for 3 s',
+  outcome: 'no container restarts',
+  headline: /^restarts/,
   async play(row) {
     await row.runs('steady', 10);
     const from = Date.now();
@@ -114,7 +119,10 @@ export const blips: RowDefinition = {
 
 export const zombie: RowDefinition = {
   id: 12,
-  fault: 'a cell is cut off until it is replaced, runs on, and comes back',
+  name: 'cell-returns',
+  fault: 'a cell is cut off, replaced, and returns',
+  outcome: 'its instances run on other cells. After its return, one container of each is left',
+  headline: /run elsewhere/,
   async play(row) {
     const steady = await row.runs('steady', 15);
     const had = await countOn(row, steady, 'h4');
@@ -142,8 +150,10 @@ export const zombie: RowDefinition = {
 
 export const asymmetric: RowDefinition = {
   id: 13,
-  fault:
-    'partitions that only some see: a cell and two servers, a cell and the other cells, one direction only',
+  name: 'cell-half-connected',
+  fault: 'a cell reaches only some hosts, or only in one direction',
+  outcome: 'nothing restarts while one server hears the cell. Otherwise as in 12',
+  headline: /exactly one container/,
   async play(row) {
     const steady = await row.runs('steady', 10);
     let from = Date.now();
@@ -185,8 +195,10 @@ const servers = ['h1', 'h2', 'h3'] as const;
 
 export const massLoss: RowDefinition = {
   id: 22,
-  fault:
-    'three of five cells of a zone are lost at once: the storm guard; they return; lost again and confirmed',
+  name: 'most-cells-lost',
+  fault: 'three of five cells are lost at once',
+  outcome: 'replacement pauses until they return or you confirm the loss',
+  headline: /returned → whole/,
   async play(row) {
     const steady = await row.runs('steady', 15);
     const leader = await row.leader();
@@ -234,7 +246,10 @@ const bigMb = 5_000;
 
 export const lostTwice: RowDefinition = {
   id: 28,
-  fault: 'a fifth of the cells is lost, then another fifth; there is no room for all until they return',
+  name: 'no-room',
+  fault: 'two fifths of the cells are lost, and the rest has no room',
+  outcome: 'what waits says why, and starts when there is room',
+  headline: /room returns/,
   async play(row) {
     const steady = await row.runs('steady', 18, bigMb);
     const first = Date.now();

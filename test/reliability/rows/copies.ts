@@ -5,10 +5,11 @@
 import { messageOf } from '../../../src/base/core/errors.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { outside, timeAfter } from '../checker/periods.ts';
+import { imageOf, loadImage } from '../hosts/images.ts';
 import { type Dialect, Ledger } from '../hosts/ledger.ts';
 import { clearAway, decides, types } from '../hosts/operator.ts';
 import { rig } from '../hosts/rig.ts';
-import { homes, imageOf, loadImage, mountDisks } from '../hosts/storage.ts';
+import { homes, mountDisks } from '../hosts/storage.ts';
 import { call, type Row, type RowDefinition } from '../row.ts';
 
 interface Database extends Dialect {
@@ -150,17 +151,27 @@ async function playLane(row: Row, database: Database, type: keyof typeof homes):
   await clearAway([db], [volume]);
 }
 
-const rowOf = (id: number, name: string, database: Database): RowDefinition => ({
-  id,
-  fault: `${name} is taken over, moved and restored ${rounds} times on XFS and on ext4 while it is written`,
-  hasLoad: false,
-  async play(row) {
-    await mountDisks();
-    await loadImage(database.image, []);
-    const ends = await Promise.allSettled([playLane(row, database, 'XFS'), playLane(row, database, 'ext4')]);
-    for (const end of ends) if (end.status === 'rejected') throw end.reason;
-  },
-});
+async function playLanes(row: Row, database: Database): Promise<void> {
+  await mountDisks();
+  await loadImage(database.image, []);
+  const ends = await Promise.allSettled([playLane(row, database, 'XFS'), playLane(row, database, 'ext4')]);
+  for (const end of ends) if (end.status === 'rejected') throw end.reason;
+}
 
-export const mariadbCopies = rowOf(41, 'MariaDB', mariadb);
-export const sqliteCopies = rowOf(42, 'SQLite in WAL mode', sqlite);
+export const mariadbCopies: RowDefinition = {
+  id: 41,
+  name: 'mariadb',
+  fault: 'MariaDB is taken over, moved and restored, ten times each on XFS and on ext4',
+  outcome: 'each integrity check passes, and no row is missing outside the stated periods',
+  hasLoad: false,
+  play: (row) => playLanes(row, mariadb),
+};
+
+export const sqliteCopies: RowDefinition = {
+  id: 42,
+  name: 'sqlite',
+  fault: 'the same with SQLite in WAL mode',
+  outcome: 'each integrity check passes, and no row is missing outside the stated periods',
+  hasLoad: false,
+  play: (row) => playLanes(row, sqlite),
+};

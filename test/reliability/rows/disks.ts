@@ -33,7 +33,10 @@ async function saysFull(row: Row, server: string, host: string): Promise<void> {
 
 export const diskFull: RowDefinition = {
   id: 31,
-  fault: 'the disk of the host that leads is full, under log, etcd and Docker, until somebody frees it',
+  name: 'disk-full',
+  fault: "the disk of the leader's host is full",
+  outcome: 'another server leads, and new work goes to other hosts. Containers run on',
+  headline: /^full/,
   async play(row) {
     const steady = await row.runs('steady', 10);
     const leader = await row.leader();
@@ -82,7 +85,11 @@ const syncDelayMs = 200;
 
 export const diskSlow: RowDefinition = {
   id: 44,
-  fault: `each sync of the leader's etcd takes ${syncDelayMs} ms longer, and all cores are busy, for ${slowMinutes} minutes`,
+  name: 'slow-disk',
+  fault: "each sync of the leader's etcd takes 200 ms longer, and both cores are busy, for ten minutes",
+  outcome: 'the leader stays, and no container restarts',
+  headline: /^elections/,
+  packages: ['strace'],
   async play(row) {
     await row.runs('steady', 10);
     const leader = await row.leader();

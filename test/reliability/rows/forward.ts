@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually, run } from '../../kit/e2e-cluster.ts';
 import { skepProgram } from '../../kit/program.ts';
+import { imageOf, loadImage } from '../hosts/images.ts';
 import { clearAway, types } from '../hosts/operator.ts';
 import { must, rootOf } from '../hosts/rig.ts';
-import { imageOf, loadImage } from '../hosts/storage.ts';
 import type { Row, RowDefinition } from '../row.ts';
 
 const home = 'h4';
@@ -79,8 +79,10 @@ async function throughFaults(row: Row, here: Laptop, db: string): Promise<void> 
 
 export const forward: RowDefinition = {
   id: 103,
-  fault:
-    'psql and pg_dump work through skep forward, while the instance is replaced and the server loses power',
+  name: 'forward',
+  fault: 'the instance behind [`skep forward`](files-and-ports.md) is replaced, and the server loses power',
+  outcome: '`psql` and `pg_dump` get all rows',
+  packages: ['postgresql-client'],
   hasLoad: false,
   async play(row) {
     const [db, volume] = [`${row.prefix}-db`, `${row.prefix}/data`];

@@ -1,8 +1,8 @@
 /** Row 53: PostgreSQL has its data in the `VOLUME` of its image, below a volume and without any mount. */
 import { eventually } from '../../kit/e2e-cluster.ts';
+import { imageOf, loadImage } from '../hosts/images.ts';
 import { clearAway, types } from '../hosts/operator.ts';
 import { must } from '../hosts/rig.ts';
-import { imageOf, loadImage } from '../hosts/storage.ts';
 import type { Row, RowDefinition } from '../row.ts';
 
 const folder = '/var/lib/postgresql/data';
@@ -66,8 +66,10 @@ async function loose(row: Row): Promise<void> {
 
 export const imageData: RowDefinition = {
   id: 53,
+  name: 'image-volume',
   fault:
-    'PostgreSQL has its data in the VOLUME of its image, and is moved, killed, restarted and loses its host',
+    'PostgreSQL keeps its data in a `VOLUME` of its image; it crashes, restarts, moves, and loses its host',
+  outcome: 'a table survives each, or is kept on the lost host and brought back',
   hasLoad: false,
   async play(row) {
     await loadImage('postgres', ['h1', ...cells]);

@@ -3,9 +3,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { startAgent, stopAgent } from '../hosts/cluster.ts';
+import { imageOf, loadImage } from '../hosts/images.ts';
 import { types } from '../hosts/operator.ts';
 import { addressOf, must, rig, rootOf, shell } from '../hosts/rig.ts';
-import { imageOf, loadImage } from '../hosts/storage.ts';
 import type { Row, RowDefinition } from '../row.ts';
 
 const [frontHost, dbHost] = ['h4', 'h5'];
@@ -65,8 +65,11 @@ async function wrongAnswers(row: Row, applications: readonly string[]): Promise<
 
 export const plainNames: RowDefinition = {
   id: 70,
+  name: 'plain-names',
   fault:
-    'nginx asks for plain names while its agent is stopped, after a restart of Docker, and after a power cut',
+    'nginx with `resolver` asks for a plain name that two applications have: without the agent, after a restart of Docker, and after a power cut',
+  outcome: 'the right application answers each request to another host',
+  headline: /wrong answers/,
   hasLoad: false,
   async play(row) {
     await loadImage('nginx', ['h1', frontHost, dbHost]);

@@ -72,7 +72,9 @@ async function forgeries(row: Row, forger: Guest, victim: Guest): Promise<void> 
 
 export const packets: RowDefinition = {
   id: 71,
-  fault: 'a host has an MTU of 1400, and a container forges addresses while its agent is stopped',
+  name: 'packets',
+  fault: 'a host has an MTU of 1400; a container forges addresses while its agent is stopped',
+  outcome: 'downloads to and from containers are whole, and no forged frame arrives',
   hasLoad: false,
   async play(row) {
     const placement = { constraints: [`node.hostname == ${host}`] };

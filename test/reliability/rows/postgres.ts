@@ -1,10 +1,11 @@
 /** Row 40: PostgreSQL keeps a ledger through everything that can happen to its volume. */
 import { outside, type Period, timeAfter } from '../checker/periods.ts';
 import { signalAgent, startAgent } from '../hosts/cluster.ts';
+import { imageOf, loadImage } from '../hosts/images.ts';
 import { type Dialect, type Entry, Ledger } from '../hosts/ledger.ts';
 import { clearAway, decides, types } from '../hosts/operator.ts';
 import { must, rig } from '../hosts/rig.ts';
-import { homes, imageOf, loadImage, mountDisks } from '../hosts/storage.ts';
+import { homes, mountDisks } from '../hosts/storage.ts';
 import type { Row, RowDefinition } from '../row.ts';
 
 const dialect: Dialect = {
@@ -42,7 +43,11 @@ async function isWhole({ row, ledger }: Scene, what: string): Promise<void> {
 async function lostOnly({ row, ledger }: Scene, what: string, period: Period): Promise<readonly Entry[]> {
   const { missing } = await ledger.audit();
   row.count(`rows that ${what} leaves out`, missing.length, 20, true);
-  row.count('of those, outside the period that the question stated', outside(missing, period).length, 0);
+  row.count(
+    `of ${missing.length} rows that ${what} leaves out, outside the stated period`,
+    outside(missing, period).length,
+    0,
+  );
   row.time(
     'its begin → the first missing row',
     (missing[0]?.acknowledgedAt ?? Infinity) - period.from,
@@ -132,7 +137,11 @@ async function takeOver(scene: Scene): Promise<void> {
 
 export const postgresLedger: RowDefinition = {
   id: 40,
-  fault: 'PostgreSQL is killed in four ways, updated, undone, moved and taken over while it is written',
+  name: 'postgres',
+  fault:
+    "PostgreSQL's container, agent, dockerd and host die; it is updated, the update is undone, it is moved and taken over",
+  outcome: 'the undo and the takeover leave out only rows of the periods that they state',
+  headline: /outside the stated period/,
   hasLoad: false,
   async play(row) {
     const [db, client, volume] = [`${row.prefix}-db`, `${row.prefix}-client`, `${row.prefix}/data`];

@@ -67,8 +67,10 @@ function use(row: Row, server: string, seen: CountedReads): Promise<void>[] {
 
 export const oldReads: RowDefinition = {
   id: 30,
-  fault:
-    'the store of the leader, then of a follower, is cut off in one direction, in the other, in both, and hangs',
+  name: 'stale-reads',
+  fault: 'the store of a server is cut off in one direction or both, or hangs',
+  outcome: 'no answer that is more than a second old is shown as current',
+  headline: /a second old/,
   async play(row) {
     for (const server of servers) await row.asks(server, 0);
     const over = new AbortController();
@@ -100,7 +102,7 @@ export const oldReads: RowDefinition = {
     }
     for (const lie of seen.lies.slice(0, 5)) row.say(lie);
     row.count('reads shown as current', seen.reads, 1_000, true);
-    row.count('… of which more than a second old', seen.lies.length, 0);
+    row.count(`of ${seen.reads} reads, more than a second old`, seen.lies.length, 0);
     row.holds('a server that is cut off counts as no voter', counted.length === 0, counted.join('; '));
   },
 };

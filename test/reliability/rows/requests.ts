@@ -204,18 +204,24 @@ async function contractTests(row: Row): Promise<void> {
   row.holds('the contract tests of routes pass with it', failure === undefined, failure);
 }
 
-const fault = 'a program that ends at once on SIGTERM is updated ten times under long requests and writes';
-
 export const longRequests: RowDefinition = {
   id: 66,
-  fault: `${fault}, with HAProxy 2.6`,
+  name: 'long-requests',
+  fault:
+    'a program that ends at once on SIGTERM is updated ten times behind HAProxy; then it is killed during a POST',
+  outcome:
+    'no request over HTTP/1.1 or HTTP/2 fails in the updates or runs twice. The POST of the killed instance gets 502',
+  headline: /requests, failed/,
   hasLoad: false,
   play: (row) => play(row, /^2\.6\./),
 };
 
 export const longRequestsWithHaproxy3: RowDefinition = {
   id: 67,
-  fault: `${fault}, with HAProxy 3`,
+  name: 'haproxy-3',
+  fault: 'the same behind the HAProxy of Debian 13',
+  outcome: 'the same',
+  headline: /requests, failed/,
   hasLoad: false,
   async play(row) {
     await untilNoProxy();

@@ -38,7 +38,10 @@ function beginAnew(row: Row): void {
 
 export const restored: RowDefinition = {
   id: 6,
-  fault: 'the store is lost on every server, and restored from a backup on one',
+  name: 'store-restored',
+  fault: 'all servers lose their store',
+  outcome: 'a backup is restored on one; all containers run on',
+  headline: /three servers and five cells/,
   hasLoad: false,
   async play(row) {
     const steady = await row.runs('steady', 15);
@@ -64,7 +67,10 @@ const off = ['h3', 'h5'] as const;
 
 export const restoredWithout: RowDefinition = {
   id: 32,
-  fault: 'the same, while a server and a cell are off, and with containers that the backup does not know',
+  name: 'restore-with-hosts-off',
+  fault: 'a backup is restored while a server and a cell are off',
+  outcome: 'what ran on them runs on other hosts; unknown containers run on until you decide',
+  headline: /is replaced/,
   hasLoad: false,
   async play(row) {
     const steady = await row.runs('steady', 10);

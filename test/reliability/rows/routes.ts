@@ -63,7 +63,11 @@ async function reloadProxies(row: Row): Promise<void> {
 
 export const routesMove: RowDefinition = {
   id: 37,
-  fault: 'a web service and its edge hosts scale, move and restart while clients ask at the public address',
+  name: 'routes',
+  fault:
+    'a web service scales and is updated; agents and dockerd restart; HAProxy reloads; the leader is killed; the host with the public address is drained',
+  outcome: 'no request to that address fails',
+  headline: /requests, failed/,
   hasLoad: false,
   play: (row) =>
     withVisitors(row, { instances: 2 }, (web, visitors) => {
@@ -83,7 +87,10 @@ export const routesMove: RowDefinition = {
 
 export const edgeHostLost: RowDefinition = {
   id: 38,
-  fault: 'the edge host with the public address loses its power',
+  name: 'edge-host-lost',
+  fault: 'the host with the public address loses its power',
+  outcome: 'another edge host takes it',
+  headline: /without an answer/,
   hasLoad: false,
   play: (row) =>
     withVisitors(row, { instances: hosts.length }, async (_web, visitors) => {
@@ -101,9 +108,12 @@ export const edgeHostLost: RowDefinition = {
     }),
 };
 
-export const visitorsWait: RowDefinition = {
+export const clientsWait: RowDefinition = {
   id: 39,
-  fault: 'the only instance behind a route must stop before the next one starts',
+  name: 'stop-first',
+  fault: 'the only instance behind a route stops first, in ten updates',
+  outcome: 'requests wait, and none fails',
+  headline: /requests, failed/,
   hasLoad: false,
   play: (row) =>
     withVisitors(row, { instances: 1, placement: { sticky: true } }, (web, visitors) => {
@@ -122,7 +132,10 @@ export const visitorsWait: RowDefinition = {
 
 export const loginMoves: RowDefinition = {
   id: 68,
-  fault: 'the login service of a route is updated, moves and stops',
+  name: 'login-service',
+  fault: 'the login service of a route is updated and drained, and HAProxy reloads; then the service stops',
+  outcome: 'nobody gets in while it is stopped',
+  headline: /requests, failed/,
   hasLoad: false,
   play: (row) =>
     withVisitors(row, { instances: 1 }, async (_web, visitors) => {

@@ -20,7 +20,10 @@ async function nextPlacement(row: Row, name: string, from: number): Promise<numb
 
 export const leaderKilled: RowDefinition = {
   id: 1,
-  fault: 'the leader is killed: agent and etcd, then the whole host',
+  name: 'leader-killed',
+  fault: "the leader's processes are killed, then its host loses power",
+  outcome: 'another server leads and places new work',
+  headline: /new work starts/,
   async play(row) {
     const steady = await row.runs('steady', 10);
     const first = await row.leader();
@@ -29,7 +32,7 @@ export const leaderKilled: RowDefinition = {
     await signalAgent(first, 'KILL');
     const change = await row.newLeader(killedAt, first);
     row.time('agent and etcd killed → another leads', change.seenAt - killedAt, 3_000);
-    row.time('… → next placement started', await nextPlacement(row, 'a', killedAt), 5_000);
+    row.time('killed → new work starts', await nextPlacement(row, 'a', killedAt), 5_000);
     await startAgent(first);
     await row.lab.cluster.whole();
     back();
@@ -42,7 +45,7 @@ export const leaderKilled: RowDefinition = {
     const start = await row.cutPower(second);
     const next = await row.newLeader(cutAt, second);
     row.time('power of its host cut → another leads', next.seenAt - cutAt, 3_000);
-    row.time('… → next placement started', await nextPlacement(row, 'b', cutAt), 5_000);
+    row.time('power cut → new work starts', await nextPlacement(row, 'b', cutAt), 5_000);
     await row.untilRunning(steady, 10, 40_000, [second]);
     await start();
   },
@@ -50,7 +53,10 @@ export const leaderKilled: RowDefinition = {
 
 export const leaderPaused: RowDefinition = {
   id: 2,
-  fault: 'the leader is stopped (SIGSTOP) past its lease and continues: the agent alone, then with its etcd',
+  name: 'leader-hangs',
+  fault: 'the leader hangs, then wakes up',
+  outcome: 'another server leads; the old one gives up the lead',
+  headline: /another leads/,
   async play(row) {
     const steady = await row.runs('steady', 10);
     for (const etcdToo of [false, true]) {
@@ -80,7 +86,11 @@ export const leaderPaused: RowDefinition = {
 
 export const minority: RowDefinition = {
   id: 3,
-  fault: 'the leader is cut off from the other servers, clients still reach it',
+  name: 'leader-cut-off',
+  fault: 'the leader is cut off from the other servers',
+  outcome:
+    'another server leads and places new work. The old one refuses changes and marks what it shows as old',
+  headline: /new work starts/,
   async play(row) {
     const steady = await row.runs('steady', 10);
     const leader = await row.leader();
@@ -94,7 +104,7 @@ export const minority: RowDefinition = {
     });
     const change = await row.newLeader(from, leader);
     row.time('cut → the majority has a leader', change.seenAt - from, 3_000);
-    row.time('… → next placement started', await nextPlacement(row, 'a', from), 5_000);
+    row.time('cut → new work starts', await nextPlacement(row, 'a', from), 5_000);
     await refusesWrites(row, leader);
     const stale = await isMarked;
     row.time('cut → reads of the minority are marked as old', stale, 10_000);
@@ -125,7 +135,10 @@ async function refusesWrites(row: Row, server: string): Promise<void> {
 
 export const majorityLost: RowDefinition = {
   id: 4,
-  fault: 'two of three servers lose their power',
+  name: 'majority-lost',
+  fault: 'two of three servers lose power',
+  outcome: 'changes are refused. Containers run on, and a cell restarts a crashed one by itself',
+  headline: /without quorum/,
   async play(row) {
     const steady = await row.runs('steady', 10);
     const [, second, third] = servers;
@@ -163,8 +176,10 @@ export const majorityLost: RowDefinition = {
 
 export const serverFlaps: RowDefinition = {
   id: 19,
-  fault:
-    'the network between the leader and a follower flaps: 1 s cut, 1 s whole, for 20 s; then the leader and both',
+  name: 'servers-flap',
+  fault: 'the network between the servers flaps',
+  outcome: 'the leader stays, and no container restarts',
+  headline: /leader changes/,
   async play(row) {
     await row.runs('steady', 10);
     const leader = await row.leader();
@@ -197,7 +212,10 @@ export const serverFlaps: RowDefinition = {
 
 export const allKilled: RowDefinition = {
   id: 29,
-  fault: 'all agents and all etcd are killed together; then the power of all servers is cut at once',
+  name: 'all-killed',
+  fault: 'all agents and all etcd are killed; then all servers lose power',
+  outcome: 'containers run on; the cluster is whole after the power returns',
+  headline: /servers back/,
   async play(row) {
     const steady = await row.runs('steady', 10);
     const killedAt = Date.now();

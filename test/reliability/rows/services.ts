@@ -141,12 +141,17 @@ export async function playSteps(
     if (mine.length > 0) row.say(shown(mine));
     row.count(`failed requests: ${what}`, mine.length, 0);
   }
-  row.say(`${sum(reports)} requests; the slowest took ${slowest(reports)} ms`);
+  row.count(`of ${sum(reports)} requests, failed`, failed.length, 0);
+  row.say(`the slowest took ${slowest(reports)} ms`);
 }
 
 export const servicesMove: RowDefinition = {
   id: 35,
-  fault: 'services scale, move and restart while clients connect by name and by published port',
+  name: 'services',
+  fault:
+    'services scale, are updated and drained; every agent, dockerd and name server restarts; the leader is killed',
+  outcome: 'clients connect by name and by published port, anew for each request, and none fails',
+  headline: /requests, failed/,
   // The drain would replace the instances of others too.
   hasLoad: false,
   async play(row) {
@@ -163,7 +168,10 @@ export const servicesMove: RowDefinition = {
 
 export const serviceHostLost: RowDefinition = {
   id: 36,
-  fault: 'a host that serves clients loses its power',
+  name: 'service-host-lost',
+  fault: 'a host that serves such clients loses its power',
+  outcome: 'no new connection fails',
+  headline: /slowest answer/,
   hasLoad: false,
   async play(row) {
     // One instance on every host.

@@ -1,90 +1,47 @@
 /** Row 0, the first proof: the manual's commands, typed as they stand, make a cluster that is encrypted everywhere. */
 
 import { eventually, run } from '../../kit/e2e-cluster.ts';
-import { hosts, manualCommands, servers, type } from '../hosts/cluster.ts';
+import type { Playable } from '../definition.ts';
+import { hosts, servers } from '../hosts/cluster.ts';
+import { loadTestImage } from '../hosts/images.ts';
+import { installByHand } from '../hosts/install.ts';
 import { image } from '../hosts/load.ts';
 import { addressOf, must, shell } from '../hosts/rig.ts';
-import type { Figure } from '../notes.ts';
-import type { Played } from '../session.ts';
+import type { Notes } from '../notes.ts';
 
-class Proof {
-  readonly figures: Figure[] = [];
-  readonly #startedAt = Date.now();
+export const setUp: Playable = {
+  id: 0,
+  name: 'install-by-hand',
+  fault: 'none: the commands of [a cluster by hand](installing.md#a-cluster-by-hand) on five bare hosts',
+  outcome: 'three servers and two cells run containers, and every port of Skep speaks only TLS 1.3',
+  async play(notes) {
+    await installByHand(notes);
+    await loadTestImage(hosts);
+    await checkStatus(notes);
+    await checkPorts(notes);
+    await checkWork(notes);
+  },
+};
 
-  holds(what: string, isMet: boolean, detail = ''): void {
-    const value = isMet ? 'yes' : `no: ${detail}`;
-    this.figures.push({ what, value, limit: 'yes', isMet });
-    process.stderr.write(`    ${isMet ? 'ok  ' : 'MISS'} ${what}${isMet ? '' : `: ${detail}`}\n`);
-  }
-
-  time(what: string, from: number): void {
-    const value = `${((Date.now() - from) / 1_000).toFixed(1)} s`;
-    this.figures.push({ what, value, limit: '', isMet: true });
-    process.stderr.write(`    ${what}: ${value}\n`);
-  }
-
-  get seconds(): number {
-    return Math.round((Date.now() - this.#startedAt) / 1_000);
-  }
-}
-
-export async function setUp(release: string): Promise<Played> {
-  const fault = "none: the manual's commands on five bare hosts";
-  process.stderr.write(`\nrow 0: ${fault}\n`);
-  const proof = new Proof();
-  let failure: string | undefined;
-  try {
-    const commands = manualCommands();
-    proof.holds(
-      'the manual has commands for three machines',
-      commands.some(({ command }) => release.endsWith(command.split(' ')[1] ?? ' ')),
-      'their release file has another name',
-    );
-    const from = Date.now();
-    for (const command of commands) {
-      process.stderr.write(`    ${command.host}# ${command.command}\n`);
-      await type(command);
-    }
-    proof.time('all commands typed: three servers, two cells', from);
-    await checkStatus(proof);
-    await checkPorts(proof);
-    await checkWork(proof);
-  } catch (error) {
-    failure = String(error);
-    process.stderr.write(`    BROKE OFF ${failure}\n`);
-  }
-  const verdict = {
-    violations: [],
-    acknowledged: 0,
-    unsure: 0,
-    checkedRevisions: 0,
-    starts: 0,
-    ends: 0,
-    restarts: 0,
-    tasks: 0,
-  };
-  return { id: 0, fault, seconds: proof.seconds, figures: proof.figures, verdict, failure };
-}
-
-async function checkStatus(proof: Proof): Promise<void> {
+async function checkStatus(notes: Notes): Promise<void> {
   const status = JSON.parse(await must('h1', 'skep status -o json')) as {
     servers: { health: string }[];
     cells: { present: number };
     problems: string[];
   };
   const voters = status.servers.filter(({ health }) => health === 'leader' || health === 'follower').length;
-  proof.holds('skep status: three voters', voters === servers.length, String(voters));
-  proof.holds('skep status: five cells', status.cells.present === hosts.length, String(status.cells.present));
-  proof.holds('skep status: no problems', status.problems.length === 0, status.problems.join('; '));
+  notes.holds('skep status: three voters', voters === servers.length, String(voters));
+  notes.holds('skep status: five cells', status.cells.present === hosts.length, String(status.cells.present));
+  notes.holds('skep status: no problems', status.problems.length === 0, status.problems.join('; '));
 }
 
-/** Every port that another host can reach speaks TLS 1.3 with a certificate of the cluster, and nothing else. */
-async function checkPorts(proof: Proof): Promise<void> {
+/** Except for sshd, every port that another host can reach speaks TLS 1.3 with a certificate of the cluster, and nothing else. */
+async function checkPorts(notes: Notes): Promise<void> {
   const plain: string[] = [];
   const unsafe: string[] = [];
   let count = 0;
   for (const host of hosts) {
-    const listening = await must(host, 'ss -Hltn');
+    const listening = await must(host, "ss -Hltn 'sport != :22'");
     const ports = listening.split('\n').flatMap((line) => {
       const local = line.trim().split(/\s+/)[3] ?? '';
       const match = /^(.*):(\d+)$/.exec(local);
@@ -117,22 +74,22 @@ async function checkPorts(proof: Proof): Promise<void> {
       if (nobody.stdout.startsWith('2')) plain.push(`${at} answers nobody with ${nobody.stdout}`);
     }
   }
-  proof.holds(
+  notes.holds(
     `each of ${count} ports of five hosts speaks TLS 1.3 and nothing older`,
     unsafe.length === 0 && count >= 9,
     unsafe.join('; '),
   );
-  proof.holds('none answers plain HTTP, or who shows no certificate', plain.length === 0, plain.join('; '));
+  notes.holds('none answers plain HTTP, or who shows no certificate', plain.length === 0, plain.join('; '));
 }
 
-async function checkWork(proof: Proof): Promise<void> {
+async function checkWork(notes: Notes): Promise<void> {
   await must('h2', `skep run proof ${image} -n 5 -p 80 --memory 16M -- httpd -f -p 80 -h /www`);
   const rows = JSON.parse(await must('h3', 'skep ps proof -o json')) as {
     cellId: string;
     address?: string;
     index: number;
   }[];
-  proof.holds(
+  notes.holds(
     'an instance on each of five hosts',
     new Set(rows.map(({ cellId }) => cellId)).size === 5,
     JSON.stringify(rows).slice(0, 200),
@@ -145,19 +102,18 @@ async function checkWork(proof: Proof): Promise<void> {
     ),
   );
   const good = reached.filter(({ code }) => code === 0).length;
-  proof.holds(
+  notes.holds(
     'each is reached at its ADDRESS from another host',
     good === 5,
     `${good} of ${addresses.join(' ')}`,
   );
   const entered = await must('h1', 'skep exec proof/4 -- hostname');
-  proof.holds('skep exec into another host', entered.trim() !== '', entered);
+  notes.holds('skep exec into another host', entered.trim() !== '', entered);
   await must('h2', `skep run talk ${image} --memory 16M -- sh -c 'echo said by talk; sleep 100000'`);
   await eventually('skep logs shows what it wrote', 20_000, async () => {
     if (!(await must('h3', 'skep logs talk')).includes('said by talk')) throw new Error('not yet');
   });
-  proof.holds('skep logs through another server', true);
   const refused = await shell('h4', 'skep status');
-  proof.holds('a host that is a cell only has no API of its own', refused.code !== 0, refused.stdout);
+  notes.holds('a host that is a cell only has no API of its own', refused.code !== 0, refused.stdout);
   await must('h1', 'skep rm proof --yes; skep rm talk --yes');
 }

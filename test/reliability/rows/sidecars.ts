@@ -3,9 +3,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually, testImage } from '../../kit/e2e-cluster.ts';
 import { hosts, startAgent, stopAgent } from '../hosts/cluster.ts';
+import { imageOf, loadImage } from '../hosts/images.ts';
 import { types } from '../hosts/operator.ts';
 import { addressOf, must, rootOf, shell, spots } from '../hosts/rig.ts';
-import { imageOf, loadImage } from '../hosts/storage.ts';
 import type { Row, RowDefinition } from '../row.ts';
 import { playSteps } from './services.ts';
 
@@ -159,8 +159,11 @@ async function vpn(row: Row): Promise<void> {
 
 export const sidecars: RowDefinition = {
   id: 92,
+  name: 'sidecars',
   fault:
-    'a Compose file with nginx in the network of its program is updated under load; services run behind a VPN',
+    'nginx runs in the network of its program: both are updated, and agents and instances restart. Two services run behind a container with a tunnel device',
+  outcome: 'the Compose file runs unchanged, and a sidecar cannot forge its address',
+  headline: /requests, failed/,
   hasLoad: false,
   async play(row) {
     await loadImage('nginx', hosts);

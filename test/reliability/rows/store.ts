@@ -1,11 +1,14 @@
 /** Rows 5, 7, 20, 21, 25 and 27: what is done to the store, to its members, its readers and the program. */
+
 import { request } from 'node:https';
 import type { Socket as TcpSocket } from 'node:net';
 import { tlsConnection } from '../../../src/base/certificates.ts';
 import { tlsOf } from '../../../src/cli/contexts.ts';
 import { eventually, run } from '../../kit/e2e-cluster.ts';
 import { hosts, servers, startAgent, stopAgent } from '../hosts/cluster.ts';
+import { type, useCheckout, useNextVersion } from '../hosts/laptop.ts';
 import { image } from '../hosts/load.ts';
+import { nextVersion, version } from '../hosts/releases.ts';
 import { addressOf, must, rig, shell } from '../hosts/rig.ts';
 import { storeOptions } from '../hosts/store-watch.ts';
 import { call, type Row, type RowDefinition } from '../row.ts';
@@ -25,7 +28,10 @@ export async function running(row: Row, guid: string): Promise<string[]> {
 
 export const compacted: RowDefinition = {
   id: 21,
-  fault: "a server is cut off while the store's log is compacted beyond what it has seen",
+  name: 'store-compacted',
+  fault: 'a server returns after the others forgot the changes that it missed',
+  outcome: 'it reads the whole state again',
+  headline: /^healed/,
   async play(row) {
     const steady = await row.runs('steady', 6);
     const leader = await row.leader();
@@ -100,7 +106,10 @@ const memoryMb = async (host: string): Promise<number> =>
 
 export const slowConsumers: RowDefinition = {
   id: 20,
-  fault: `${slowReaders} clients ask for every change and read none, while 1,500 changes pass`,
+  name: 'slow-readers',
+  fault: '20 clients ask for every change and read none',
+  outcome: 'others are served',
+  headline: /the slowest/,
   async play(row) {
     await row.runs('steady', 10);
     const before = await memoryMb('h1');
@@ -127,7 +136,7 @@ export const slowConsumers: RowDefinition = {
     }
     times.sort((a, b) => a - b);
     row.time('ten writes at once, median, meanwhile', times[Math.floor(times.length / 2)] ?? 0, 1_000);
-    row.time('… the slowest', times.at(-1) ?? 0, 5_000);
+    row.time('ten writes at once, the slowest', times.at(-1) ?? 0, 5_000);
     const after = await memoryMb('h1');
     row.count('memory of the server, more than before, MB', Math.round(after - before), 150);
     for (const socket of sockets) socket.destroy();
@@ -137,8 +146,10 @@ export const slowConsumers: RowDefinition = {
 
 export const corruptRecords: RowDefinition = {
   id: 27,
-  fault:
-    'records that cannot be read are put into etcd: a desired LRP, the instance of a running one, a task, a cell',
+  name: 'corrupt-records',
+  fault: 'the store holds records that nobody can read',
+  outcome: 'every server lists them and leaves alone what they are about',
+  headline: /listed by every server/,
   async play(row) {
     const steady = await row.runs('steady', 6);
     const kept = await running(row, steady);
@@ -160,7 +171,6 @@ export const corruptRecords: RowDefinition = {
     });
     row.time('put → listed by every server', told, 5_000);
     const work = await row.runs('other', 5);
-    row.holds('other work is placed', true);
     await row.scales(work, 2);
     await row.untilRunning(work, 2, 30_000);
     await row.wait(5_000);
@@ -183,7 +193,10 @@ export const corruptRecords: RowDefinition = {
 
 export const memberReplaced: RowDefinition = {
   id: 5,
-  fault: 'a server is gone for good with its disk; it is removed and the host joins with an empty one',
+  name: 'server-replaced',
+  fault: 'a server and its disk are gone for good',
+  outcome: 'remove it; the host joins again with an empty disk and votes',
+  headline: /→ three voters/,
   async play(row) {
     const steady = await row.runs('steady', 10);
     const leader = await row.leader();
@@ -225,29 +238,29 @@ export const memberReplaced: RowDefinition = {
 
 export const upgraded: RowDefinition = {
   id: 25,
-  fault: 'every host is upgraded to N+1, one after the other, and taken back to N',
+  name: 'upgrade',
+  fault: 'all five hosts are upgraded, then taken back',
+  outcome: 'no container restarts',
+  headline: /one by one/,
   async play(row) {
     const steady = await row.runs('steady', 10);
     const from = Date.now();
     const back = hosts.map((host) => row.lose(host));
     const kept = await running(row, steady);
-    const file = row.lab.releases[1].split('/').at(-1) ?? '';
-    await rig('put', 'h1', row.lab.releases[1], `/root/${file}`);
-    for (const [what, flag] of [
-      ['upgraded', ''],
-      ['taken back', ' --rollback'],
+    await useNextVersion();
+    for (const [what, flag, wanted] of [
+      ['upgraded', '', nextVersion],
+      ['taken back', ' --rollback', version],
     ] as const) {
       const begun = Date.now();
-      const said = await shell('h1', `skep upgrade ${file}${flag} --yes`, 400_000);
-      row.holds(
-        `five hosts ${what}`,
-        said.code === 0,
-        `${said.stdout.slice(-300)}${said.stderr.slice(-600)}`,
-      );
+      await type(row, `skep upgrade${flag} --yes`);
       row.time(`five hosts ${what}, one by one`, Date.now() - begun, 240_000);
       await row.lab.cluster.whole();
+      const found = await Promise.all(hosts.map((host) => must(host, 'skep --version')));
+      row.count(`hosts without ${wanted}`, found.filter((one) => one.trim() !== wanted).length, 0);
       row.holds('the same containers', (await running(row, steady)).join() === kept.join());
     }
+    await useCheckout();
     for (const end of back) end();
     row.count('restarts of running containers', row.restarts(from), 0);
   },
@@ -265,7 +278,10 @@ async function raiseNoSpace(row: Row, server: string): Promise<void> {
 
 export const outOfSpace: RowDefinition = {
   id: 7,
-  fault: "etcd's quota is used up: its alarm NOSPACE, for 20 s",
+  name: 'store-full',
+  fault: 'the store is full',
+  outcome: 'new work is refused with this reason. Crashed containers restart',
+  headline: /runs again/,
   async play(row) {
     const steady = await row.runs('steady', 10);
     const from = Date.now();

@@ -81,8 +81,11 @@ async function disturb(row: Row, guid: string): Promise<void> {
 
 export const storedLogs: RowDefinition = {
   id: 87,
+  name: 'stored-logs',
   fault:
-    'a container writes as fast as it can through an update, two kills of the agent and a restart of Docker',
+    'a container writes numbered lines as fast as it can through an update, two kills of its agent and a restart of Docker',
+  outcome: 'its [stored logs](logs.md#what-a-cell-keeps) have each line once, or mark a gap',
+  headline: /without a mark/,
   hasLoad: false,
   async play(row) {
     const guid = `${row.prefix}-loud`;

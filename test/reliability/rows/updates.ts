@@ -75,7 +75,10 @@ async function drain(row: Row, id: CellId, service: Service): Promise<void> {
 
 export const replaced: RowDefinition = {
   id: 33,
-  fault: 'updates, a rollback, a restart and a drain while clients ask the ready instances',
+  name: 'updates',
+  fault: 'an update, a rollback, a restart and a drain while clients ask all instances',
+  outcome: 'no request fails, and as many instances as before are ready all the time',
+  headline: /failed requests/,
   // The drain would replace the instances of others too.
   hasLoad: false,
   async play(row) {
@@ -127,7 +130,11 @@ const bad: readonly { readonly name: string; readonly change: UpdatedFields; rea
 
 export const badUpdates: RowDefinition = {
   id: 34,
-  fault: 'updates to definitions that crash, are never healthy, or have a wrong image',
+  name: 'bad-updates',
+  fault:
+    'an update to a definition that crashes at once or after 20 s, is never healthy, or has a missing or foreign image',
+  outcome: 'the old definition runs everywhere again, and the reason says why',
+  headline: /failed requests/,
   async play(row) {
     for (const host of hosts) await must(host, makeForeign);
     const service = await serve(row, 'web');

@@ -1,19 +1,25 @@
 /** Row 88: two real rsyslogs, over TCP and TLS, get every line across their restarts. All runs on loopback. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { messageOf } from '../../../src/base/core/errors.ts';
 import { privateTls } from '../../kit/alerts/receivers.ts';
 import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
 import { freePorts } from '../../kit/ports.ts';
+import type { Playable } from '../definition.ts';
 import { Notes } from '../notes.ts';
-import type { Played } from '../session.ts';
 import { Rsyslog } from './rsyslog.ts';
 
-export const sinksRow = {
+export const sinksRow: Playable = {
   id: 88,
-  fault: 'rsyslog restarts, freezes and is killed, while a service is updated and an agent is killed',
+  name: 'sinks',
+  fault:
+    'two rsyslogs, over TCP and TLS, restart, freeze and are killed, while a service is updated and an agent is killed',
+  outcome: 'each [sink](sinks.md) gets every line at least once',
+  headline: /lines missing/,
+  packages: ['rsyslog', 'rsyslog-gnutls'],
+  play: playSinks,
 };
 
 /** Its last line says how many it has written. */
@@ -21,13 +27,13 @@ const counts = `h=$(head -c 8 /proc/sys/kernel/random/uuid); i=0; trap 'stop=1' 
 while [ -z "$stop" ]; do i=$((i+1)); echo "$h line $i"; [ $((i % 200)) = 0 ] && sleep 1; done; echo "$h end $i"`;
 const containers = 4;
 
-interface Scene {
+interface Fixture {
   readonly notes: Notes;
   readonly cluster: E2eCluster;
   readonly servers: readonly Rsyslog[];
 }
 
-async function types({ cluster, notes }: Scene, line: string, ...rest: string[]): Promise<string> {
+async function types({ cluster, notes }: Fixture, line: string, ...rest: string[]): Promise<string> {
   const { code, stdout, stderr } = await cluster.skep([...line.split(' '), ...rest]);
   notes.say([`# skep ${line}`, ...(stdout + stderr).trimEnd().split('\n')].join(`\n${' '.repeat(16)}`));
   if (code !== 0) throw new Error(`skep ${line} exits with ${code}`);
@@ -47,31 +53,35 @@ function tally(server: Rsyslog) {
   return { ends: ends.length, written: written.length, missing, twice: seen.length - all.size };
 }
 
-const eachGets = ({ servers }: Scene, what: string, test: (server: Rsyslog) => boolean) =>
+const eachGets = ({ servers }: Fixture, what: string, test: (server: Rsyslog) => boolean) =>
   eventually(what, 120_000, async () => {
     if (!servers.every(test)) throw new Error(JSON.stringify(servers.map(tally)));
   });
 
-async function flows(scene: Scene): Promise<void> {
-  const before = new Map(scene.servers.map((server) => [server, server.lines().length]));
-  await eachGets(scene, 'lines flow', (server) => server.lines().length > (before.get(server) ?? 0) + 2_000);
+async function flows(fixture: Fixture): Promise<void> {
+  const before = new Map(fixture.servers.map((server) => [server, server.lines().length]));
+  await eachGets(
+    fixture,
+    'lines flow',
+    (server) => server.lines().length > (before.get(server) ?? 0) + 2_000,
+  );
 }
 
-async function play(scene: Scene): Promise<void> {
-  const { notes, cluster, servers } = scene;
+async function play(fixture: Fixture): Promise<void> {
+  const { notes, cluster, servers } = fixture;
   const all = (act: (server: Rsyslog) => unknown) => Promise.all(servers.map(async (one) => await act(one)));
   await all((server) => server.start());
   for (const server of servers) {
     const { name, address } = server;
     const url = name === 'tls' ? `syslog-tls://${address} --ca ${server.path('ca')}` : `syslog://${address}`;
-    await types(scene, `sink add ${url} --name ${name}`);
+    await types(fixture, `sink add ${url} --name ${name}`);
   }
-  await types(scene, `run count ${testImage} --pull never -m 16 -n 2`, '--', 'sh', '-c', counts);
-  await flows(scene);
+  await types(fixture, `run count ${testImage} --pull never -m 16 -n 2`, '--', 'sh', '-c', counts);
+  await flows(fixture);
   const long = `head -c 3000000 /dev/zero | tr '\\0' x; echo; echo finished`;
-  await types(scene, `task run long ${testImage} --pull never -m 32 --detach`, '--', 'sh', '-c', long);
+  await types(fixture, `task run long ${testImage} --pull never -m 32 --detach`, '--', 'sh', '-c', long);
   const startedAt = Date.now();
-  await eachGets(scene, 'the task', (server) =>
+  await eachGets(fixture, 'the task', (server) =>
     server.lines().some((line) => line.endsWith(' stdout finished')),
   );
   notes.time('a task is started → its last line is in rsyslog', Date.now() - startedAt, 15_000);
@@ -83,53 +93,47 @@ async function play(scene: Scene): Promise<void> {
   }
 
   await all((server) => server.stop('SIGTERM').then(() => server.start()));
-  await flows(scene);
+  await flows(fixture);
   await all((server) => server.freeze());
   await wait(40_000);
   await all((server) => server.stop('SIGKILL'));
-  await types(scene, 'update count -e COLOUR=blue --healthy-for 1s --watch-for 2s --yes');
+  await types(fixture, 'update count -e COLOUR=blue --healthy-for 1s --watch-for 2s --yes');
   await eventually('the failure is a problem', 120_000, async () => {
     if (!(await cluster.skep(['status', '-o', 'json'])).stdout.includes('"sink.failing"'))
       throw new Error('not yet');
   });
-  const listed = await types(scene, 'sink ls');
+  const listed = await types(fixture, 'sink ls');
   notes.holds(
     '`skep sink ls` says why, and how far behind',
     /failing +0\/2 +cell-.*nothing listens/s.test(listed),
   );
-  await types(scene, 'stop count --yes');
+  await types(fixture, 'stop count --yes');
   const agent = cluster.agentNamed('cell-2');
   await cluster.kill(agent, 'SIGKILL');
   cluster.start(agent);
   await all((server) => server.start());
-  await eachGets(scene, 'the last lines', (server) => tally(server).ends === containers);
+  await eachGets(fixture, 'the last lines', (server) => tally(server).ends === containers);
   await eventually('the sinks work', 120_000, async () => {
     const { sinks } = await cluster.client().call('listSinks', {}, { signal: AbortSignal.timeout(10_000) });
     if (sinks.some(({ state }) => state !== 'ok')) throw new Error(JSON.stringify(sinks));
   });
-  await types(scene, 'sink ls');
+  await types(fixture, 'sink ls');
   for (const server of servers) {
     const { written, missing, twice } = tally(server);
     notes.count(`${server.name}: of ${written} lines missing (${twice} came twice)`, missing, 0);
   }
 }
 
-export async function playSinks(): Promise<Played> {
-  const notes = new Notes();
+async function playSinks(notes: Notes): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'skep-rsyslog-'));
   const [plain = 0, secure = 0] = await freePorts(2, ['127.0.0.1']);
   const servers = [new Rsyslog(directory, plain), new Rsyslog(directory, secure, await privateTls())];
   let cluster: E2eCluster | undefined;
-  let failure: string | undefined;
   try {
     cluster = await e2eCluster({ cells: 2, servers: 1 });
     await play({ notes, cluster, servers });
-  } catch (error) {
-    failure = messageOf(error);
   } finally {
     await Promise.all([cluster?.stop(), ...servers.map((server) => server.stop('SIGKILL'))]);
     rmSync(directory, { recursive: true });
   }
-  const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
-  return { ...sinksRow, seconds, figures: notes.figures, verdict: undefined, failure };
 }

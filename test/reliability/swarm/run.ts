@@ -6,8 +6,8 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { eventually } from '../../kit/e2e-cluster.ts';
+import { Clients } from './clients.ts';
 import { hosts, makeHosts, rig, sql } from './hosts.ts';
-import { Visitors } from './visitors.ts';
 
 /** Types a command on the manager, and shows it with what it prints. */
 async function type(command: string, status = 0): Promise<string> {
@@ -29,40 +29,40 @@ const runs = (stack: string, count: number): Promise<void> =>
     assert.equal(lists.join('').split('\n').length - 1, count);
   });
 
-async function moveShop(visitors: Visitors): Promise<void> {
+async function moveShop(clients: Clients): Promise<void> {
   await type('skep import swarm --yes');
   await type('! grep -r w0rd *.yml *.configs /var/log/agent.log && skep audit | grep secret.imported');
   await type('skep route front --yes');
   // Only the server is an edge host so far, and the old proxy has all three.
   await type('skep up -f shop.yml --take-over --yes 2>&1 | grep -A1 "serves no routes"');
   await type('skep route edge h1 h2 h3');
-  await visitors.report('skep route front');
+  await clients.report('skep route front');
   const output = await type('skep up -f shop.yml --take-over --yes');
   await runs('shop', 0);
-  await visitors.report('the move', 'orders');
+  await clients.report('the move', 'orders');
   await type('skep up -f shop.yml --plan');
   await goBack(output);
   await runs('shop', 7);
-  await visitors.report('going back', 'orders');
+  await clients.report('going back', 'orders');
   // The line is lost just after the old database was told to stop.
   await type(
     'skep up -f shop.yml --take-over --yes >log 2>&1 & until grep -q "Stopping the old" log || ! kill -0 $!; do sleep 0.1; done; kill -HUP $!; wait $!; cat log',
   );
   await type('skep up -f shop.yml --take-over --yes');
   await runs('shop', 0);
-  await visitors.report('the move, interrupted once', 'orders');
+  await clients.report('the move, interrupted once', 'orders');
 }
 
-async function moveExtra(visitors: Visitors): Promise<void> {
+async function moveExtra(clients: Clients): Promise<void> {
   await type(
     `sed 's/exec sleep 99999/echo broken; exit 3/' extra.yml >bad.yml; skep up -f bad.yml --take-over --yes`,
     1,
   );
   await runs('extra', 8);
-  await visitors.report('a move that fails');
+  await clients.report('a move that fails');
   await type('skep up -f extra.yml --take-over --yes');
   await runs('extra', 0);
-  await visitors.report('a port of the host', 'port');
+  await clients.report('a port of the host', 'port');
   for (const instance of ['slot/0', 'slot/1', 'node/0', 'node/1', 'node/2'])
     await type(`[ $(skep exec extra_${instance} -- cat /data/starts | wc -l) -gt 1 ]`);
 }
@@ -79,10 +79,10 @@ async function moveContainer(): Promise<void> {
   await type('docker exec notes cat /data/words');
 }
 
-async function finish(visitors: Visitors): Promise<void> {
+async function finish(clients: Clients): Promise<void> {
   await type('docker stack rm shop extra');
-  await visitors.report('docker stack rm');
-  await visitors.stop();
+  await clients.report('docker stack rm');
+  await clients.stop();
   await type('skep down shop --yes');
   await rig.must('h2', 'docker volume prune -f');
   await type('skep up -f shop.yml --yes && skep volume show shop/data');
@@ -92,28 +92,28 @@ async function finish(visitors: Visitors): Promise<void> {
   const rows = await eventually('the database answers', 60_000, () => sql('select id from orders'));
   const stored = new Set(rows.split('\n').map(Number));
   assert.deepEqual(
-    visitors.orders.filter((id) => !stored.has(id)),
+    clients.orders.filter((id) => !stored.has(id)),
     [],
   );
   await eventually('Skep has port 80', 60_000, () =>
     rig.must('client', `curl -fsS -H 'Host: shop.test' ${rig.addressOf('h1')}`),
   );
   process.stdout.write(
-    `${visitors.table()}\nAll ${visitors.orders.length} confirmed orders are in the database.\n`,
+    `${clients.table()}\nAll ${clients.orders.length} confirmed orders are in the database.\n`,
   );
-  assert.deepEqual(visitors.faults, []);
+  assert.deepEqual(clients.faults, []);
 }
 
 if (process.argv.includes('--inside')) {
-  const visitors = new Visitors();
+  const clients = new Clients();
   try {
-    await visitors.report('before', 'orders', 'web', 'probe', 'stays', 'port');
-    await moveShop(visitors);
-    await moveExtra(visitors);
+    await clients.report('before', 'orders', 'web', 'probe', 'stays', 'port');
+    await moveShop(clients);
+    await moveExtra(clients);
     await moveContainer();
-    await finish(visitors);
+    await finish(clients);
   } finally {
-    await visitors.stop();
+    await clients.stop();
   }
 } else {
   try {

@@ -1,36 +1,44 @@
-/** Rows 101 and 102: `skep host reboot` and `skep host rm`, typed on a laptop. The caller makes the release file. */
+/** Rows 101 and 102: `skep host reboot` and `skep host rm`, typed on a laptop. */
+
 import type { Servers } from '../../../src/api/auth/server-shapes.ts';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
-import { messageOf } from '../../../src/base/core/errors.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
+import type { Playable } from '../definition.ts';
+import { addHosts, attempt, type } from '../hosts/laptop.ts';
+import { bareRig as rig } from '../hosts/rig.ts';
 import { Notes } from '../notes.ts';
-import type { Played } from '../session.ts';
-import { allowReboot, attempt, hosts, install, json, makeWorld, rig, sql, type, underLoad } from './world.ts';
+import { addViewer, allowReboot, hosts, installShop, json, makeHosts, sql, underLoad } from './world.ts';
 
-export const upkeepRows = [
-  { id: 101, fault: 'three hosts with systemd are all rebooted under load', play: rebootAll },
-  { id: 102, fault: 'a server with the volume of PostgreSQL is removed under load', play: removeServer },
-];
+export const hostReboot: Playable = {
+  id: 101,
+  name: 'host-reboot',
+  fault:
+    'three hosts are [rebooted](hosts.md) under load, and the command is interrupted once; then it is typed on a host itself',
+  outcome: 'each host boots once, PostgreSQL stops cleanly, and no host stays drained',
+  headline: /requests, failed/,
+  async play(notes) {
+    await makeHosts(3);
+    await installShop(notes);
+    await addViewer();
+    await rebootAll(notes);
+  },
+};
 
-export async function playUpkeep(rows: typeof upkeepRows, release: string): Promise<Played[]> {
-  const played: Played[] = [];
-  const interrupt = (): void => void rig.attempt(['down']);
-  process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
-  await rig.run(['down']);
-  for (const { id, fault, play } of rows) {
-    process.stderr.write(`\nrow ${id}: ${fault}\n`);
-    const notes = new Notes();
-    const failure = await (played.length === 0 ? makeWorld(notes, release) : Promise.resolve())
-      .then(() => play(notes, release))
-      .then(() => undefined, messageOf);
-    if (failure !== undefined) notes.say(`BROKE OFF ${failure}`);
-    const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
-    played.push({ id, fault, seconds, figures: notes.figures, verdict: undefined, failure });
-  }
-  await rig.run(['down']);
-  process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
-  return played;
-}
+export const hostRemoval: Playable = {
+  id: 102,
+  name: 'host-rm',
+  fault:
+    'a server with the volume of PostgreSQL is [removed](hosts.md#remove-a-host) under load, and then a dead one',
+  outcome:
+    'the only copy of a volume or an image stops the command, the rows stay, and another host gets the vote',
+  headline: /requests, failed/,
+  async play(notes) {
+    await makeHosts(4);
+    await installShop(notes);
+    await addViewer();
+    await removeServer(notes);
+  },
+};
 
 const boots = (): Promise<string[]> =>
   Promise.all(hosts.map((host) => rig.must(host, 'cat /proc/sys/kernel/random/boot_id')));
@@ -42,14 +50,14 @@ async function refuses(
   status: number,
   words: RegExp,
 ): Promise<void> {
-  const { code, said } = await attempt(notes, command);
-  notes.holds(`it refuses ${what}`, code === status && words.test(said), `status ${code}`);
+  const { code, output } = await attempt(notes, command);
+  notes.holds(`it refuses ${what}`, code === status && words.test(output), `status ${code}`);
 }
 
 /** Ends the command as soon as it has printed the words. */
 async function interrupted(notes: Notes, command: string, words: string): Promise<string> {
   const wait = `until grep -q '${words}' out || ! kill -0 $!; do sleep 0.2; done`;
-  return (await attempt(notes, `: >out; ${command} >out 2>&1 & ${wait}; kill $!; wait; cat out`)).said;
+  return (await attempt(notes, `: >out; ${command} >out 2>&1 & ${wait}; kill $!; wait; cat out`)).output;
 }
 
 const untilBack = (before: readonly string[]): Promise<void> =>
@@ -65,17 +73,18 @@ async function drainedHosts(): Promise<number> {
 }
 
 async function rebootAll(notes: Notes): Promise<void> {
+  await allowReboot(false);
   await refuses(notes, 'without the setting', 'skep host reboot --all --yes', 4, /allowReboot/);
-  await Promise.all(hosts.map(allowReboot));
+  await allowReboot(true);
   await refuses(notes, 'a viewer', 'skep host reboot h2 --yes --context viewer', 8, /admin/);
   await rig.must('h2', 'touch /run/reboot-required; echo libc6 >/run/reboot-required.pkgs');
   const needed = await json<{ host: string }[]>('skep host reboot --needed --plan');
   notes.holds('--needed takes the host that asks', needed.map(({ host }) => host).join() === 'h2');
   const before = await boots();
   await underLoad(notes, async () => {
-    const said = await interrupted(notes, 'skep host reboot --all --yes', ': rebooting');
-    notes.holds('the plan says that the database pauses', /shop_db pauses[^]*draining/.test(said));
-    const rest = /continue with: (skep host reboot h\d h\d)$/m.exec(said)?.[1];
+    const output = await interrupted(notes, 'skep host reboot --all --yes', ': rebooting');
+    notes.holds('the plan says that the database pauses', /shop_db pauses[^]*draining/.test(output));
+    const rest = /continue with: (skep host reboot h\d h\d)$/m.exec(output)?.[1];
     if (rest === undefined) throw new Error('the interrupted command has not named the other two hosts');
     await untilBack(before);
     await type(notes, `skep host reboot --all --plan; ${rest} --yes`);
@@ -102,17 +111,17 @@ async function rebootAll(notes: Notes): Promise<void> {
 /** The command ends before the host is back, so only the cluster can end the drain. */
 async function rebootOwnHost(notes: Notes): Promise<void> {
   const before = await boots();
-  const said = await type(notes, 'skep host reboot h1 --yes', 'h1');
-  notes.holds('on the host itself it says that it ends', said.includes('this command ends here'));
+  const output = await type(notes, 'skep host reboot h1 --yes', 'h1');
+  notes.holds('on the host itself it says that it ends', output.includes('this command ends here'));
   await untilBack(before);
   notes.count('hosts that stay drained after a command on the host itself', await drainedHosts(), 0);
 }
 
-async function removeServer(notes: Notes, release: string): Promise<void> {
+async function removeServer(notes: Notes): Promise<void> {
   const { home } = await json<{ home: string }>('skep volume show shop/data');
   const remove = `skep host rm ${home} --yes`;
   await refuses(notes, 'to leave two servers', remove, 4, /2 servers instead of 3/);
-  await install('h4', release, 'cell');
+  await addHosts(notes, ['h4']);
   await refuses(notes, 'a viewer', `${remove} --context viewer`, 8, /admin/);
   await type(notes, `skep cell label ${home} disk=fast`);
   const pinned = '--constraint node.labels.disk==fast -v notes:/notes';
@@ -126,11 +135,11 @@ async function removeServer(notes: Notes, release: string): Promise<void> {
   notes.count('hosts that a refusal has drained', await drainedHosts(), 0);
   await type(notes, 'skep image push skep-test/own:1 --all', home);
   await underLoad(notes, async () => {
-    const said = await interrupted(notes, remove, 'the drain begins');
-    notes.holds('an interrupted command says how to continue', said.includes('To continue: skep host rm'));
+    const output = await interrupted(notes, remove, 'the drain begins');
+    notes.holds('an interrupted command says how to continue', output.includes('To continue: skep host rm'));
     notes.holds(
       'skep status names the removal',
-      (await attempt(notes, 'skep status')).said.includes('for its removal'),
+      (await attempt(notes, 'skep status')).output.includes('for its removal'),
     );
     await type(notes, remove);
   });

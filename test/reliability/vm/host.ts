@@ -24,7 +24,7 @@ export async function vm(...words: readonly string[]): Promise<string> {
 export const must = (commands: string): Promise<string> => vm('exec', 'sh', '-ec', commands);
 
 /** All that the commands say, also when one fails. */
-export async function saidBy(commands: string): Promise<string> {
+export async function outputOf(commands: string): Promise<string> {
   const { stdout, stderr } = await attempt(['exec', 'sh', '-ec', `exec 2>&1; ${commands}`]);
   return `${stdout}${stderr}`.trim();
 }

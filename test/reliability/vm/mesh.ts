@@ -2,22 +2,25 @@
  * Row 105. h1 has systemd and wireguard-go, and founds a mesh. The host in QEMU has the WireGuard of Debian's kernel,
  * and joins from behind NAT. Both are set up by install.sh.
  */
+
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { messageOf } from '../../../src/base/core/errors.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { reachesInMesh } from '../../kit/mesh-hosts.ts';
-import { type Rig, rigOf } from '../../kit/rig.ts';
-import { rigName } from '../hosts/rig.ts';
+import { type Rig } from '../../kit/rig.ts';
+import type { Playable } from '../definition.ts';
+import { nextVersion, releaseFile } from '../hosts/releases.ts';
+import { bareRig as rig, rigName } from '../hosts/rig.ts';
 import { Notes } from '../notes.ts';
-import type { Played } from '../session.ts';
-import { must, put, saidBy, until, vm } from './host.ts';
-import type { VmFiles } from './rows.ts';
+import { must, outputOf, put, until, vm } from './host.ts';
 
-export const meshVmRow = {
+export const meshVmRow: Playable = {
   id: 105,
-  fault: "a host with the kernel's WireGuard joins one with wireguard-go; both lose power",
+  name: 'mesh-kernel',
+  fault: "a host with the kernel's WireGuard joins one with `wireguard-go`; both lose power",
+  outcome: 'the mesh comes back without any agent',
+  play: playMeshOnVm,
 };
 
 const checkout = fileURLToPath(new URL('../../../', import.meta.url)).replace(/\/$/, '');
@@ -25,33 +28,25 @@ const image = 'skep-test/busybox:1';
 const v1 = '198.18.0.2';
 const driverOf = 'sh /opt/skep/current/packaging/mesh.sh /var/lib/skep/mesh show | head -n 1';
 
-export async function playMeshOnVm(files: VmFiles, keep: boolean): Promise<Played> {
-  process.stderr.write(`\nrow ${meshVmRow.id}: ${meshVmRow.fault}\n`);
-  const rig = rigOf({ name: `w${process.pid % 100_000}`, env: { RIG_INIT: 'systemd', RIG_SHARE: checkout } });
-  const notes = new Notes();
-  let failure: string | undefined;
+async function playMeshOnVm(notes: Notes): Promise<void> {
   try {
-    await Promise.all([vm('up'), found(rig, notes, files)]);
-    const page = await join(rig, notes, files);
-    await upgrade(rig, notes);
-    await cutPower(rig, notes, page);
-    await uninstall(rig, notes);
+    await Promise.all([vm('up'), found(notes)]);
+    const page = await join(notes);
+    await upgrade(notes);
+    await cutPower(notes, page);
+    await uninstall(notes);
   } catch (error) {
-    failure = messageOf(error);
     const log = 'journalctl -u skep -u skep-mesh -u skep-wireguard -n 30 -o cat';
-    notes.say(`BROKE OFF ${failure}\n${(await rig.shell('h1', log)).stdout}\n${await saidBy(log)}`);
-  } finally {
-    if (!keep) await Promise.all([vm('down'), rig.run(['down'])]);
+    notes.say(`${(await rig.shell('h1', log)).stdout}\n${await outputOf(log)}`);
+    throw error;
   }
-  const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
-  return { ...meshVmRow, seconds, figures: notes.figures, verdict: undefined, failure };
 }
 
-async function found(rig: Rig, notes: Notes, { releases }: VmFiles): Promise<void> {
+async function found(notes: Notes): Promise<void> {
   await rig.run(['up', '1'], 900_000);
   await rig.run(['weigh', '4']);
-  await rig.run(['put', 'h1', releases[0], '/root/skep.run']);
-  await rig.run(['put', 'h1', releases[1], '/root/next.run']);
+  await rig.run(['put', 'h1', releaseFile(), '/root/skep.run']);
+  await rig.run(['put', 'h1', releaseFile(nextVersion), '/root/next.run']);
   // On a machine whose own kernel has WireGuard, an interface that is there already decides.
   await rig.must(
     'h1',
@@ -81,15 +76,15 @@ function connect(rig: Rig): void {
 }
 
 /** Returns a condition: the service on h1 answers the host in QEMU. */
-async function join(rig: Rig, notes: Notes, { releases }: VmFiles): Promise<string> {
+async function join(notes: Notes): Promise<string> {
   connect(rig);
   notes.say(await must('uname -sr; systemctl start docker'));
   // A base image from before the mesh.
-  if ((await saidBy('command -v wg')) === '' && existsSync('/usr/bin/wg'))
+  if ((await outputOf('command -v wg')) === '' && existsSync('/usr/bin/wg'))
     await vm('put', '/usr/bin/wg', '/usr/bin/wg');
   const token = (await rig.must('h1', 'skep token create --role cell')).trim();
   const server = `${rig.addressOf('h1')}:7400`;
-  const file = await put(releases[0]);
+  const file = await put(releaseFile());
   // The emulator's clock has fallen behind since its start, and the certificates of h1 are new.
   await must(`date -s @${Math.floor(Date.now() / 1_000)}`);
   notes.say(await must(`echo ${token} | sh ${file} --mesh --join ${server} --token -`));
@@ -97,11 +92,11 @@ async function join(rig: Rig, notes: Notes, { releases }: VmFiles): Promise<stri
   notes.holds("v1 uses the kernel's WireGuard", driver === 'kernel', driver);
   const service = (await rig.must('h1', 'getent hosts web.default.skep.internal')).split(/\s/)[0];
   const page = `curl -sm 5 http://${service} | grep -q through-the-mesh`;
-  notes.holds('v1 reaches a service on h1', (await saidBy(`${until(90, page)}; echo yes`)) === 'yes');
+  notes.holds('v1 reaches a service on h1', (await outputOf(`${until(90, page)}; echo yes`)) === 'yes');
   return page;
 }
 
-async function upgrade(rig: Rig, notes: Notes): Promise<void> {
+async function upgrade(notes: Notes): Promise<void> {
   const identity = 'cat /sys/class/net/skepwg/ifindex; pidof wireguard-go';
   const before = await rig.must('h1', identity);
   await rig.must('h1', 'sh next.run');
@@ -109,7 +104,7 @@ async function upgrade(rig: Rig, notes: Notes): Promise<void> {
   notes.holds('an upgrade of h1 leaves its interface and wireguard-go alone', before === after, after);
 }
 
-async function cutPower(rig: Rig, notes: Notes, page: string): Promise<void> {
+async function cutPower(notes: Notes, page: string): Promise<void> {
   const answers = async (): Promise<void> => {
     if (!(await reachesInMesh(rig, 'h1', v1))) throw new Error('v1 does not answer');
   };
@@ -132,11 +127,11 @@ async function cutPower(rig: Rig, notes: Notes, page: string): Promise<void> {
     };
     if (cells.present < 2) throw new Error(`${cells.present} are`);
   });
-  const said = await saidBy(`${until(120, page)}; echo yes`);
+  const said = await outputOf(`${until(120, page)}; echo yes`);
   notes.holds('with the agents, v1 reaches the service again', said === 'yes', said);
 }
 
-async function uninstall(rig: Rig, notes: Notes): Promise<void> {
+async function uninstall(notes: Notes): Promise<void> {
   await rig.must('h1', 'sh next.run --uninstall --no-drain --yes');
   const traces = `{ ip -br link; ip route; nft list tables; iptables -S; ls /etc/systemd/system; ps -eo comm; } |
     grep -E 'skepwg|skep-mesh|wireguard|198[.]18[.]' || true`;

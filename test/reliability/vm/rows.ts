@@ -1,25 +1,16 @@
 /** Rows 55 to 59, on one host with Debian's own kernel: power cuts that lose the page cache, cgroup v2 and networkd. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pack } from 'tar-stream';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
 import { imageOf, oldLayout, tarOf } from '../../kit/images/image-files.ts';
+import type { Playable } from '../definition.ts';
+import { nextVersion, releaseFile } from '../hosts/releases.ts';
 import type { Notes } from '../notes.ts';
-import { address, must, put, saidBy, until, vm } from './host.ts';
-
-export interface VmRow {
-  readonly id: number;
-  readonly fault: string;
-  play(notes: Notes, files: VmFiles): Promise<void>;
-}
-
-export interface VmFiles {
-  /** The release of this checkout, and the same with the next number. */
-  readonly releases: readonly [string, string];
-  /** For files of the run. */
-  readonly folder: string;
-}
+import { address, must, outputOf, put, until, vm } from './host.ts';
 
 /** Cuts the power and waits until the agent is back by itself. The canary shows that this cut can lose a file. */
 async function cutPower(notes: Notes): Promise<Status> {
@@ -48,32 +39,36 @@ async function keepsFiles(notes: Notes, installer: string): Promise<Status> {
   notes.say('it has exited with status 0');
   const before = (await must(listFiles)).split('\n');
   const status = await cutPower(notes);
-  const after = new Set((await saidBy(listFiles)).split('\n'));
+  const after = new Set((await outputOf(listFiles)).split('\n'));
   const changed = before.filter((line) => !after.has(line));
   notes.holds('every installed file is as it was', changed.length === 0, changed.join('; '));
   return status;
 }
 
-export const installed: VmRow = {
+export const installed: Playable = {
   id: 55,
+  name: 'power-after-install',
   fault: 'a host loses power right after its installation',
-  async play(notes, { releases }) {
+  outcome: 'the agent comes back by itself, with its address',
+  async play(notes) {
     await vm('up');
     notes.say(await must('uname -sr'));
     await must(`mkfs.xfs -q /dev/vdb; mkdir -p /var/lib/skep/volumes
       echo '/dev/vdb /var/lib/skep/volumes xfs defaults 0 0' >>/etc/fstab; mount /var/lib/skep/volumes
       systemctl start docker; sync`);
-    const status = await keepsFiles(notes, `sh ${await put(releases[0])} --advertise-addr ${address}`);
+    const status = await keepsFiles(notes, `sh ${await put(releaseFile())} --advertise-addr ${address}`);
     const servers = JSON.stringify(status.servers);
     notes.holds('it has the address that it was given', servers.includes(address), servers);
   },
 };
 
-const upgraded: VmRow = {
+export const upgraded: Playable = {
   id: 56,
-  fault: 'a host loses power right after an upgrade',
-  async play(notes, { releases }) {
-    const file = await put(releases[1]);
+  name: 'power-after-upgrade',
+  fault: 'the same after `skep upgrade --local`, which also writes a unit that the host lacked',
+  outcome: 'the new release runs',
+  async play(notes) {
+    const file = await put(releaseFile(nextVersion));
     // As if this unit were new in the release: ext4 would flush by itself what replaces an old file.
     const unit = '/etc/systemd/system/skep-address.service';
     const upgrade = `rm ${unit}; sync; skep upgrade ${file} --local --yes; test -s ${unit}`;
@@ -93,11 +88,14 @@ async function imageFile(name: string, folder: string): Promise<string> {
   return `skep image load ${await put(file)}`;
 }
 
-const acknowledged: VmRow = {
+export const acknowledged: Playable = {
   id: 57,
-  fault: 'a host loses power right after a new volume on XFS, `skep image load` and a secret',
-  async play(notes, { folder }) {
-    const [loadFirst, loadSecond] = [await imageFile('first', folder), await imageFile('second', folder)];
+  name: 'power-after-writes',
+  fault:
+    'the same after a new volume on XFS got the files of its image, after `skep image load`, and after `skep secret set`',
+  outcome: 'containers use all three again',
+  async play(notes) {
+    const [loadFirst, loadSecond] = [await imageFile('first', tmpdir()), await imageFile('second', tmpdir())];
     // In this order no step syncs what an earlier one wrote. No container has used the second image: that would sync it.
     await must(`${loadFirst}
       skep run writer skep-test/first:1 -v data:/seed -- /bin/sh -c 'echo row >>/seed/rows; sync /seed/rows; sleep 99999'
@@ -105,14 +103,14 @@ const acknowledged: VmRow = {
       ${loadSecond}
       echo hunter2 | skep secret set word`);
     await cutPower(notes);
-    const seed = await saidBy('cat /var/lib/skep/volumes/*/data/name');
+    const seed = await outputOf('cat /var/lib/skep/volumes/*/data/name');
     notes.holds('the volume has the file of its image', seed === 'first', seed);
-    const read = await saidBy(
+    const read = await outputOf(
       `skep task run reader skep-test/second:1 --secret word -- /bin/sh -c 'cat /seed/name; wc -c /run/secrets/word'`,
     );
     notes.holds('the loaded image runs, and has its file', /^second$/m.test(read), read);
     notes.holds('a container gets the secret', /^8 \/run\/secrets\/word$/m.test(read), read);
-    const rows = await saidBy(
+    const rows = await outputOf(
       until(60, '[ "$(cat /var/lib/skep/volumes/*/data/rows | wc -l)" -ge 2 ]') + '; echo again',
     );
     notes.holds('the instance runs again, on its data', rows === 'again', rows);
@@ -121,13 +119,16 @@ const acknowledged: VmRow = {
 
 const hog = 'a=x; while :; do a=$a$a; done';
 
-const limits: VmRow = {
+export const limits: Playable = {
   id: 58,
-  fault: 'containers use too much memory, and compete for the CPU, under cgroup v2',
-  async play(notes, { folder }) {
-    await must(await imageFile('hog', folder));
+  name: 'cgroup-v2',
+  fault: 'three tasks use too much memory, under cgroup v2',
+  outcome:
+    'Skep names each kill, although Docker 20.10 notices none. The kernel has the CPU weight 2000 for agent and etcd, and 1000 for the name servers',
+  async play(notes) {
+    await must(await imageFile('hog', tmpdir()));
     const task = (name: string, script: string): Promise<string> =>
-      saidBy(`skep task run ${name} skep-test/hog:1 -m 16 -- /bin/sh -c '${script}'`);
+      outputOf(`skep task run ${name} skep-test/hog:1 -m 16 -- /bin/sh -c '${script}'`);
     const said = [await task('hog1', hog), await task('hog2', hog), await task('hog3', hog)];
     const unnamed = said.filter((text) => !text.includes('failed: out of memory'));
     notes.holds('three of three kills for memory are named', unnamed.length === 0, unnamed.join('; '));
@@ -154,9 +155,11 @@ const limits: VmRow = {
   },
 };
 
-const networkd: VmRow = {
+export const networkd: Playable = {
   id: 59,
-  fault: 'systemd-networkd restarts; somebody deletes a routing rule',
+  name: 'networkd',
+  fault: 'systemd-networkd restarts while the agent is paused; then somebody deletes a routing rule',
+  outcome: 'networkd spares the rules of Skep, and the agent adds the deleted one again',
   async play(notes) {
     const ours = 'ip rule show to 198.19.0.0/16';
     await must(until(60, `[ "$(${ours} | wc -l)" = 2 ]`));
@@ -167,10 +170,9 @@ const networkd: VmRow = {
         ${until(30, '[ -z "$(ip rule show pref 95)" ]')}; ${ours}`)
     ).split('\n\n');
     notes.holds('networkd deletes a foreign rule, and spares both of ours', before === after, after);
-    const back = await saidBy(`ip rule del pref 91; ${until(10, 'ip rule show pref 91 | grep blackhole')}`);
+    const back = await outputOf(`ip rule del pref 91; ${until(10, 'ip rule show pref 91 | grep blackhole')}`);
     notes.holds('the agent adds a deleted rule again within 10 s', back.startsWith('91:'), back);
   },
 };
 
 /** All need `installed` first. */
-export const vmRows: readonly VmRow[] = [installed, upgraded, acknowledged, limits, networkd];

@@ -1,4 +1,4 @@
-/** Visitors who ask the hosts in turn, each time on a new connection, and never try again. */
+/** Clients who ask the hosts in turn, each time on a new connection, and never try again. */
 import { get } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../kit/e2e-cluster.ts';
@@ -22,7 +22,7 @@ interface Visit {
 
 const names = Object.keys(sites) as Site[];
 
-export class Visitors {
+export class Clients {
   /** The numbers that the shop has confirmed. */
   readonly orders: number[] = [];
   /** Failed requests to sites that should have had none. */

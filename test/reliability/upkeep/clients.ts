@@ -1,5 +1,5 @@
 /**
- * Asks a route over HTTPS until SIGTERM, and never tries again. Half of the visitors keep their connection.
+ * Asks a route over HTTPS until SIGTERM, and never tries again. Half of the clients keep their connection.
  * Arguments: the name and the address. It prints each failure, and at the end the number of requests.
  */
 import { Agent, get } from 'node:https';

@@ -104,10 +104,13 @@ async function hostLost(row: Row): Promise<void> {
   }
 }
 
-export const story: RowDefinition = {
+export const history: RowDefinition = {
   id: 89,
+  name: 'history',
   fault:
     'a service is killed for memory after an update, is replaced twice more and is removed; a host loses power',
+  outcome: '[`skep why --at`](history.md) shows the kill, the diff, the last lines and the memory',
+  headline: /parts that the page lacks/,
   hasLoad: false,
   async play(row) {
     await killedForMemory(row);

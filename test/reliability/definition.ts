@@ -1,0 +1,32 @@
+/** What a row says of itself, and what it runs on. */
+import type { Notes } from './notes.ts';
+
+export interface RowDescription {
+  /** Its number. It never changes. */
+  readonly id: number;
+  readonly name: string;
+  readonly fault: string;
+  /** What Skep must do then. It has no measured number. */
+  readonly outcome: string;
+  /** The manual shows the worst measurement whose name fits. Without it, the manual counts the checks that failed. */
+  readonly headline?: RegExp;
+  /** Debian packages, beyond those of its testbed. */
+  readonly packages?: readonly string[];
+}
+
+export interface Playable extends RowDescription {
+  play(notes: Notes, seed: number): Promise<void> | void;
+}
+
+export interface Testbed {
+  readonly name: string;
+  readonly packages: readonly string[];
+  /** Its rows run in one process on the same hosts, until one fails. Otherwise each row gets new hosts. */
+  readonly isShared?: boolean;
+  /** Makes the hosts that a row runs inside of. Returns the words that run a command there. */
+  enter?(): Promise<readonly string[]>;
+}
+
+export interface ListedRow extends Playable {
+  readonly testbed: Testbed;
+}

@@ -1,0 +1,42 @@
+/** The rig's client as the laptop of the README: it has a checkout, and may log in to bare hosts. */
+import { checkout } from '../../kit/install/install.ts';
+import type { Notes } from '../notes.ts';
+import { nextVersion } from './releases.ts';
+import { must, shell } from './rig.ts';
+
+export const laptop = 'client';
+
+/** Types a command on the laptop, or on a host. Returns its status and all that it printed. */
+export async function attempt(
+  notes: Notes,
+  command: string,
+  host = laptop,
+): Promise<{ code: number; output: string }> {
+  const { code, stdout } = await shell(host, `exec 2>&1; ${command}`, 900_000);
+  notes.say(`${host}# ${command}\n${stdout.trimEnd()}`);
+  return { code: code ?? -1, output: stdout };
+}
+
+export async function type(notes: Notes, command: string, host = laptop): Promise<string> {
+  const { code, output } = await attempt(notes, command, host);
+  if (code !== 0) throw new Error(`${command}: status ${code}: ${output.slice(-1_000)}`);
+  return output;
+}
+
+/** From now on, `skep` on the laptop is that of the directory. */
+export async function useCheckout(directory = checkout): Promise<void> {
+  await must(laptop, `ln -sf ${directory}/bin/skep /usr/local/bin/`);
+}
+
+/** The same with a copy of this checkout that has the next version number. */
+export async function useNextVersion(): Promise<void> {
+  await must(
+    laptop,
+    `set -e; rm -rf next; mkdir next; cd ${checkout}; cp -r bin src scripts packaging install.sh ~/next
+    ln -s $PWD/node_modules ~/next/; sed 's/"version": ".*"/"version": "${nextVersion}"/' package.json >~/next/package.json`,
+  );
+  await useCheckout('/root/next');
+}
+
+export const addHosts = (notes: Notes, hosts: readonly string[]): Promise<string> =>
+  type(notes, `skep host add ${hosts.map((host) => `root@${host}`).join(' ')} --yes`);

@@ -1,0 +1,125 @@
+/** All rows, in the order in which they are played. */
+
+import type { ListedRow, Playable, Testbed } from './definition.ts';
+import { containerdStore, podman4, podman5 } from './engines/rows.ts';
+import { followRow } from './follow/rows.ts';
+import { hostAddRow } from './getting-started/host-add.ts';
+import { gettingStartedRow } from './getting-started/rows.ts';
+import { isolationRow } from './isolation/rows.ts';
+import { longRunRow } from './long-run.ts';
+import { meshUpkeepRow } from './mesh/host-add.ts';
+import { meshRow } from './mesh/rows.ts';
+import { drillRow } from './rehearsals/drill.ts';
+import { rehearsalRow } from './rehearsals/migration.ts';
+import { resticRow } from './restic/rows.ts';
+import { alerts } from './rows/alerts.ts';
+import { composeApplication } from './rows/application.ts';
+import { busyHosts } from './rows/busy.ts';
+import { asymmetric, blips, cellLost, lostTwice, massLoss, zombie } from './rows/cells.ts';
+import { mariadbCopies, sqliteCopies } from './rows/copies.ts';
+import { diskFull, diskSlow } from './rows/disks.ts';
+import { forward } from './rows/forward.ts';
+import { history } from './rows/history.ts';
+import { imageData } from './rows/image-data.ts';
+import { metrics } from './rows/metrics.ts';
+import { plainNames } from './rows/names.ts';
+import { packets } from './rows/packets.ts';
+import { postgresLedger } from './rows/postgres.ts';
+import { oldReads } from './rows/reads.ts';
+import { longRequests, longRequestsWithHaproxy3 } from './rows/requests.ts';
+import { restored, restoredWithout } from './rows/restore.ts';
+import { clientsWait, edgeHostLost, loginMoves, routesMove } from './rows/routes.ts';
+import {
+  allKilled,
+  leaderKilled,
+  leaderPaused,
+  majorityLost,
+  minority,
+  serverFlaps,
+} from './rows/servers.ts';
+import { serviceHostLost, servicesMove } from './rows/services.ts';
+import { setUp } from './rows/set-up.ts';
+import { sidecars } from './rows/sidecars.ts';
+import {
+  compacted,
+  corruptRecords,
+  memberReplaced,
+  outOfSpace,
+  slowConsumers,
+  upgraded,
+} from './rows/store.ts';
+import { storedLogs } from './rows/stored-logs.ts';
+import { badUpdates, replaced } from './rows/updates.ts';
+import { withCluster } from './session.ts';
+import { sinksRow } from './sinks/rows.ts';
+import * as testbeds from './testbeds.ts';
+import { hostReboot, hostRemoval } from './upkeep/rows.ts';
+import { meshVmRow } from './vm/mesh.ts';
+import * as vm from './vm/rows.ts';
+import { withInstalledVm } from './vm/session.ts';
+import { watchedImagesRow } from './watched-images.ts';
+
+const on = (testbed: Testbed, list: readonly Playable[]): ListedRow[] =>
+  list.map((row) => ({ ...row, testbed }));
+
+export const rows: readonly ListedRow[] = [
+  ...on(
+    testbeds.fiveHosts,
+    [
+      leaderKilled,
+      leaderPaused,
+      minority,
+      majorityLost,
+      cellLost,
+      blips,
+      zombie,
+      asymmetric,
+      serverFlaps,
+      slowConsumers,
+      compacted,
+      massLoss,
+      outOfSpace,
+      diskFull,
+      diskSlow,
+      corruptRecords,
+      lostTwice,
+      allKilled,
+      oldReads,
+      replaced,
+      badUpdates,
+      servicesMove,
+      serviceHostLost,
+      packets,
+      routesMove,
+      edgeHostLost,
+      clientsWait,
+      longRequests,
+      longRequestsWithHaproxy3,
+      postgresLedger,
+      mariadbCopies,
+      sqliteCopies,
+      composeApplication,
+      busyHosts,
+      imageData,
+      loginMoves,
+      plainNames,
+      alerts,
+      storedLogs,
+      metrics,
+      history,
+      sidecars,
+      forward,
+    ].map(withCluster),
+  ),
+  ...on(testbeds.fiveEmptyHosts, [setUp]),
+  ...on(testbeds.fiveBareHosts, [memberReplaced, upgraded, restored, restoredWithout].map(withCluster)),
+  ...on(testbeds.ownBareHosts, [gettingStartedRow, hostAddRow, hostReboot, hostRemoval, meshUpkeepRow]),
+  ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow]),
+  ...on(testbeds.insideOneHost, [watchedImagesRow, sinksRow]),
+  ...on(
+    testbeds.sharedVm,
+    [vm.installed, vm.upgraded, vm.acknowledged, vm.limits, vm.networkd].map(withInstalledVm),
+  ),
+  ...on(testbeds.ownVm, [meshVmRow]),
+  ...on(testbeds.thisMachine, [resticRow, podman4, podman5, containerdStore, longRunRow]),
+];

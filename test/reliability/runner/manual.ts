@@ -1,0 +1,28 @@
+/** Reads and writes the results in docs/reliability.md, and knows which commit they belong to. */
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { checkout } from '../../kit/install/install.ts';
+import { rows } from '../list.ts';
+import { type Results, readResults, withTable } from './table.ts';
+
+export const manualPage = 'docs/reliability.md';
+const file = join(checkout, manualPage);
+
+export const recordedResults = (): Results => readResults(readFileSync(file, 'utf8'));
+
+/** Reads the page anew, because a run on another rig may have written it. */
+export function record(results: Results): void {
+  const page = readFileSync(file, 'utf8');
+  writeFileSync(file, withTable(page, rows, new Map([...readResults(page), ...results])));
+}
+
+/** Undefined when the files are not those of a commit. The page of results itself does not count. */
+export function currentCommit(): string | undefined {
+  const git = (...words: string[]) =>
+    spawnSync('git', words, { cwd: checkout, encoding: 'utf8', timeout: 60_000 });
+  const changes = git('status', '--porcelain', '--', '.', `:!${manualPage}`);
+  return changes.status === 0 && changes.stdout === ''
+    ? git('rev-parse', 'HEAD').stdout.slice(0, 8)
+    : undefined;
+}
