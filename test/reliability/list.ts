@@ -53,6 +53,8 @@ import { badUpdates, replaced } from './rows/updates.ts';
 import { withCluster } from './session.ts';
 import { sinksRow } from './sinks/rows.ts';
 import * as testbeds from './testbeds.ts';
+import { upgradeFromRelease } from './upkeep/last-release.ts';
+import { recovered, restoredElsewhere } from './upkeep/recovery.ts';
 import { hostReboot, hostRemoval } from './upkeep/rows.ts';
 import { meshVmRow } from './vm/mesh.ts';
 import * as vm from './vm/rows.ts';
@@ -113,7 +115,16 @@ export const rows: readonly ListedRow[] = [
   ),
   ...on(testbeds.fiveEmptyHosts, [setUp]),
   ...on(testbeds.fiveBareHosts, [memberReplaced, upgraded, restored, restoredWithout].map(withCluster)),
-  ...on(testbeds.ownBareHosts, [gettingStartedRow, hostAddRow, hostReboot, hostRemoval, meshUpkeepRow]),
+  ...on(testbeds.ownBareHosts, [
+    gettingStartedRow,
+    hostAddRow,
+    hostReboot,
+    hostRemoval,
+    meshUpkeepRow,
+    recovered,
+    restoredElsewhere,
+    upgradeFromRelease,
+  ]),
   ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow]),
   ...on(testbeds.insideOneHost, [watchedImagesRow, sinksRow]),
   ...on(

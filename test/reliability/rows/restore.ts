@@ -23,9 +23,9 @@ async function restore(row: Row, cells: number): Promise<number> {
 }
 
 /** What the restore prints for the other servers; their agents have ended. */
-async function joinAgain(server: string): Promise<void> {
+export async function joinAgain(server: string, first = 'h1'): Promise<void> {
   await must(server, 'rm -rf /var/lib/skep/etcd.old; mv /var/lib/skep/etcd /var/lib/skep/etcd.old');
-  const join = `join: [${addressOf('h1')}:7400]`;
+  const join = `join: [${addressOf(first)}:7400]`;
   await must(server, `sed -i '/^join:/d' /etc/skep/agent.yaml; echo '${join}' >> /etc/skep/agent.yaml`);
   await startAgent(server);
 }

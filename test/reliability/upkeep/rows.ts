@@ -102,7 +102,9 @@ async function rebootAll(notes: Notes): Promise<void> {
     /was shut down/.test(log) && !/was interrupted/.test(log),
   );
   const audit = await json<{ type: string; actor: string }[]>('skep audit');
-  const ordered = audit.filter((event) => event.type === 'cell.rebooting' && event.actor.includes('admin'));
+  const ordered = audit.filter(
+    (event) => event.type === 'cell.rebooting' && event.actor.includes('root-client'),
+  );
   notes.holds('the audit has each reboot once', ordered.length === 3, String(ordered.length));
   notes.count('hosts that stay drained', await drainedHosts(), 0);
   await rebootOwnHost(notes);

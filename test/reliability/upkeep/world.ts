@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import type { Status } from '../../../src/api/status/status-shapes.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { loadImage } from '../hosts/images.ts';
 import { addHosts, type, useCheckout } from '../hosts/laptop.ts';
@@ -13,6 +14,7 @@ import type { Notes } from '../notes.ts';
 export const hosts = ['h1', 'h2', 'h3'];
 const publicAddress = '10.0.0.100';
 const site = 'shop.example.com';
+const ask = `curl -fsSk --resolve ${site}:443:${publicAddress} https://${site}`;
 const beside = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 const composeFile = `
@@ -22,6 +24,7 @@ services:
     image: skep-test/nginx:1
     restart: unless-stopped
     expose: [80]
+    environment: { EDITION: '\${EDITION:-first}' }
     deploy: { replicas: 3 }
     healthcheck: { test: 'wget -qO- 127.0.0.1', interval: 2s, timeout: 10s, start_period: 60s }
     x-skep: { routes: [${site}] }
@@ -65,7 +68,6 @@ export async function installShop(notes: Notes): Promise<void> {
   writeFileSync(`${rig.rootOf('client')}/root/compose.yaml`, composeFile);
   await type(notes, 'skep up --yes');
   await type(notes, `skep address add ${publicAddress}`);
-  const ask = `curl -fsSk --resolve ${site}:443:${publicAddress} https://${site}`;
   await eventually('the route answers', 120_000, () => rig.must('client', ask));
   await sql('CREATE TABLE orders AS SELECT generate_series(1, 100000) AS id');
 }
@@ -96,4 +98,24 @@ export async function underLoad(notes: Notes, work: () => Promise<unknown>): Pro
   notes.count('requests', requests, 100, true);
   for (const fault of faults.slice(0, 20)) notes.say(fault);
   notes.count(`of ${requests} requests, failed`, faults.length, 0);
+}
+
+/** A line for each container, with the time of its start. */
+export async function containers(on: readonly string[]): Promise<string> {
+  const list = "docker inspect -f '{{.Name}} {{.State.StartedAt}}' $(docker ps -q | sort)";
+  return (await Promise.all(on.map((host) => rig.must(host, list)))).join('').trim();
+}
+
+/** Waits for three servers, three cells and the route. */
+export async function checkShop(notes: Notes, when: string): Promise<void> {
+  const { corrupt } = await eventually(`the cluster is whole ${when}`, 120_000, async () => {
+    const status = await json<Status>('skep status');
+    const voters = status.servers.filter(({ health }) => health === 'leader' || health === 'follower');
+    if (Math.min(voters.length, status.cells.present) < hosts.length)
+      throw new Error(status.problems.join('; '));
+    await rig.must('client', ask);
+    return status;
+  });
+  notes.count(`records that cannot be read ${when}`, corrupt.length, 0);
+  notes.holds(`the database has its rows ${when}`, (await sql('SELECT count(*) FROM orders')) === '100000');
 }

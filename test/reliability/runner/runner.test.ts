@@ -1,0 +1,94 @@
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { rows } from '../list.ts';
+import { Notes } from '../notes.ts';
+import { neededPackages, nextBatch, selectRows, withoutResult } from './plan.ts';
+import { hasPassed, report, summarize } from './result.ts';
+import { readResults, withTable } from './table.ts';
+
+const page = readFileSync(new URL('../../../docs/reliability.md', import.meta.url), 'utf8');
+const pick = (words: string) => selectRows(rows, words.split(' '));
+const ids = (list: readonly { id: number }[]): number[] => list.map(({ id }) => id);
+
+describe('the plan', () => {
+  test('each name and each number means one row', () => {
+    for (const row of rows) {
+      expect(row.name).toMatch(/^[a-z][a-z\d-]+$/);
+      expect(pick(`${row.name} ${row.id}`)).toEqual([row]);
+    }
+  });
+
+  test('no word means all rows, and an unknown one is refused', () => {
+    expect(selectRows(rows, [])).toEqual(rows);
+    expect(() => pick('1 999 leader')).toThrow(/no row 999, leader\..*--list/);
+  });
+
+  test('only rows of one shared testbed run together', () => {
+    expect(ids(nextBatch(pick('6 2 1 104')))).toEqual([1, 2]);
+    expect(ids(nextBatch(pick('101 102')))).toEqual([101]);
+  });
+
+  test('a run continues with the rows that have no result of its commit, and repeats no failure', () => {
+    const results = new Map([
+      [1, { result: '1 s', budget: '', commit: 'new' }],
+      [2, { result: '1 s', budget: '', commit: 'old' }],
+      [3, { result: '**failed**', budget: '', commit: 'new' }],
+    ]);
+    expect(ids(withoutResult(pick('1 2 3 4'), results, 'new'))).toEqual([2, 4]);
+  });
+
+  test('packages are those of the chosen rows and their testbeds', () => {
+    expect(neededPackages(pick('44 104'))).toEqual(
+      expect.arrayContaining(['etcd-client', 'strace', 'tcpdump']),
+    );
+    expect(neededPackages(pick('44 104'))).not.toContain('debootstrap');
+  });
+});
+
+describe('a result', () => {
+  const row = { id: 1, name: 'one', fault: 'a fault', outcome: 'nothing' };
+  function played(isWhole = true) {
+    const notes = new Notes();
+    notes.say = () => undefined;
+    notes.time('first start', 4_000, 10_000);
+    notes.time('second start', 2_000, 3_000);
+    notes.count('restarts', 1, 1);
+    notes.holds('a | b is whole', isWhole, 'see /some/path');
+    return { id: 1, seconds: 1, measurements: notes.measurements, failure: undefined };
+  }
+
+  test('is the headline that is nearest to its budget, or else the number of checks', () => {
+    const summary = summarize({ ...row, headline: /start$/ }, played());
+    expect(summary).toEqual({ result: 'second start: 2.0 s', budget: '≤ 3 s' });
+    expect(hasPassed(summary)).toBe(true);
+    expect(summarize(row, played()).result).toBe('all 4 checks pass');
+  });
+
+  test('names a failed check in place of the headline. Only the report has its details', () => {
+    expect(summarize({ ...row, headline: /start$/ }, played(false)).result).toBe(
+      '**failed**: a \\| b is whole: no',
+    );
+    expect(report(row, played(false))).toContain('/some/path');
+  });
+
+  test('fails when the row broke off, checked nothing, or lacks its headline', () => {
+    expect(hasPassed(summarize(row, { ...played(), failure: 'no host' }))).toBe(false);
+    expect(hasPassed(summarize(row, { ...played(), measurements: [] }))).toBe(false);
+    expect(hasPassed(summarize({ ...row, headline: /other/ }, played()))).toBe(false);
+  });
+});
+
+describe('the table', () => {
+  test('of the manual fits the list. If not: npm run reliability -- --table', () => {
+    expect(page).toBe(withTable(page, rows, readResults(page)));
+  });
+
+  test('gives back what was written, and nothing for a row without a result', () => {
+    const results = new Map([[2, { result: 'a \\| b: 1', budget: '0', commit: '0123abcd' }]]);
+    expect(readResults(withTable(page, rows, results))).toEqual(results);
+  });
+
+  test('must be there', () => {
+    expect(() => readResults('# Reliability\n')).toThrow('no table');
+  });
+});

@@ -1,0 +1,89 @@
+/** Row 112: the last release, built from its commit, runs an application. This checkout upgrades it, and goes back. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { run } from '../../kit/e2e-cluster.ts';
+import { checkout } from '../../kit/install/install.ts';
+import type { Playable } from '../definition.ts';
+import { laptop, type, useCheckout } from '../hosts/laptop.ts';
+import { version } from '../hosts/releases.ts';
+import { fileOn, must } from '../hosts/rig.ts';
+import type { Notes } from '../notes.ts';
+import { checkShop, containers, hosts, installShop, makeHosts, sql, underLoad } from './world.ts';
+
+/** Change it after each release. */
+const releasedCommit = 'ebac42c1';
+const releasedCheckout = '/root/released';
+
+export const upgradeFromRelease: Playable = {
+  id: 112,
+  name: 'upgrade-from-release',
+  fault: 'three hosts of the last release are upgraded to this commit under load, and taken back',
+  outcome:
+    'neither step restarts a container. Each release updates the application that the other one has stored',
+  headline: /requests, failed/,
+  packages: ['git'],
+  async play(notes) {
+    await makeHosts(hosts.length);
+    await checkOutRelease();
+    await useCheckout(releasedCheckout);
+    const released = (await type(notes, 'skep --version')).trim();
+    if (released === version) throw new Error(`${version} is released. Raise the version in package.json`);
+    await installShop(notes);
+    await underLoad(notes, async () => {
+      await useCheckout();
+      await changeRelease(notes, 'skep upgrade --yes', version);
+      await update(notes, version);
+      await sql('CREATE TABLE later AS SELECT 112 AS id');
+      await changeRelease(notes, 'skep upgrade --rollback --yes', released);
+      await useCheckout(releasedCheckout);
+      await update(notes, released);
+    });
+    notes.holds('a row from after the upgrade is there', (await sql('SELECT id FROM later')) === '112');
+  },
+};
+
+/** With the packages of its own lock file. The laptop reaches no registry, so npm runs on this machine. */
+async function checkOutRelease(): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'skep-released-'));
+  const script = `git -C "$1" archive ${releasedCommit} | tar -xC "$2"; cd "$2"
+    npm ci --prefer-offline --no-audit --no-fund; cp -a . "$3"`;
+  const words = [
+    '-euo',
+    'pipefail',
+    '-c',
+    script,
+    'bash',
+    checkout,
+    directory,
+    fileOn(laptop, releasedCheckout),
+  ];
+  const { code, stderr } = await run('bash', words, { deadlineMs: 900_000 });
+  rmSync(directory, { recursive: true });
+  if (code !== 0)
+    throw new Error(
+      `${releasedCommit} could not be built. A shallow clone needs git fetch --unshallow.\n${stderr}`,
+    );
+}
+
+async function changeRelease(notes: Notes, command: string, wanted: string): Promise<void> {
+  const before = await containers(hosts);
+  await type(notes, command);
+  // What runs counts, and not what the link `current` names.
+  const ask =
+    'd=$(dirname $(readlink /proc/$(systemctl show -P MainPID skep)/exe)); $d/node $d/skep.mjs --version';
+  const found = await Promise.all(hosts.map((host) => must(host, ask)));
+  notes.count(`agents that do not run ${wanted}`, found.filter((one) => one.trim() !== wanted).length, 0);
+  const after = await containers(hosts);
+  notes.holds(`the same containers run under ${wanted}`, after === before, `${before} → ${after}`);
+  await checkShop(notes, `under ${wanted}`);
+}
+
+async function update(notes: Notes, release: string): Promise<void> {
+  await type(notes, `EDITION=${release} skep up --yes`);
+  const edition = await type(
+    notes,
+    `for i in 0 1 2; do skep exec shop_web/$i -- sh -c 'echo $EDITION'; done`,
+  );
+  notes.holds(`${release} updates all instances of web`, edition === `${release}\n`.repeat(3), edition);
+}
