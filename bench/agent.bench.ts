@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, testImage } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere, rootOf } from './hosts/rig.ts';
-import type { BenchOptions, Figures, Measured } from './report.ts';
+import type { BenchOptions, Measured, Measurements } from './report.ts';
 
 export const ratioOf = { figure: 'rss_mb', better: 'less' } as const;
 
@@ -50,7 +50,7 @@ async function fill(): Promise<void> {
   });
 }
 
-async function used(pid: string, overMs: number): Promise<Figures> {
+async function used(pid: string, overMs: number): Promise<Measurements> {
   const read = (file: string): string => readFileSync(`${rootOf(host)}/proc/${pid}/${file}`, 'utf8');
   const cpuMs = (): number => {
     // Fields after the command's name, which may hold spaces; ticks are hundredths of a second on Linux.

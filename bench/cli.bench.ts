@@ -5,7 +5,7 @@
  */
 import { e2eCluster, eventually, run, testImage } from '../test/kit/e2e-cluster.ts';
 import { buildBundle } from './bundle.ts';
-import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
+import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 
 export const ratioOf = { figure: 'ps_ms', better: 'less' } as const;
 
@@ -52,7 +52,7 @@ interface Run {
   readonly cpuMs: number;
 }
 
-const figures = (runs: readonly Run[]): Figures => ({
+const figures = (runs: readonly Run[]): Measurements => ({
   ps_ms: median(runs.map(({ wallMs }) => wallMs)),
   cpu_ms: median(runs.map(({ cpuMs }) => cpuMs)),
 });

@@ -9,7 +9,7 @@ import { measureEachAlone } from './hosts/alone.ts';
 import { type Contender, insist, when, whenWhole } from './hosts/contender.ts';
 import { measureOnLoopback } from './hosts/loopback-failover.ts';
 import { isOnHosts, rig } from './hosts/rig.ts';
-import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
+import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 
 /** Kill → has a host. */
 export const ratioOf = { figure: 'seconds', better: 'less' } as const;
@@ -54,7 +54,11 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   return measureOnLoopback(options);
 }
 
-async function measureOne(contender: Contender, samples: number, say: BenchOptions['say']): Promise<Figures> {
+async function measureOne(
+  contender: Contender,
+  samples: number,
+  say: BenchOptions['say'],
+): Promise<Measurements> {
   // A peer needs up to a minute for each of the other faults, so it gets them once.
   const others = contender.name === 'skep' ? samples : 1;
   const plan = (Object.keys(faults) as Fault[]).flatMap((fault) =>
@@ -71,7 +75,7 @@ async function measureOne(contender: Contender, samples: number, say: BenchOptio
   return summary(found);
 }
 
-function summary(found: Record<Fault, readonly Failover[]>): Figures {
+function summary(found: Record<Fault, readonly Failover[]>): Measurements {
   const each = (fault: Fault, what: keyof Failover): number[] => found[fault].map((took) => took[what]);
   return {
     seconds: median(each('killed', 'placed')),

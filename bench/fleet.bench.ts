@@ -21,9 +21,9 @@ import { eventually } from '../test/kit/e2e-cluster.ts';
 import { freePorts } from '../test/kit/ports.ts';
 import { buildBundle } from './bundle.ts';
 import { type Fleet, startFleet } from './fleet/child.ts';
-import { figuresCost } from './fleet/figures.ts';
+import { metricsCost } from './fleet/metrics.ts';
 import { fullUnits, instancesPerUnit, mixCells, mixLrps } from './mix.ts';
-import type { BenchOptions, Figures, Measured } from './report.ts';
+import type { BenchOptions, Measured, Measurements } from './report.ts';
 
 export const ratioOf = { figure: 'running_s', better: 'less' } as const;
 
@@ -58,7 +58,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
     const replaced = await replace(fleet, units, say);
     const { revision: changedAt } = await client.call('status', {}, { signal: AbortSignal.timeout(60_000) });
     const sized = await sizes(server, client);
-    const figures = await figuresCost({ fleet, client, pid, units, changedAt, options: { quick, say } });
+    const figures = await metricsCost({ fleet, client, pid, units, changedAt, options: { quick, say } });
     const ours = { ...started, ...replaced, ...sized, ...figures, seen_rss_mb: rssMb(server.agent) };
     return { ours, peers: {}, samples: 1 };
   } catch (error) {
@@ -94,7 +94,7 @@ async function start(
   fleet: Fleet,
   units: number,
   say: BenchOptions['say'],
-): Promise<Figures> {
+): Promise<Measurements> {
   const instances = units * instancesPerUnit;
   const startedAt = performance.now();
   const claimed = fleet
@@ -114,7 +114,7 @@ async function start(
   return { claimed_s: await claimed, running_s: await running };
 }
 
-async function replace(fleet: Fleet, units: number, say: BenchOptions['say']): Promise<Figures> {
+async function replace(fleet: Fleet, units: number, say: BenchOptions['say']): Promise<Measurements> {
   const instances = units * instancesPerUnit;
   const lostAt = performance.now();
   const lost = Math.floor(units / 8);
@@ -148,7 +148,7 @@ async function desireAll(endpoint: string, units: number): Promise<void> {
   }
 }
 
-async function sizes(server: Server, client: Client): Promise<Figures> {
+async function sizes(server: Server, client: Client): Promise<Measurements> {
   const times: number[] = [];
   let after: string | undefined;
   for (let page = 0; page < pages; page++) {

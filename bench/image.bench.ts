@@ -11,7 +11,7 @@ import { addLayer, registryOn } from '../test/kit/images/host-images.ts';
 import type { Rig } from '../test/kit/rig.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere, rootOf } from './hosts/rig.ts';
 import { sshBetween } from './hosts/ssh.ts';
-import type { BenchOptions, Figures, Measured } from './report.ts';
+import type { BenchOptions, Measured, Measurements } from './report.ts';
 
 export const ratioOf = { figure: 'seconds', better: 'less' } as const;
 
@@ -30,7 +30,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   await sshBetween(rig, builder, cells);
   const onCells = (command: string) => Promise.all(cells.map((cell) => rig.must(cell, command)));
 
-  async function contend(name: string, send: (image: string) => Promise<unknown>): Promise<Figures> {
+  async function contend(name: string, send: (image: string) => Promise<unknown>): Promise<Measurements> {
     const timed = async (image: string): Promise<number> => {
       // Nobody pays for what the one before has written.
       await shell('sync');

@@ -9,14 +9,14 @@ import { buildBundle } from './bundle.ts';
 import { containers, madeUpLines } from './logs/lines.ts';
 import { measureSearch } from './logs/searching.ts';
 import { type Stored, storeInJournald, storeInSkep } from './logs/storing.ts';
-import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
+import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 
 export const ratioOf = { figure: 'lines_per_cpu_s', better: 'more' } as const;
 
 export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   const [count, bytes, samples] = quick ? [200_000, 1e8, 1] : [500_000, 1e9, 3];
   const logs = madeUpLines(count / containers);
-  const figuresOf = (runs: readonly Stored[]): Figures => {
+  const figuresOf = (runs: readonly Stored[]): Measurements => {
     const short = runs.find(({ lines }) => lines !== count);
     if (short !== undefined) throw new Error(`${short.lines} of ${count} lines were stored`);
     return {

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { measureEachAlone } from './hosts/alone.ts';
 import { answers, type Contender, insist, type Slot, when, whenWhole } from './hosts/contender.ts';
 import { addressOf, rig } from './hosts/rig.ts';
-import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
+import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 
 export const ratioOf = { figure: 'running_s', better: 'less' } as const;
 
@@ -31,7 +31,11 @@ export function measure(options: BenchOptions): Promise<Measured> {
   return measureEachAlone('lost-host', hosts, options, measureOne);
 }
 
-async function measureOne(contender: Contender, samples: number, say: BenchOptions['say']): Promise<Figures> {
+async function measureOne(
+  contender: Contender,
+  samples: number,
+  say: BenchOptions['say'],
+): Promise<Measurements> {
   await whenWhole([contender]);
   const returned = await loseCable(contender, victims[1], 'cable');
   say(`${contender.name}: ${victims[1]} is back: one of each index after ${returned.toFixed(2)} s`);
@@ -54,7 +58,7 @@ async function measureOne(contender: Contender, samples: number, say: BenchOptio
 const shown = ({ noticed, placed, running }: Loss): string =>
   `known after ${noticed.toFixed(2)} s, placed anew ${placed.toFixed(2)} s, all answer ${running.toFixed(2)} s`;
 
-function summary(power: readonly Loss[], returned: number): Figures {
+function summary(power: readonly Loss[], returned: number): Measurements {
   const running = power.map((loss) => loss.running);
   return {
     noticed_s: median(power.map((loss) => loss.noticed)),

@@ -1,11 +1,11 @@
 /** What a benchmark gives back, and what is added to it: ratios of medians and the machine. */
 import { cpus, totalmem } from 'node:os';
 
-export type Figures = Readonly<Record<string, number>>;
+export type Measurements = Readonly<Record<string, number>>;
 
 export interface Measured {
-  readonly ours: Figures;
-  readonly peers: Readonly<Record<string, Figures>>;
+  readonly ours: Measurements;
+  readonly peers: Readonly<Record<string, Measurements>>;
   readonly samples: number;
 }
 

@@ -16,7 +16,7 @@ import { type EtcdBbs, etcdBbs } from '../src/store/etcd/etcd-bbs.ts';
 import { restoreRecords } from '../src/store/restore-records.ts';
 import { type EtcdBed, etcdBed } from '../test/kit/store/etcd-member.ts';
 import { fullUnits, instancesPerUnit } from './mix.ts';
-import type { BenchOptions, Figures, Measured } from './report.ts';
+import type { BenchOptions, Measured, Measurements } from './report.ts';
 import { runningCluster } from './running-mix.ts';
 
 export const ratioOf = { figure: 'restore_s', better: 'less' } as const;
@@ -90,7 +90,7 @@ async function seconds(work: () => Promise<void>): Promise<number> {
 }
 
 /** What etcdctl does with the same store; left out where there is no etcdctl. */
-function snapshotOf(endpoint: string, folder: string): Record<string, Figures> {
+function snapshotOf(endpoint: string, folder: string): Record<string, Measurements> {
   const env = { ...process.env, ETCDCTL_API: '3' };
   const file = join(folder, 'etcd.db');
   const took = (args: readonly string[]): number | undefined => {

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { eventually } from '../test/kit/e2e-cluster.ts';
 import type { HostCluster } from '../test/kit/host-cluster.ts';
 import { rigHere } from './hosts/rig.ts';
-import { type BenchOptions, type Figures, median } from './report.ts';
+import { type BenchOptions, type Measurements, median } from './report.ts';
 
 const host = 'bench.test';
 const ports = { skep: 80, haproxy: 8080 };
@@ -37,7 +37,7 @@ export async function compareProxies(
   cluster: HostCluster,
   web: { readonly guid: string; readonly edge: string; readonly address: string },
   options: BenchOptions,
-): Promise<{ ours: Figures; haproxy: Figures }> {
+): Promise<{ ours: Measurements; haproxy: Measurements }> {
   const rig = rigHere();
   const start = (name: string, text: string, where = '') =>
     rig.must(
@@ -65,7 +65,7 @@ export async function compareProxies(
   return { ours: { http_ratio: median(ratios), ...figures(turns.skep) }, haproxy: figures(turns.haproxy) };
 }
 
-const figures = (turns: readonly Turn[]): Figures => ({
+const figures = (turns: readonly Turn[]): Measurements => ({
   http_per_s: median(turns.map(({ perSecond }) => perSecond)),
   http_p50_ms: median(turns.map(({ p50Ms }) => p50Ms)),
   http_p99_ms: median(turns.map(({ p99Ms }) => p99Ms)),

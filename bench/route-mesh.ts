@@ -8,7 +8,7 @@ import { foundCluster } from '../test/kit/host-cluster.ts';
 import { spotsOf } from '../test/kit/services/spots.ts';
 import { idler } from '../test/kit/services/web-lrps.ts';
 import { programOnHosts, rigHere } from './hosts/rig.ts';
-import { type BenchOptions, type Figures, median } from './report.ts';
+import { type BenchOptions, type Measurements, median } from './report.ts';
 
 const port = 7000;
 const plainAddress = (at: number): string => `10.99.0.${at + 1}`;
@@ -35,7 +35,7 @@ for pid in $(pidof wireguard-go); do renice 0 -p $(ls /proc/$pid/task); done`,
 export async function compareTunnels(
   hosts: readonly [string, string],
   options: BenchOptions,
-): Promise<{ ours: Figures; wireguard: Figures }> {
+): Promise<{ ours: Measurements; wireguard: Measurements }> {
   const [rig, [near, far]] = [rigHere(), hosts];
   const spots = spotsOf(rig);
   const cluster = await foundCluster({

@@ -15,7 +15,7 @@ import { type Spots, spotsOf } from '../test/kit/services/spots.ts';
 import type { Way } from '../test/kit/services/stream-talk.ts';
 import { idler, webServer } from '../test/kit/services/web-lrps.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere } from './hosts/rig.ts';
-import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
+import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 import { compareProxies } from './route-http.ts';
 import { compareTunnels } from './route-mesh.ts';
 import { changeCpuMs } from './rule-changes.ts';
@@ -88,7 +88,9 @@ async function desire(bench: Bench, body: DesiredLrpInput, count: number) {
 }
 
 /** Both ways between the same two containers of one host. */
-async function compare(bench: Bench): Promise<{ service: Figures; container: Figures; samples: number }> {
+async function compare(
+  bench: Bench,
+): Promise<{ service: Measurements; container: Measurements; samples: number }> {
   const { spots, options } = bench;
   const [row] = await desire(bench, { guid: 'stream', expose: [{ port }], ...idler }, 1);
   const host = row?.cellId ?? '';
@@ -106,7 +108,7 @@ async function compare(bench: Bench): Promise<{ service: Figures; container: Fig
     }
   }
   await server.stop();
-  const figures = (of: readonly Way[]): Figures => ({
+  const figures = (of: readonly Way[]): Measurements => ({
     gbit_per_s: median(of.map(({ gbitPerSecond }) => gbitPerSecond)),
     connect_ms: median(of.map(({ connectMs }) => connectMs)),
   });

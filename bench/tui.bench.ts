@@ -15,7 +15,7 @@ import { withDeadline } from '../src/base/clock.ts';
 import { systemClock } from '../src/base/node/system-clock.ts';
 import { buildBundle } from './bundle.ts';
 import { fullUnits, instancesPerUnit } from './mix.ts';
-import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
+import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 
 export const ratioOf = { figure: 'p99_ms', better: 'less' } as const;
 
@@ -68,7 +68,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
 }
 
 /** The figures of the large cluster have the plain names: they are what the budget is about. */
-function prefixed(name: string, figures: Figures): Record<string, number> {
+function prefixed(name: string, figures: Measurements): Record<string, number> {
   const prefix = name === 'large' ? '' : `${name}_`;
   return Object.fromEntries(Object.entries(figures).map(([key, value]) => [prefix + key, value]));
 }
@@ -166,7 +166,7 @@ async function measureUi(
   ui: Ui,
   server: BenchServer,
   { samples, overMs }: { readonly samples: number; readonly overMs: number },
-): Promise<Figures> {
+): Promise<Measurements> {
   try {
     ui.type(':instances\r');
     server.say('elsewhere');

@@ -8,7 +8,7 @@ import { insist, type Updater, when, whenWhole } from './hosts/contender.ts';
 import { isOnHosts, measureOnHosts } from './hosts/rig.ts';
 import { skepOnHosts } from './hosts/skep.ts';
 import { swarmOnHosts } from './hosts/swarm.ts';
-import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
+import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 
 export const ratioOf = { figure: 'seconds', better: 'less' } as const;
 
@@ -31,7 +31,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
       found.get(contender.name)?.push(await updateOne(contender, `web-${round}`, options.say));
     }
   }
-  const figures = (name: string): Figures => {
+  const figures = (name: string): Measurements => {
     const all = found.get(name) ?? [];
     return {
       seconds: median(all.map(({ seconds }) => seconds)),

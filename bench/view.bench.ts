@@ -17,7 +17,7 @@ import type { Touched } from '../src/store/core/state.ts';
 import type { Replica, ReplicaListener } from '../src/store/replica.ts';
 import { collectGarbage } from './garbage.ts';
 import { fullUnits, instancesPerUnit } from './mix.ts';
-import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
+import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 import { runningCluster } from './running-mix.ts';
 
 export const ratioOf = { figure: 'change_ms', better: 'less' } as const;
@@ -72,7 +72,7 @@ class World {
   }
 
   /** Until the first window is there, and what that took. The order stays open. */
-  async open(change: Partial<ViewQuery>): Promise<Figures> {
+  async open(change: Partial<ViewQuery>): Promise<Measurements> {
     const memory = usedMb();
     const delay = monitorEventLoopDelay({ resolution: 1 });
     delay.enable();
@@ -89,7 +89,7 @@ class World {
     return { ms, cpu_ms: (user + system) / 1_000, held_up_ms: delay.max / 1e6, mb: usedMb() - memory };
   }
 
-  async follow(samples: number): Promise<Figures> {
+  async follow(samples: number): Promise<Measurements> {
     const changed = new Changed();
     const lease = this.#acquire({}, () => changed.tell());
     const moves: number[] = [];

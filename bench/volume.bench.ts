@@ -10,7 +10,7 @@ import { foundCluster } from '../test/kit/host-cluster.ts';
 import type { Rig } from '../test/kit/rig.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere } from './hosts/rig.ts';
 import { sshBetween } from './hosts/ssh.ts';
-import type { BenchOptions, Figures, Measured } from './report.ts';
+import type { BenchOptions, Measured, Measurements } from './report.ts';
 
 export const ratioOf = { figure: 'away_s', better: 'less' } as const;
 
@@ -31,7 +31,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   const rig = rigHere();
   const cluster = await foundCluster({ rig, hosts: ['h1', from, to], servers: 1, program: programOnHosts() });
   const script = writer(options.quick ? 8 : 320);
-  const said = (name: string, figures: Figures): Figures => {
+  const said = (name: string, figures: Measurements): Measurements => {
     options.say(
       `${name}: away for ${figures['away_s']?.toFixed(2)} s of ${figures['total_s']?.toFixed(1)} s`,
     );
@@ -54,7 +54,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   return { ours, peers: { rsync: said('rsync', await byHand(rig, script)) }, samples: 1 };
 }
 
-async function byHand(rig: Rig, script: string): Promise<Figures> {
+async function byHand(rig: Rig, script: string): Promise<Measurements> {
   const folder = '/var/lib/by-hand';
   const start = `docker run -d --name db -m 1024m -v ${folder}:/data ${testImage} sh -c '${script}'`;
   await sshBetween(rig, from, [to]);
@@ -77,7 +77,7 @@ const until = (rig: Rig, host: string, command: string) =>
  * Throws when the new host lacks a write.
  * @param move returns the folder on the new host
  */
-async function timed(rig: Rig, old: string, move: () => Promise<string>): Promise<Figures> {
+async function timed(rig: Rig, old: string, move: () => Promise<string>): Promise<Measurements> {
   await until(rig, from, `[ $(wc -l <${old}/ledger) -gt 20 ]`);
   const since = performance.now();
   const folder = await move();

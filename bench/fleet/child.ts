@@ -2,7 +2,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { favourProcess } from '../../src/base/processor-share.ts';
+import { favourProcess } from '../../src/base/cpu-share.ts';
 import type { FleetCount, FleetOrder } from './cells.ts';
 
 export interface Fleet {

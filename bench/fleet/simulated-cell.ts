@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { WebSocket } from 'ws';
 import type { AssignedLrp, CellRequestName, ServerMessage } from '../../src/api/cells/cell-protocol.ts';
 import { cellLinkPath } from '../../src/api/cells/cell-protocol.ts';
-import type { FiguresMessage } from '../../src/api/cells/figures-message.ts';
+import type { MetricsMessage } from '../../src/api/cells/metrics-message.ts';
 import type { CellPresence } from '../../src/model/cell.ts';
 import { defaults } from '../../src/model/defaults.ts';
 
@@ -96,7 +96,7 @@ export class SimulatedCell {
       memoryPercent: some(1_000),
     };
     this.#socket.send(
-      JSON.stringify({ type: 'figures', isAll: true, host, ...lists } satisfies FiguresMessage),
+      JSON.stringify({ type: 'figures', isAll: true, host, ...lists } satisfies MetricsMessage),
     );
   }
 

@@ -3,7 +3,7 @@
  * hold each other up: a Swarm without a leader blocks Docker's networks.
  */
 import { buildBundle } from '../bundle.ts';
-import type { BenchOptions, Figures, Measured } from '../report.ts';
+import type { BenchOptions, Measured, Measurements } from '../report.ts';
 import type { Contender } from './contender.ts';
 import { nomadOnHosts, nomadProgram } from './nomad.ts';
 import { isOnHosts, measureOnHosts } from './rig.ts';
@@ -18,7 +18,7 @@ export async function measureEachAlone(
   bench: string,
   hosts: readonly string[],
   options: BenchOptions,
-  measureOne: (contender: Contender, samples: number, say: BenchOptions['say']) => Promise<Figures>,
+  measureOne: (contender: Contender, samples: number, say: BenchOptions['say']) => Promise<Measurements>,
 ): Promise<Measured> {
   if (isOnHosts()) {
     const samples = options.quick ? 1 : 3;

@@ -7,7 +7,7 @@ import { LogArchive } from '../../src/agent/logs/log-archive.ts';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import { e2eCluster, run, testImage } from '../../test/kit/e2e-cluster.ts';
 import type { Bundle } from '../bundle.ts';
-import { type Figures, median } from '../report.ts';
+import { type Measurements, median } from '../report.ts';
 
 const needle = 'c0ffee0123456789';
 const historyMs = 10 * 86_400_000;
@@ -73,7 +73,7 @@ interface Searching {
 export async function measureSearch(
   folder: string,
   { bundle, logs, bytes, samples }: Searching,
-): Promise<Record<'ours' | 'zstdgrep', Figures>> {
+): Promise<Record<'ours' | 'zstdgrep', Measurements>> {
   const directory = join(folder, 'logs');
   mkdirSync(directory, { recursive: true });
   const lastTenth = new Date(await writeHistory(directory, logs, bytes)).toISOString();

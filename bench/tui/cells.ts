@@ -10,7 +10,7 @@ import { systemClock } from '../../src/base/node/system-clock.ts';
 import type { Socket } from '../../src/base/socket.ts';
 import type { CellId } from '../../src/model/ids.ts';
 import type { Dispatcher } from '../../src/server/context.ts';
-import { Figures } from '../../src/server/figures.ts';
+import { LiveMetrics } from '../../src/server/live-metrics.ts';
 import type { ClusterState } from '../../src/store/core/state.ts';
 import { socketPair } from '../../test/kit/socket-pair.ts';
 
@@ -20,14 +20,14 @@ const stepMs = 100;
 const logLines = 50;
 
 export interface Cells {
-  readonly figures: Figures;
+  readonly figures: LiveMetrics;
   readonly dispatcher: Dispatcher;
   /** Each report has other figures than the one before. Until then all are the same. */
   vary(isOn: boolean): void;
 }
 
 export function startCells(state: ClusterState): Cells {
-  const figures = new Figures(systemClock);
+  const figures = new LiveMetrics(systemClock);
   const all = [...state.claimsByCell].map(
     ([cellId, claims]) =>
       [cellId, Array.from(claims.values(), ({ record }) => record.value.instanceGuid ?? '')] as const,

@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
 # Checks before any change whether this host can join the given server: the server answers with TLS 1.3, it belongs to
 # the cluster of the token, and its certificate is valid by this host's clock. It sends no secret.
-# src/base/node/pinned-authority.ts asks the same questions; this uses OpenSSL, because Skep is not installed yet.
+# src/base/node/pinned-ca.ts asks the same questions; this uses OpenSSL, because Skep is not installed yet.
 
 # check_join: a host that has its certificate joined long ago.
 check_join() {

@@ -1,4 +1,4 @@
-/** Brings the newest list of routes to the proxy of this host, and its figures to all servers. */
+/** Brings the newest list of routes to the proxy of this host, and its metrics to all servers. */
 import { type EdgeMessage, isNewerList, needsProxy, type TrafficMessage } from '../api/routes/edge-shapes.ts';
 import { type Clock, type Timer, toNextBeat, within } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
@@ -32,7 +32,7 @@ export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }:
   const hasRoutes = (): boolean => newest !== undefined && needsProxy(newest.list);
   const late = (): Error => new SkepError('Timeout', 'the proxy does not answer');
 
-  const figures = async (): Promise<Pick<TrafficMessage, 'rows' | 'problem'>> => {
+  const metrics = async (): Promise<Pick<TrafficMessage, 'rows' | 'problem'>> => {
     try {
       return { rows: hasRoutes() ? [...(await within(clock, trafficDeadlineMs, late, edge.traffic()))] : [] };
     } catch (error) {
@@ -48,7 +48,7 @@ export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }:
     while (isDue && !signal.aborted) {
       isDue = false;
       const holds = newest?.mark;
-      const told = await figures();
+      const told = await metrics();
       links.tellTraffic({ type: 'traffic', holds, ...told, gaps: hasRoutes() ? edge.gaps() : [] });
     }
     isAsking = false;

@@ -338,7 +338,7 @@ test('the presence names the services that started before the host had service a
 test("a container with Docker's rights asks to be bound, and keeps its MAC address in a label", async () => {
   const { router, runtime, servers, run, stopAgent } = await routedWorld();
   const [place, mac] = [router.place.bind(router), '06:00:00:00:00:01'];
-  router.place = async (...wish) => place(...wish).then((found) => found && { ...found, mac });
+  router.place = async (...request) => place(...request).then((found) => found && { ...found, mac });
   servers.desire({ guid: 'web', image: 'app', dockerDefaults: {} });
   await run('web', 0);
   expect(router.newcomers).toMatchObject([{ needsBinding: true }]);

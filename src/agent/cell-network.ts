@@ -12,7 +12,7 @@ import type { Log } from '../base/log.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import { type ContainerOptions } from '../model/container-options.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
-import type { HostTrouble } from '../model/host-trouble.ts';
+import type { HostProblem } from '../model/host-problem.ts';
 import { imagesToRun } from '../model/image-name.ts';
 import type { MoveCode } from '../model/move-cause.ts';
 import type { ExposedPort } from '../model/service.ts';
@@ -60,7 +60,7 @@ const urgentStops: ReadonlySet<string> = new Set<MoveCode>([
   'volume-moved',
 ]);
 
-interface Coming {
+interface PendingContainer {
   readonly local: LocalContainer;
   readonly since: number;
 }
@@ -72,7 +72,7 @@ interface Known extends HeldContainer {
 export class CellNetwork {
   readonly #options: CellNetworkOptions;
   /** Containers that are being created, by instance guid. */
-  readonly #coming = new Map<string, Coming>();
+  readonly #coming = new Map<string, PendingContainer>();
   readonly #known = new Map<string, Known>();
   /** Ports that were exposed after the container was made, because its LRP has changed. */
   readonly #added = new Map<string, readonly LocalPort[]>();
@@ -105,7 +105,7 @@ export class CellNetwork {
   }
 
   /** Those of the router, and the services that only a restart brings into its network. */
-  get troubles(): readonly HostTrouble[] {
+  get troubles(): readonly HostProblem[] {
     const { router } = this.#options;
     const outsiders = router?.isOn === true ? this.#outsiders : [];
     return [...(router?.troubles ?? []), ...outsiders.map((reason) => ({ code: 'network.restart', reason }))];

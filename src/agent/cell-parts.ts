@@ -17,7 +17,7 @@ import type { SpecOwner } from './core/container-spec.ts';
 import type { CreateEmulator } from './emulator.ts';
 import type { Engine } from './engine.ts';
 import type { Foreign } from './foreign.ts';
-import type { Host, HostTroubles, Installer, Meter, OpenHostShell, Witness } from './host.ts';
+import type { Host, HostProblemSource, Installer, Meter, OpenHostShell, Witness } from './host.ts';
 import type { ImageEngine, LayerSpool } from './images/ports.ts';
 import type { ImageMemory } from './images/pulled-images.ts';
 import type { Images } from './images/pulls.ts';
@@ -29,13 +29,13 @@ import type { MetricFiles } from './metrics/files.ts';
 import type { Rebooter } from './reboots.ts';
 import type { Runtime } from './runtime.ts';
 import type { CellSecrets } from './secrets/cell-secrets.ts';
-import type { SecretFolder } from './secrets/folder.ts';
+import type { SecretDirectory } from './secrets/directory.ts';
 import type { ServerRole } from './server-role.ts';
 import type { StepHost } from './steps/ports.ts';
 import type { BackupTools } from './volumes/backups/ports.ts';
 import type { CellVolumes } from './volumes/cell-volumes.ts';
 import type { Copier } from './volumes/copier.ts';
-import type { VolumeFolders } from './volumes/folders.ts';
+import type { VolumeDirectories } from './volumes/directories.ts';
 import type { HostPaths } from './volumes/host-paths.ts';
 import type { ImageFiles } from './volumes/image-files.ts';
 import type { CellDevices } from './workloads/cell-devices.ts';
@@ -64,7 +64,7 @@ export interface CellConfig extends Allowed {
   readonly allowAdopting?: readonly string[] | undefined;
   /** `true`: admins may reboot this host. */
   readonly allowReboot?: boolean | undefined;
-  /** Replaces the figures of the host, in MiB and container slots. */
+  /** Replaces the metrics of the host, in MiB and container slots. */
   readonly capacity?: CapacitySettings | undefined;
   /** MiB that each container needs on top of its own limit. Default: 0. */
   readonly overheadMemoryMb?: number | undefined;
@@ -81,7 +81,7 @@ export interface CellOptions {
   readonly runtime: Runtime;
   readonly host: Host;
   /** What this host lacks now. Absent: nobody looks. */
-  readonly lacks?: HostTroubles | undefined;
+  readonly lacks?: HostProblemSource | undefined;
   /** Which images Skep has pulled to this host. Absent: nobody remembers after a restart. */
   readonly imageMemory?: ImageMemory | undefined;
   /** Absent: images come only from registries. */
@@ -95,9 +95,9 @@ export interface CellOptions {
   /** Where the data of `skep cp` waits. Absent: this cell copies no files. */
   readonly spoolDirectory?: string | undefined;
   /** Absent: this cell refuses containers with secrets or files. */
-  readonly secretFolder?: SecretFolder | undefined;
+  readonly secretFolder?: SecretDirectory | undefined;
   /** Absent: this cell refuses containers with volumes. */
-  readonly volumeFolders?: VolumeFolders | undefined;
+  readonly volumeFolders?: VolumeDirectories | undefined;
   /** Absent: its volumes cannot move, and have no standby copies. */
   readonly copier?: Copier | undefined;
   /** Absent: the bytes of its copies go through the leader. */

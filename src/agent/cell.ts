@@ -15,7 +15,7 @@ import type { CellOptions } from './cell-parts.ts';
 import { presenceOf } from './cell-presence.ts';
 import type { Cell, CellStatus } from './cell-status.ts';
 import { Consoles } from './console/consoles.ts';
-import { type ConsoleJournal, consoleJournal } from './console/journal.ts';
+import { type ConsoleEvents, consoleEvents } from './console/events.ts';
 import { type Assigned, foldAssignments, nothingKnown } from './core/assignments.ts';
 import type { SpecOwner } from './core/container-spec.ts';
 import { createContext } from './create-context.ts';
@@ -60,7 +60,7 @@ class RunningCell implements Cell {
   readonly #links: Links;
   readonly #instances: Instances;
   readonly #tasks: Tasks;
-  readonly #journal: ConsoleJournal;
+  readonly #consoleEvents: ConsoleEvents;
   readonly #consoles: Consoles;
   readonly #usage: Usage;
   readonly #streams: Streams;
@@ -96,7 +96,7 @@ class RunningCell implements Cell {
     this.#cell = this.#context(images);
     this.#instances = new Instances(this.#cell);
     this.#tasks = new Tasks(this.#cell, this.#instances);
-    this.#journal = consoleJournal({ links: this.#links, clock, rng, log, signal });
+    this.#consoleEvents = consoleEvents({ links: this.#links, clock, rng, log, signal });
     this.#consoles = this.#keepConsoles();
     this.#usage = this.#startUsage();
     this.#streams = this.#startStreams(images);
@@ -144,7 +144,14 @@ class RunningCell implements Cell {
     const { lacks } = this.#options;
     const room = lacks && keepRoom(lacks, () => this.#makeRoom(), this.#options);
     const sinks = followSinks(this.#cell, this.#options.sinkDirectory);
-    const parts = [this.#engine, this.#links, this.#sweep, this.#confirmer, this.#presence, this.#journal];
+    const parts = [
+      this.#engine,
+      this.#links,
+      this.#sweep,
+      this.#confirmer,
+      this.#presence,
+      this.#consoleEvents,
+    ];
     const { imageVolumes, logs } = this.#cell;
     const more = [this.#options.router, this.#usage, this.#volumes, imageVolumes, this.#consoles, logs];
     await Promise.all([...[...parts, ...more].map(async (part) => await part?.done), events, room, sinks]);
@@ -241,7 +248,7 @@ class RunningCell implements Cell {
       rng,
       log,
       signal,
-      journal: this.#journal,
+      events: this.#consoleEvents,
       find: (instanceGuid) => this.#find({ instanceGuid }, false),
     });
   }
@@ -321,7 +328,7 @@ class RunningCell implements Cell {
     this.#confirmer.wake();
     this.#instances.retryReports();
     this.#tasks.retryReports();
-    this.#journal.retry();
+    this.#consoleEvents.retry();
   }
 
   #onEvent(event: RuntimeEvent): void {

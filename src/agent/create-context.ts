@@ -4,7 +4,7 @@ import type { CellContext } from './cell-context.ts';
 import { CellNetwork, type CellNetworkOptions } from './cell-network.ts';
 import type { CellOptions } from './cell-parts.ts';
 import type { Assigned } from './core/assignments.ts';
-import { isEngineDiskFull } from './core/host-troubles.ts';
+import { isEngineDiskFull } from './core/host-problems.ts';
 import type { ImageSupply } from './images/exchange.ts';
 import { sharedImages } from './images/pulls.ts';
 import { limit } from './limit.ts';

@@ -1,7 +1,7 @@
 /** Makes room while the disk of the containers is full: old images go, then crashed containers that are kept for their logs. */
 import { type Clock, pause, toNextBeat } from '../base/clock.ts';
-import { lacksRoom } from './core/host-troubles.ts';
-import type { HostTroubles } from './host.ts';
+import { lacksRoom } from './core/host-problems.ts';
+import type { HostProblemSource } from './host.ts';
 
 /** The host is looked at every two seconds while it lacks something. So each step sees what the last one has freed. */
 const stepMs = 6_000;
@@ -11,7 +11,7 @@ const stepMs = 6_000;
  * @param makeRoom gives up a few images or containers
  */
 export async function keepRoom(
-  lacks: Pick<HostTroubles, 'troubles'>,
+  lacks: Pick<HostProblemSource, 'troubles'>,
   makeRoom: () => Promise<void>,
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
 ): Promise<void> {

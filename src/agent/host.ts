@@ -1,8 +1,8 @@
 /** The interfaces between a cell and its host: facts, measurements, upgrades and shells. */
 import type { UpgradeAction, UpgradeReport } from '../api/auth/server-shapes.ts';
-import type { HostTrouble } from '../model/host-trouble.ts';
+import type { HostProblem } from '../model/host-problem.ts';
 import type { HostDevices } from './core/devices.ts';
-import type { Sight } from './core/start-findings.ts';
+import type { ProcessLookup } from './core/start-findings.ts';
 import type { ContainerReading, HostReading } from './core/stats-rates.ts';
 import type { UsageReading } from './core/usage-history.ts';
 import type { ProcessStream, TerminalSize } from './runtime.ts';
@@ -27,7 +27,7 @@ export interface Meter {
 
 export interface Witness {
   /** Never throws. Undefined when the process cannot be seen from here. */
-  see(container: { readonly id: string; readonly pid: number }): Sight;
+  see(container: { readonly id: string; readonly pid: number }): ProcessLookup;
 }
 
 // Replaces the program of this agent, through the install.sh of the installed release.
@@ -93,9 +93,9 @@ export interface Host {
 }
 
 /** What the host lacks now. */
-export interface HostTroubles {
+export interface HostProblemSource {
   /** Stays the same array until something changes. */
-  readonly troubles: readonly HostTrouble[];
+  readonly troubles: readonly HostProblem[];
   /** Calls the listener after each change. */
   onChange(listener: () => void): void;
   /** Sets the directory of the containers. Before that, the usual directory of Docker counts. */

@@ -4,7 +4,7 @@
  * server does not use up the lease.
  */
 
-import { type Clock, type Nap, nap, pause, toNextBeat } from '../base/clock.ts';
+import { type Clock, pause, toNextBeat, type WakeableSleep, wakeableSleep } from '../base/clock.ts';
 import { backoffMs } from '../base/core/backoff.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -81,7 +81,7 @@ class PresenceKeeper implements Presence {
   #lease: { readonly leaseId: string; readonly revision: number } | undefined;
   #said: string | undefined;
   #registered = false;
-  readonly #rest: Nap;
+  readonly #rest: WakeableSleep;
   #isWoken = false;
   /** The wanted length of the lease, if it is longer than usual. */
   #wanted: { readonly ttlMs: number; readonly until: number } | undefined;
@@ -90,7 +90,7 @@ class PresenceKeeper implements Presence {
 
   constructor(options: PresenceOptions) {
     this.#options = options;
-    this.#rest = nap(options.clock, options.signal);
+    this.#rest = wakeableSleep(options.clock, options.signal);
     this.done = this.#run();
   }
 

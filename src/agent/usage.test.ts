@@ -5,10 +5,10 @@ import { statsIntervalMs } from '../api/cells/stats-shapes.ts';
 import { unpackFrame } from '../api/cells/stream-frames.ts';
 import { type KeptUsage, keptUsageSchema, usageEveryMs } from '../api/cells/usage-shapes.ts';
 
-async function world(takesFigures: boolean): Promise<{ cell: CellWorld; guids: string[] }> {
+async function world(takesMetrics: boolean): Promise<{ cell: CellWorld; guids: string[] }> {
   const cell = await cellWorld();
   onTestFinished(() => cell.stopAgent());
-  cell.servers.takesFigures = takesFigures;
+  cell.servers.takesFigures = takesMetrics;
   cell.servers.relist(cell.servers.addresses);
   cell.servers.desire({ guid: 'web', image: 'app' });
   const guids = [0, 1].map((index) => cell.servers.claim('web', index));

@@ -3,9 +3,9 @@
  * looks at is measured every 2 s. Clients that want everything about a container get more: see stats.ts.
  */
 import type { MeasureOrder } from '../api/cells/cell-protocol.ts';
-import type { NamedFigures } from '../api/cells/figures-message.ts';
+import type { NamedMetrics } from '../api/cells/metrics-message.ts';
 import { statsIntervalMs } from '../api/cells/stats-shapes.ts';
-import { type HostFigures, type KeptUsage, usageEveryMs } from '../api/cells/usage-shapes.ts';
+import { type HostMetrics, type KeptUsage, usageEveryMs } from '../api/cells/usage-shapes.ts';
 import type { Clock } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Metrics } from '../base/core/metrics.ts';
@@ -18,7 +18,7 @@ import { withSidecarName } from '../model/sidecar-use.ts';
 import type { Edge } from '../router/edge.ts';
 import { countRoutes } from './cell-edge.ts';
 import { type Container, containerKey } from './core/container.ts';
-import { figuresMessage, hostFigures } from './core/figures-message.ts';
+import { hostMetrics, metricsMessage } from './core/metrics-message.ts';
 import type { HostReading } from './core/stats-rates.ts';
 import { type Measured, UsageHistory } from './core/usage-history.ts';
 import type { Meter } from './host.ts';
@@ -50,7 +50,7 @@ interface UsageOptions {
   /** The sizes of the volumes whose active copy is here, by name. */
   volumes(): ReadonlyMap<string, number>;
   /** Sends this to all servers that take it. */
-  tell(message: NamedFigures): void;
+  tell(message: NamedMetrics): void;
 }
 
 export class Usage implements StreamService<StatsRequest> {
@@ -65,7 +65,7 @@ export class Usage implements StreamService<StatsRequest> {
   readonly #close = new Map<string, number>();
   #hostIsCloseUntil = 0;
   #host: HostReading | undefined;
-  #newest: NamedFigures | undefined;
+  #newest: NamedMetrics | undefined;
 
   constructor(options: UsageOptions) {
     this.#options = options;
@@ -130,10 +130,10 @@ export class Usage implements StreamService<StatsRequest> {
     const isFirst = this.#newest === undefined;
     if (isFirst) await clock.sleep(firstMs, signal);
     const [host, measured] = [await this.#measureHost(), await this.#measure(running())];
-    const figures = this.#recent.look(measured);
+    const metrics = this.#recent.look(measured);
     this.#recent.add(clock.monotonic(), measured);
     if (this.#host !== undefined) this.#history?.measured(this.#host, measured);
-    this.#newest = figuresMessage(figures, host, true);
+    this.#newest = metricsMessage(metrics, host, true);
     tell(this.#newest);
     // CPU needs two readings, and the next one of all containers is far away.
     const of = measured.map(({ instanceGuid }) => instanceGuid);
@@ -144,14 +144,14 @@ export class Usage implements StreamService<StatsRequest> {
     const { clock, running, tell } = this.#options;
     const host = this.#hostIsCloseUntil < clock.monotonic() ? undefined : await this.#measureHost();
     const containers = running().filter(({ identity }) => this.#close.has(identity.instanceGuid));
-    const figures = this.#recent.look(await this.#measure(containers));
-    if (host !== undefined || figures.length > 0) tell(figuresMessage(figures, host, false));
+    const metrics = this.#recent.look(await this.#measure(containers));
+    if (host !== undefined || metrics.length > 0) tell(metricsMessage(metrics, host, false));
   }
 
-  async #measureHost(): Promise<HostFigures> {
+  async #measureHost(): Promise<HostMetrics> {
     const before = this.#host;
     this.#host = await this.#options.meter.host(this.#options.containersPath());
-    return hostFigures(before, this.#host);
+    return hostMetrics(before, this.#host);
   }
 
   async #measure(containers: readonly Container[]): Promise<Measured[]> {

@@ -41,7 +41,7 @@ export interface Caller {
   readonly serial?: string | undefined;
   /** Such as `10.0.0.5`. Undefined on the local socket. */
   readonly address: string | undefined;
-  /** The name for the journal. */
+  /** The name for the event log. */
   readonly actor: string;
   /** Why the certificate or the ticket is not accepted. */
   readonly refusal?: string | undefined;

@@ -8,7 +8,7 @@ import { domainSchema } from '../model/cell.ts';
 import { brainSettingsSchema } from '../model/cell-spec.ts';
 import { defaultDomain } from '../model/defaults.ts';
 import { desiredLrpSchema, desiredLrpSpecSchema, desiredLrpUpdateSchema } from '../model/desired-lrp.ts';
-import { journalEventSchema } from '../model/event.ts';
+import { clusterEventSchema } from '../model/event.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema } from '../model/ids.ts';
 import { passphraseLockSchema } from '../model/keyring.ts';
 import { alertRoutes } from './alerts/alert-routes.ts';
@@ -43,7 +43,7 @@ import { scheduleRoutes } from './schedules/schedule-routes.ts';
 import { secretRoutes } from './secrets/secret-routes.ts';
 import { serviceQueryShape, serviceTraceSchema, serviceViewSchema } from './services/service-shapes.ts';
 import { sinkRoutes } from './sinks/sink-routes.ts';
-import { backupViewSchema, doctorSchema, storeFiguresSchema } from './status/doctor-shapes.ts';
+import { backupViewSchema, doctorSchema, storeMetricsSchema } from './status/doctor-shapes.ts';
 import { lackSchema } from './status/in-force.ts';
 import { ifShownSchema, planRequestSchema, planSchema } from './status/plan-shapes.ts';
 import { statusSchema } from './status/status-shapes.ts';
@@ -242,7 +242,7 @@ export const routes = {
       limit: z.coerce.number().int().min(1).max(10_000).default(200),
     }),
     response: z.object({
-      rows: z.array(journalEventSchema.extend({ id: z.string() })),
+      rows: z.array(clusterEventSchema.extend({ id: z.string() })),
       /** The time of the oldest event that the cluster has. */
       oldestAt: z.number().optional(),
       revision: z.number(),
@@ -286,7 +286,7 @@ export const routes = {
    */
   doctor: { ...paths.doctor, response: doctorSchema },
   /** Size and speed of the store, as this server measures them. */
-  storeFigures: { ...paths.storeFigures, response: storeFiguresSchema },
+  storeFigures: { ...paths.storeFigures, response: storeMetricsSchema },
   /** Backups on the disk of the server that answers, newest first. */
   listBackups: {
     ...paths.listBackups,

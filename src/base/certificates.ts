@@ -78,7 +78,7 @@ export interface TlsMaterial {
    * Absent: the one above.
    */
   readonly shown?: readonly ShownCertificate[] | undefined;
-  /** The TLS server name. A host that joins uses it to name the CA that it knows: see `authorityName`. */
+  /** The TLS server name. A host that joins uses it to name the CA that it knows: see `caName`. */
   readonly serverName?: string | undefined;
 }
 
@@ -93,7 +93,7 @@ export interface ShownCertificate {
  * The server name that asks a listener for its certificate of one CA.
  * @param hash SHA-256 of the CA's certificate
  */
-export const authorityName = (hash: Uint8Array): string =>
+export const caName = (hash: Uint8Array): string =>
   `${[...hash.subarray(0, 16)].map((byte) => byte.toString(16).padStart(2, '0')).join('')}.authority.skep.internal`;
 
 /** Certificates that may be renewed while they are in use. */

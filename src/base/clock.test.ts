@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
-import { nap, pause, toNextBeat, within } from './clock.ts';
+import { pause, toNextBeat, wakeableSleep, within } from './clock.ts';
 
 function pausing() {
   const clock = virtualClock();
@@ -72,7 +72,7 @@ it.each([
 
 it('a nap ends after its time, when it is ended, and with its signal', async () => {
   const [clock, stop] = [virtualClock(), new AbortController()];
-  const rest = nap(clock, stop.signal);
+  const rest = wakeableSleep(clock, stop.signal);
   rest.end();
   const whole = rest.take(100);
   await clock.advance(100);

@@ -32,14 +32,14 @@ export async function pause(clock: Pick<Clock, 'sleep'>, ms: number, signal: Abo
 }
 
 /** A wait that others can end early. For loops that run all the time: it costs much less than a signal for each wait. */
-export interface Nap {
+export interface WakeableSleep {
   /** Waits `ms`. False: `end` was called, or the signal has aborted. One wait at a time. */
   take(ms: number): Promise<boolean>;
   /** Ends the wait in progress, if there is one. */
   end(): void;
 }
 
-export function nap(clock: Pick<Clock, 'after'>, signal: AbortSignal): Nap {
+export function wakeableSleep(clock: Pick<Clock, 'after'>, signal: AbortSignal): WakeableSleep {
   let end: (() => void) | undefined;
   signal.addEventListener('abort', () => end?.(), { once: true });
   return {

@@ -73,7 +73,7 @@ async function write(
     await rm(draft, { force: true }).catch(() => undefined);
     throw error;
   }
-  await syncFolder(dirname(path));
+  await syncDirectory(dirname(path));
 }
 
 /** The same for commands and for rare writes. The process stands still while a busy disk makes it wait. */
@@ -94,18 +94,18 @@ export function writeDurablySync(
   } finally {
     closeSync(file);
   }
-  syncFolderSync(dirname(path));
+  syncDirectorySync(dirname(path));
 }
 
 /** For a file or a directory whose content is on the disk already. */
 export async function renameDurably(from: string, to: string): Promise<void> {
   await rename(from, to);
-  for (const folder of new Set([dirname(to), dirname(from)])) await syncFolder(folder);
+  for (const folder of new Set([dirname(to), dirname(from)])) await syncDirectory(folder);
 }
 
 export function renameDurablySync(from: string, to: string): void {
   renameSync(from, to);
-  for (const folder of new Set([dirname(to), dirname(from)])) syncFolderSync(folder);
+  for (const folder of new Set([dirname(to), dirname(from)])) syncDirectorySync(folder);
 }
 
 /** A user may write to a directory without the right to read it, and some network file systems sync no directory. */
@@ -114,11 +114,11 @@ function unlessImpossible(error: unknown): void {
 }
 
 /** Makes the names in a directory durable: what was created, renamed or removed there. */
-export function syncFolder(path: string): Promise<void> {
+export function syncDirectory(path: string): Promise<void> {
   return syncOne(path, constants.O_RDONLY).catch(unlessImpossible);
 }
 
-export function syncFolderSync(path: string): void {
+export function syncDirectorySync(path: string): void {
   try {
     const folder = openSync(path, 'r');
     try {
@@ -154,7 +154,7 @@ export async function syncTree(path: string, signal: AbortSignal): Promise<void>
     if (found.length <= singlyMax) {
       // A container may have put a link or a pipe there meanwhile.
       for (const one of found) await syncOne(one, constants.O_NOFOLLOW | constants.O_NONBLOCK);
-      return await syncFolder(dirname(path));
+      return await syncDirectory(dirname(path));
     }
   } catch {
     // A file has vanished or may not be read. The file system covers it, and reports a broken disk too.

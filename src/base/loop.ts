@@ -3,7 +3,7 @@
  * but never the result. Only one pass runs at a time. Events during a pass cause one more. After an error it waits,
  * and tries again.
  */
-import { type Clock, nap, pause, toNextBeat } from './clock.ts';
+import { type Clock, pause, toNextBeat, wakeableSleep } from './clock.ts';
 import { backoffMs } from './core/backoff.ts';
 import { messageOf } from './core/errors.ts';
 import type { Rng } from './core/rng.ts';
@@ -37,7 +37,7 @@ export interface Loop {
 }
 
 export function startLoop(options: LoopOptions): Loop {
-  const rest = nap(options.clock, options.signal);
+  const rest = wakeableSleep(options.clock, options.signal);
   let woken = false;
   let wokenAt = 0;
   let mustGather = false;

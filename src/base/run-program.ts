@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { type Clock, pause } from './clock.ts';
 import { errnoOf } from './core/errno.ts';
 import { SkepError } from './core/errors.ts';
-import { yieldToContainers } from './processor-share.ts';
+import { yieldToContainers } from './cpu-share.ts';
 
 export interface ProgramOptions {
   readonly clock: Clock;
@@ -18,7 +18,7 @@ export interface ProgramOptions {
   /** The program waits while this does. */
   readonly onOutput?: ((chunk: Buffer) => Promise<void> | void) | undefined;
   /** Gets its standard error as it comes. If this throws, the program is ended. */
-  readonly onSaid?: ((chunk: Buffer) => void) | undefined;
+  readonly onStderr?: ((chunk: Buffer) => void) | undefined;
   /** Throws `error` when the program has read next to nothing for so long. */
   readonly silence?: { readonly ms: number; readonly error: Error } | undefined;
 }
@@ -27,10 +27,10 @@ export interface ProgramEnd {
   /** -1: a signal has ended it. */
   readonly status: number;
   /** The end of its standard error. */
-  readonly said: string;
+  readonly stderr: string;
 }
 
-const saidMaxChars = 4_096;
+const stderrMaxChars = 4_096;
 /** After SIGINT restic removes its lock. */
 const graceMs = 5_000;
 /** A program that only waits still reads a few bytes now and then. */
@@ -40,7 +40,7 @@ const progressBytes = 32 * 1_024;
 export async function runProgram(
   program: string,
   args: readonly string[],
-  { clock, signal, cwd, env, input, onOutput, onSaid, silence }: ProgramOptions,
+  { clock, signal, cwd, env, input, onOutput, onStderr, silence }: ProgramOptions,
 ): Promise<ProgramEnd> {
   signal.throwIfAborted();
   const variables = { PATH: process.env['PATH'], LC_ALL: 'C', TZ: 'UTC', ...env };
@@ -62,11 +62,11 @@ export async function runProgram(
   };
   if (ending.aborted) void stop();
   ending.addEventListener('abort', () => void stop(), { signal: over.signal });
-  let said = '';
+  let stderr = '';
   child.stderr.on('data', (chunk: Buffer) => {
-    said = `${said}${chunk.toString()}`.slice(-saidMaxChars);
+    stderr = `${stderr}${chunk.toString()}`.slice(-stderrMaxChars);
     try {
-      onSaid?.(chunk);
+      onStderr?.(chunk);
     } catch (error) {
       fail(error);
     }
@@ -82,7 +82,7 @@ export async function runProgram(
   over.abort();
   await reading;
   ending.throwIfAborted();
-  return { status: status ?? -1, said };
+  return { status: status ?? -1, stderr };
 }
 
 async function* reporting(input: ProgramOptions['input'], fail: (error: unknown) => void) {

@@ -22,7 +22,7 @@ export const applicationVerbs = [
     group: applications,
     commands: ['follow', 'status', 'approve', 'sync', 'resume', 'pause', 'unfollow'],
     reads: ['status'],
-    load: async () => (await import('./app/command.ts')).appCommand,
+    load: async () => (await import('./git/command.ts')).appCommand,
   },
   {
     name: 'rehearsal',

@@ -6,7 +6,7 @@ import { whileAnswering } from './feeds.ts';
 
 const never = new Promise<never>(() => undefined);
 
-function scene(version: () => unknown) {
+function fixture(version: () => unknown) {
   const clock = virtualClock();
   const notes: string[] = [];
   const answers: Record<string, () => unknown> = { version, saveBackup: () => never };
@@ -16,7 +16,7 @@ function scene(version: () => unknown) {
 }
 
 test('a server that hangs is told of long before the deadline of the call', async () => {
-  const s = scene(() => never);
+  const s = fixture(() => never);
   const saved = whileAnswering(s, 'Saving', (limits) =>
     s.client.call('saveBackup', {}, { ...limits, deadlineMs: 600_000 }),
   );
@@ -28,7 +28,7 @@ test('a server that hangs is told of long before the deadline of the call', asyn
 });
 
 test('a server that works on it is waited for, and the operator is told', async () => {
-  const s = scene(() => ({ version: '1', api: 1, server: 'h1' }));
+  const s = fixture(() => ({ version: '1', api: 1, server: 'h1' }));
   const saved = whileAnswering(s, 'Saving', async ({ signal }) => {
     await s.clock.sleep(12_000, signal);
     return 'done';

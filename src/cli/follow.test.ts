@@ -11,7 +11,7 @@ const away = new SkepError('Unavailable', 'h1 is away');
 const erase = '\r\u001b[1A\u001b[J';
 
 /** The last of the answers repeats. */
-function scene<T>(answers: (T | Error)[], isTTY = false) {
+function fixture<T>(answers: (T | Error)[], isTTY = false) {
   const clock = virtualClock();
   const interrupt = new AbortController();
   const err = { text: '' };
@@ -41,7 +41,7 @@ function scene<T>(answers: (T | Error)[], isTTY = false) {
 }
 
 test('it outlasts a server that is away, also at the first look, and says so once', async () => {
-  const s = scene([away, away, 'copies', 'copies', 'done']);
+  const s = fixture([away, away, 'copies', 'copies', 'done']);
   const end = s.start();
   await s.clock.advance(5_000);
   expect(await end).toBe('done');
@@ -50,7 +50,7 @@ test('it outlasts a server that is away, also at the first look, and says so onc
 });
 
 test('so does the wait for a change of the network', async () => {
-  const s = scene<{ lacks: Lack[] }>([{ lacks: [{ text: 'h2', isUnderWay: true }] }, away, { lacks: [] }]);
+  const s = fixture<{ lacks: Lack[] }>([{ lacks: [{ text: 'h2', isUnderWay: true }] }, away, { lacks: [] }]);
   const end = settle(s.cli, 'skep routes', s.ask);
   await s.clock.advance(5_000);
   expect(await end).toEqual({ lacks: [] });
@@ -58,7 +58,7 @@ test('so does the wait for a change of the network', async () => {
 
 test('a server of release 0.1 cannot say what its hosts lack, and that fails no command', async () => {
   const refusing = (field: string): Cli => {
-    const s = scene([new SkepError('InvalidRequest', `${field}: is not a known field`, { field })]);
+    const s = fixture([new SkepError('InvalidRequest', `${field}: is not a known field`, { field })]);
     return { ...s.cli, client: { call: s.ask } } as unknown as Cli;
   };
   expect(await settleServices(refusing('lacks'), { domain: 'shop' })).toEqual([]);
@@ -67,7 +67,7 @@ test('a server of release 0.1 cannot say what its hosts lack, and that fails no 
 });
 
 test('a terminal gets a picture, which never covers a note and is gone at the end', async () => {
-  const s = scene(['copies', 'copies', away, 'compares', 'done'], true);
+  const s = fixture(['copies', 'copies', away, 'compares', 'done'], true);
   const end = s.start();
   await s.clock.advance(5_000);
   await end;
@@ -77,7 +77,7 @@ test('a terminal gets a picture, which never covers a note and is gone at the en
 });
 
 test('after a minute without a server it says how to look later', async () => {
-  const s = scene(['copies', away]);
+  const s = fixture(['copies', away]);
   const end = s.start();
   await s.clock.advance(70_000);
   expect(await end).toMatchObject({
@@ -87,7 +87,7 @@ test('after a minute without a server it says how to look later', async () => {
 });
 
 test('with patience it tries until its time is over', async () => {
-  const s = scene(['copies', away]);
+  const s = fixture(['copies', away]);
   const end = s.start({ timeoutMs: 200_000, patienceMs: 200_000 });
   await s.clock.advance(210_000);
   expect(await end).toMatchObject({ code: 'Timeout' });
@@ -95,16 +95,16 @@ test('with patience it tries until its time is over', async () => {
 
 test('a refusal and a verdict of the command are not tried again', async () => {
   const refusal = new SkepError('Unauthorized', 'no');
-  expect(await scene([refusal, 'done']).start()).toBe(refusal);
+  expect(await fixture([refusal, 'done']).start()).toBe(refusal);
   const conflict = new SkepError('ResourceConflict', 'taken over');
   const isDone = (): boolean => {
     throw conflict;
   };
-  expect(await scene(['copies']).start({ isDone })).toBe(conflict);
+  expect(await fixture(['copies']).start({ isDone })).toBe(conflict);
 });
 
 test.each([['copies'], [away]])('the time-out ends it, whatever the server says: %s', async (next) => {
-  const s = scene(['copies', next]);
+  const s = fixture(['copies', next]);
   const end = s.start({ timeoutMs: 3_000 });
   await s.clock.advance(3_000);
   expect(await end).toMatchObject({
@@ -115,14 +115,14 @@ test.each([['copies'], [away]])('the time-out ends it, whatever the server says:
 });
 
 test('even the shortest time allows one look', async () => {
-  const s = scene([away, 'done']);
+  const s = fixture([away, 'done']);
   const end = s.start({ timeoutMs: 1 });
   await s.clock.advance(1_000);
   expect(await end).toBe('done');
 });
 
 test('Ctrl-C ends only the watching', async () => {
-  const s = scene(['copies']);
+  const s = fixture(['copies']);
   const end = s.start({ afterInterrupt: 'To end it: skep volume cancel' });
   await s.clock.advance(1_000);
   s.interrupt.abort(new SkepError('Cancelled', 'interrupted'));

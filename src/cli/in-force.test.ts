@@ -3,8 +3,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type ApiServer, startApiServer } from '../../test/kit/api-server.ts';
 import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../test/kit/builders.ts';
+import { runningPut } from '../../test/kit/cli/cli-fixture.ts';
 import { runCli } from '../../test/kit/cli/cli-run.ts';
-import { runningPut } from '../../test/kit/cli/cli-scene.ts';
 import { edgeLacks } from '../api/status/in-force.ts';
 import type { Clock } from '../base/clock.ts';
 import { systemClock } from '../base/node/system-clock.ts';

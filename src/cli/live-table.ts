@@ -9,7 +9,7 @@ import type { Cli } from './cli.ts';
 import type { Column } from './core/table.ts';
 import { renderTable } from './core/table.ts';
 import { retryOf } from './feeds.ts';
-import type { RowFigures } from './live-figures.ts';
+import type { RowMetrics } from './live-metrics.ts';
 import { redrawer } from './redraw.ts';
 
 /** Changes within this time are drawn together. */
@@ -45,12 +45,12 @@ async function redraw<T>(cli: Cli, query: WatchQuery, table: LiveTable<T>): Prom
   let isDrawn = false;
   let rows: ReadonlyMap<string, T> = new Map();
   let isDue = false;
-  const figures = new Map<string, RowFigures>();
+  const metrics = new Map<string, RowMetrics>();
   const draw = (): void => {
     isDue = false;
     const sorted = [...rows]
       .sort(([a], [b]) => compareKeys(a, b))
-      .map(([key, row]): T => ({ ...row, usage: figures.get(key) }));
+      .map(([key, row]): T => ({ ...row, usage: metrics.get(key) }));
     const options = { headers: flags.headers, wide: format === 'wide', maxWidth: io.stdout.columns };
     drawLines(renderTable(table.columns(io.clock.now(), sorted), sorted, options));
     isDrawn = true;
@@ -69,8 +69,8 @@ async function redraw<T>(cli: Cli, query: WatchQuery, table: LiveTable<T>): Prom
   };
   age();
   // Loaded only here, because it needs packages that would slow down a simple list.
-  const { followFigures } = await import('./live-figures.ts');
-  const following = followFigures(cli, query, figures, () => soon(redrawMs));
+  const { followMetrics: followFigures } = await import('./live-metrics.ts');
+  const following = followFigures(cli, query, metrics, () => soon(redrawMs));
   try {
     for await (const next of watchRows<T>(retryOf(cli), query)) {
       rows = shown(next, table);

@@ -1,14 +1,14 @@
 /** The CLI as a whole, in this process: usage, what is listed, and the cluster. */
 import { describe, expect, test, vi } from 'vitest';
 import { buildActual, buildCell, buildTask } from '../../test/kit/builders.ts';
-import { cliScene, runningPut } from '../../test/kit/cli/cli-scene.ts';
+import { cliFixture, runningPut } from '../../test/kit/cli/cli-fixture.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../model/ids.ts';
 import { encode } from '../store/core/codec.ts';
 import { actualKey, desiredKey, presenceKey, taskKey } from '../store/core/keys.ts';
 import { withSize } from './main.ts';
 
-const scene = cliScene();
-const { start, skep, seedLrp } = scene;
+const fixture = cliFixture();
+const { start, skep, seedLrp } = fixture;
 const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 describe('usage', () => {
@@ -92,7 +92,7 @@ describe('usage', () => {
   test('flags of every command may stand before the verb', async () => {
     await seedLrp('web', 1);
     expect(await skep(['--no-headers', '-o', 'name', 'ps'])).toEqual({ code: 0, out: 'web\n', err: '' });
-    await scene.api.seed({
+    await fixture.api.seed({
       puts: [{ key: taskKey('t' as TaskGuid), value: encode('task', buildTask({ guid: 't' })) }],
     });
     expect(await skep(['-o', 'name', 'task', 'ls'])).toMatchObject({ code: 0, out: 't\n' });
@@ -109,9 +109,9 @@ describe('ps', () => {
   test('an LRP whose instances run between two crashes is not called running', async () => {
     await seedLrp('web', 2);
     const crashed = { crashCount: 4, crashReason: 'Exited with status 1', since: Date.now() };
-    await scene.api.seed({ puts: [runningPut('web', 1, crashed)] });
+    await fixture.api.seed({ puts: [runningPut('web', 1, crashed)] });
     expect((await skep(['ps'])).out).toMatch(/^web +2\/2 +1 keeps crashing /m);
-    await scene.api.seed({ puts: [runningPut('web', 1, { ...crashed, since: Date.now() - 3_600_000 })] });
+    await fixture.api.seed({ puts: [runningPut('web', 1, { ...crashed, since: Date.now() - 3_600_000 })] });
     expect((await skep(['ps'])).out).toMatch(/^web +2\/2 +running /m);
   });
 
@@ -123,7 +123,7 @@ describe('ps', () => {
       crashCount: 3,
       crashReason: 'Exited \u001b[2J 17',
     });
-    await scene.api.seed({
+    await fixture.api.seed({
       puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode('actual', crashed) }],
     });
     const list = await skep(['ps']);
@@ -138,7 +138,7 @@ describe('ps', () => {
   test('while two definitions run, each instance tells its own', async () => {
     await seedLrp('web', 2);
     expect((await skep(['ps', 'web'])).out).not.toContain('DEFINITION');
-    await scene.api.seed({ puts: [runningPut('web', 1, { definition: 2 })] });
+    await fixture.api.seed({ puts: [runningPut('web', 1, { definition: 2 })] });
     const { out } = await skep(['ps', 'web']);
     expect(out).toMatch(/^INSTANCE +STATE +DEFINITION +CELL/);
     expect(out).toMatch(/^web\/0 +running +1 +c-1/m);
@@ -170,7 +170,7 @@ describe('ps', () => {
     await seedLrp('web', 1);
     const run = start(['ps', '-w', 'web', '--no-headers']);
     await until(() => expect(run.out.text).toMatch(/web\/0 +running/));
-    await scene.api.seed({ puts: [runningPut('web', 0, { routable: false })] });
+    await fixture.api.seed({ puts: [runningPut('web', 0, { routable: false })] });
     await until(() => expect(run.out.text).toMatch(/web\/0 +not ready/));
     run.signal('SIGINT');
     expect(await run.code).toBe(130);
@@ -184,8 +184,8 @@ describe('the cluster', () => {
       'presence',
       buildCell('c-1', { engine: { ok: false, name: 'docker', reason: 'no socket' } }),
     );
-    await scene.api.seed({ puts: [{ key: presenceKey('c-1' as CellId), value }] });
-    await scene.api.seed({ puts: [{ key: desiredKey('bad' as ProcessGuid), value: '{' }] });
+    await fixture.api.seed({ puts: [{ key: presenceKey('c-1' as CellId), value }] });
+    await fixture.api.seed({ puts: [{ key: desiredKey('bad' as ProcessGuid), value: '{' }] });
     await skep(['scale', 'web', '2', '-d']);
     expect((await skep(['cells'])).out).toMatch(/^c-1 +engine down .*no socket$/m);
     expect((await skep(['status'])).out).toContain(desiredKey('bad' as ProcessGuid));
@@ -201,7 +201,7 @@ describe('the cluster', () => {
   test('events -f goes on until Ctrl-C', async () => {
     await seedLrp('web', 1);
     const run = start(['events', '-f', '-o', 'jsonl']);
-    await until(() => expect(scene.api.replica.state.events.size).toBe(0));
+    await until(() => expect(fixture.api.replica.state.events.size).toBe(0));
     await vi.waitFor(
       async () => {
         await skep(['scale', 'web', '2', '-d']);

@@ -1,19 +1,19 @@
 /** What a tired operator sees: warnings, refusals and exit statuses that must not mislead. */
 import { expect, test } from 'vitest';
 import { buildActual } from '../../test/kit/builders.ts';
+import { cliFixture } from '../../test/kit/cli/cli-fixture.ts';
 import { runCli } from '../../test/kit/cli/cli-run.ts';
-import { cliScene } from '../../test/kit/cli/cli-scene.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import { encode } from '../store/core/codec.ts';
 import { actualKey } from '../store/core/keys.ts';
 
-const scene = cliScene();
-const { skep } = scene;
-const seedLrp = (guid: string) => scene.seedLrp(guid, 1);
+const fixture = cliFixture();
+const { skep } = fixture;
+const seedLrp = (guid: string) => fixture.seedLrp(guid, 1);
 
 test('what a server without quorum answers is said to be old, once, on standard error', async () => {
   await seedLrp('web');
-  await scene.api.loseQuorum();
+  await fixture.api.loseQuorum();
   try {
     const { code, out, err } = await skep(['ps', 'web']);
     expect({ code, lines: out.split('\n').length }).toEqual({ code: 0, lines: 3 });
@@ -22,7 +22,7 @@ test('what a server without quorum answers is said to be old, once, on standard 
     expect(status.err).toBe('');
     expect(status.out.match(/may be old/g)).toHaveLength(1);
   } finally {
-    scene.api.bbs.setAvailable(true);
+    fixture.api.bbs.setAvailable(true);
   }
   await expect.poll(async () => (await skep(['ps', 'web'])).err).toBe('');
 });
@@ -34,7 +34,7 @@ test.each([[['rm', 'web', '--yes']], [['stop', 'web']], [['stop', 'web/0']], [['
     const { code, err } = await skep(args);
     expect(code).toBe(2);
     expect(err).toMatch(/"web" is only the beginning of web-admin[^]*type the whole name: web-admin/);
-    expect(scene.api.replica.state.desired.get('web-admin' as ProcessGuid)?.value).toMatchObject({
+    expect(fixture.api.replica.state.desired.get('web-admin' as ProcessGuid)?.value).toMatchObject({
       instances: 1,
     });
     expect((await skep(['ps', 'web'])).code).toBe(0);
@@ -53,10 +53,10 @@ test('an instance that does not exist is not found, as by every other command', 
 test('ps -w NAME/INDEX shows that instance only', async () => {
   await seedLrp('web');
   const other = buildActual({ guid: 'web', index: 1, state: 'CLAIMED', cellId: 'c-1' });
-  await scene.api.seed({
+  await fixture.api.seed({
     puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode('actual', other) }],
   });
-  const run = runCli(['ps', '-w', 'web/1'], { server: scene.api.socketPath });
+  const run = runCli(['ps', '-w', 'web/1'], { server: fixture.api.socketPath });
   await expect.poll(() => run.out.text).toContain('web/1');
   run.signal('SIGINT');
   expect(await run.code).toBe(130);
@@ -87,9 +87,9 @@ test('events of a name without any say so', async () => {
 
 test('of three hundred instances the progress tells how many are how, not each', async () => {
   await seedLrp('web');
-  const run = runCli(['scale', 'web', '300', '--timeout', '2m'], { server: scene.api.socketPath });
+  const run = runCli(['scale', 'web', '300', '--timeout', '2m'], { server: fixture.api.socketPath });
   await expect
-    .poll(() => scene.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances)
+    .poll(() => fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances)
     .toBe(300);
   const put = (index: number, state: 'CLAIMED' | 'RUNNING') => ({
     key: actualKey('web' as ProcessGuid, index),
@@ -99,8 +99,8 @@ test('of three hundred instances the progress tells how many are how, not each',
     ),
   });
   const indexes = Array.from({ length: 300 }, (_, index) => index);
-  await scene.api.seed({ puts: indexes.map((index) => put(index, 'CLAIMED')) });
-  for (const index of indexes) await scene.api.seed({ puts: [put(index, 'RUNNING')] });
+  await fixture.api.seed({ puts: indexes.map((index) => put(index, 'CLAIMED')) });
+  for (const index of indexes) await fixture.api.seed({ puts: [put(index, 'RUNNING')] });
   expect(await run.code).toBe(0);
   expect(run.err.text).toMatch(/^web: \d+ of 300 ready/m);
   // One line a second, however long it takes; told each, they would be 600.
@@ -110,11 +110,11 @@ test('of three hundred instances the progress tells how many are how, not each',
 
 test('a watch says when what it shows may be old, and when it is current again', async () => {
   await seedLrp('web');
-  const run = runCli(['ps', '-w', 'web'], { server: scene.api.socketPath });
+  const run = runCli(['ps', '-w', 'web'], { server: fixture.api.socketPath });
   await expect.poll(() => run.out.text).toContain('web/0');
-  scene.api.bbs.setAvailable(false);
+  fixture.api.bbs.setAvailable(false);
   await expect.poll(() => run.err.text).toMatch(/may be old/);
-  scene.api.bbs.setAvailable(true);
+  fixture.api.bbs.setAvailable(true);
   await expect.poll(() => run.err.text).toMatch(/up to date again/);
   run.signal('SIGINT');
   expect(await run.code).toBe(130);
@@ -122,8 +122,10 @@ test('a watch says when what it shows may be old, and when it is current again',
 
 test('who waits for six instances while somebody else scales to none is told so', async () => {
   await seedLrp('web');
-  const run = runCli(['scale', 'web', '6'], { server: scene.api.socketPath });
-  await expect.poll(() => scene.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(6);
+  const run = runCli(['scale', 'web', '6'], { server: fixture.api.socketPath });
+  await expect
+    .poll(() => fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances)
+    .toBe(6);
   expect((await skep(['scale', 'web', '0', '-d'])).code).toBe(0);
   expect(await run.code).toBe(4);
   expect(run.err.text).toMatch(/web: somebody else scaled it to 0 .*: skep events web/);

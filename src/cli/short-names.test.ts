@@ -2,8 +2,8 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import { knowingCell } from '../../test/kit/applications/application-world.ts';
 import { buildCell, buildDesired, buildTask } from '../../test/kit/builders.ts';
-import { cliScene, runningPut } from '../../test/kit/cli/cli-scene.ts';
-import { inFolder } from '../../test/kit/cli/in-folder.ts';
+import { cliFixture, runningPut } from '../../test/kit/cli/cli-fixture.ts';
+import { inDirectory } from '../../test/kit/cli/in-directory.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import { sidecarsSchema } from '../model/sidecar.ts';
 import { encode } from '../store/core/codec.ts';
@@ -11,37 +11,40 @@ import { applicationKey } from '../store/core/keys.ts';
 import { namePlaces } from './core/short-names.ts';
 import { verbs } from './run/all-verbs.ts';
 
-const scene = cliScene();
-const skep = (line: string) => scene.skep(line.split(' '));
-const lrp = (guid: string) => scene.api.replica.state.desired.get(guid as ProcessGuid)?.value;
+const fixture = cliFixture();
+const skep = (line: string) => fixture.skep(line.split(' '));
+const lrp = (guid: string) => fixture.api.replica.state.desired.get(guid as ProcessGuid)?.value;
 const file = `services:
   web: {image: "web:1", scale: 2, depends_on: [db]}
   db: {image: "db:1", environment: {ZONE: "\${ZONE:?is missing}"}}`;
 
 async function seedService(name: string, instances: number): Promise<void> {
   const guid = `shop_${name}`;
-  await scene.seed({ desired: [buildDesired({ guid, domain: 'shop', instances })] });
-  await scene.api.seed({ puts: Array.from({ length: instances }, (_, index) => runningPut(guid, index)) });
+  await fixture.seed({ desired: [buildDesired({ guid, domain: 'shop', instances })] });
+  await fixture.api.seed({ puts: Array.from({ length: instances }, (_, index) => runningPut(guid, index)) });
 }
 
 // Only `up` has the variable that the file demands: the other commands must not need it.
 beforeEach(async () => {
-  inFolder({ 'compose.yml': file, 'src/main.js': '', '../other/x.yml': 'name: blog\nservices: {}' }, 'src');
-  await scene.seed({ cells: [knowingCell('c-1')] });
-  expect(await scene.skep(['up', '-d', '--yes'], { env: { ZONE: 'UTC' } })).toMatchObject({ code: 0 });
-  const record = scene.api.replica.state.applications.get('shop')!.value;
+  inDirectory(
+    { 'compose.yml': file, 'src/main.js': '', '../other/x.yml': 'name: blog\nservices: {}' },
+    'src',
+  );
+  await fixture.seed({ cells: [knowingCell('c-1')] });
+  expect(await fixture.skep(['up', '-d', '--yes'], { env: { ZONE: 'UTC' } })).toMatchObject({ code: 0 });
+  const record = fixture.api.replica.state.applications.get('shop')!.value;
   const steps = record.apply.steps.map((step) => ({ ...step, state: 'done' as const }));
   const value = encode('application', { ...record, apply: { ...record.apply, steps, endedAt: 1 } });
-  await scene.api.seed({ puts: [{ key: applicationKey('shop'), value }] });
+  await fixture.api.seed({ puts: [{ key: applicationKey('shop'), value }] });
   await seedService('db', 1);
   await seedService('web', 2);
-  await scene.seedLrp('alone', 1);
+  await fixture.seedLrp('alone', 1);
 });
 
 async function execRequest(line: string, terminal = false) {
-  const run = scene.start(line.split(' '), { terminal, env: { FROM_SHELL: 'x=y' } });
-  await vi.waitFor(() => expect(scene.api.opened, run.err.text).toHaveLength(1), { timeout: 20_000 });
-  const { request, cell } = scene.api.opened.pop()!;
+  const run = fixture.start(line.split(' '), { terminal, env: { FROM_SHELL: 'x=y' } });
+  await vi.waitFor(() => expect(fixture.api.opened, run.err.text).toHaveLength(1), { timeout: 20_000 });
+  const { request, cell } = fixture.api.opened.pop()!;
   cell.close(1011, 'over');
   await run.code;
   return { ...request, err: run.err.text };
@@ -78,17 +81,17 @@ test('every command of the table exists, with its flags', async () => {
 });
 
 test('a name keeps the meaning that it has in other directories', async () => {
-  await scene.seedLrp('dbadmin', 1);
+  await fixture.seedLrp('dbadmin', 1);
   expect(await skep('ps db -o name')).toEqual({
     code: 0,
     out: 'dbadmin/0\n',
     err: 'db means dbadmin. For the service of this directory, type shop_db.\n',
   });
   expect(await skep('scale db 1 -d -o name')).toMatchObject({ code: 0, out: 'shop_db\n' });
-  await scene.seedLrp('db', 1);
+  await fixture.seedLrp('db', 1);
   expect((await skep('stop db -d')).code).toBe(0);
   expect([lrp('db')?.instances, lrp('shop_db')?.instances]).toEqual([0, 1]);
-  await scene.seed({ tasks: [buildTask({ guid: 'web' })] });
+  await fixture.seed({ tasks: [buildTask({ guid: 'web' })] });
   expect((await skep('why web')).err).toContain('web means the task web');
   expect((await skep('ps web -o name')).out).toContain('shop_web/0');
 });
@@ -118,16 +121,16 @@ test('start of a service starts what it depends on, and nothing else', async () 
 
 test('stop names start, and so does each command that needs an instance', async () => {
   expect((await skep('stop web -d')).err).toMatch(/To start it again: skep start shop_web\n/);
-  await scene.seed({ desired: [buildDesired({ guid: 'shop_idle', domain: 'shop', instances: 0 })] });
+  await fixture.seed({ desired: [buildDesired({ guid: 'shop_idle', domain: 'shop', instances: 0 })] });
   for (const line of ['exec idle id', 'cp idle:/etc/hosts .', 'forward idle :80'])
     expect((await skep(line)).err, line).toMatch(/shop_idle is stopped\n.*skep start shop_idle/);
 });
 
 test('an unknown name says that the application is down', async () => {
   expect((await skep('exec cache id')).err).not.toContain('is down');
-  const record = scene.api.replica.state.applications.get('shop')!.value;
+  const record = fixture.api.replica.state.applications.get('shop')!.value;
   const value = encode('application', { ...record, apply: { ...record.apply, kind: 'down' } });
-  await scene.api.seed({ puts: [{ key: applicationKey('shop'), value }] });
+  await fixture.api.seed({ puts: [{ key: applicationKey('shop'), value }] });
   expect(await skep('exec cache id')).toMatchObject({
     code: 3,
     err: expect.stringMatching(/shop is down.*skep up/s),
@@ -137,18 +140,18 @@ test('an unknown name says that the application is down', async () => {
 test('an unknown name is answered with the nearest service, or with the file that cannot be read', async () => {
   expect(await skep('exec wbe id')).toMatchObject({ code: 3, err: expect.stringContaining('mean "web"?') });
   expect((await skep('-f gone.yml exec db id')).err).toContain('skep up --check');
-  inFolder({ 'compose.yml': 'name: [' });
+  inDirectory({ 'compose.yml': 'name: [' });
   expect(await skep('exec db id')).toMatchObject({
     code: 3,
     err: expect.stringContaining('skep up --check'),
   });
   expect((await skep('ps alnoe')).err).toMatch(/did you mean "?alone/);
-  inFolder({ '.env': 'A=1' });
+  inDirectory({ '.env': 'A=1' });
   expect((await skep('exec db id')).err).not.toContain('skep up --check');
 });
 
 test('run with the name of a service asks a person, and only warns a script', async () => {
-  const run = scene.start('run web migrate -d'.split(' '), { terminal: true });
+  const run = fixture.start('run web migrate -d'.split(' '), { terminal: true });
   await expect.poll(() => run.err.text).toMatch(/task run --like web.*image migrate.*\[y\/N\]/s);
   run.signal('SIGINT');
   await run.code;
@@ -163,10 +166,12 @@ test('run with the name of a service asks a person, and only warns a script', as
 
 test('forward to a sidecar does not take the port of the main container', async () => {
   const sidecars = sidecarsSchema.parse([{ name: 'cache', image: 'cache:1' }]);
-  await scene.seed({ desired: [buildDesired({ guid: 'shop_db', domain: 'shop', instances: 1, sidecars })] });
-  const run = scene.start(['forward', 'cache']);
-  await expect.poll(() => run.err.text + scene.api.opened.length).not.toBe('0');
-  expect(scene.api.opened).toEqual([]);
+  await fixture.seed({
+    desired: [buildDesired({ guid: 'shop_db', domain: 'shop', instances: 1, sidecars })],
+  });
+  const run = fixture.start(['forward', 'cache']);
+  await expect.poll(() => run.err.text + fixture.api.opened.length).not.toBe('0');
+  expect(fixture.api.opened).toEqual([]);
   expect(await run.code).toBe(2);
   expect(run.err.text).toContain('which port belongs to the sidecar cache');
 });
@@ -179,7 +184,7 @@ test('forward without a port takes the only one, and lists several', async () =>
       protocol: at === 0 ? 'udp' : 'tcp',
     }));
     const netInfo = { address: '10.0.0.1', instanceAddress: '172.17.0.2', ports: [], exposed };
-    return scene.api.seed({ puts: [runningPut('shop_db', 0, { netInfo })] });
+    return fixture.api.seed({ puts: [runningPut('shop_db', 0, { netInfo })] });
   };
   await withPorts();
   expect((await skep('forward db')).err).toContain('Skep knows no TCP port of shop_db');
@@ -191,11 +196,11 @@ test('forward without a port takes the only one, and lists several', async () =>
 
 test('exec enters a task, and still the sidecar of an LRP named task', async () => {
   const running = { state: 'RUNNING', cellId: 'c-1', attempt: 'a-1' } as const;
-  await scene.seed({ tasks: [buildTask({ guid: 'long', ...running })] });
+  await fixture.seed({ tasks: [buildTask({ guid: 'long', ...running })] });
   for (const name of ['long', 'task:long'])
     expect(await execRequest(`exec ${name} id`)).toMatchObject({ instanceGuid: 'a-1', args: ['id'] });
   expect((await skep('exec task:proxy id')).err).toContain('there is no task "proxy"');
-  await scene.seedLrp('task', 1);
+  await fixture.seedLrp('task', 1);
   expect((await skep('exec task:proxy id')).err).toMatch(/task\/0 has no sidecar/);
 });
 
@@ -204,9 +209,9 @@ test('rollback without a name means the application', async () => {
 });
 
 test('restart without a name begins one for each service, and --stop ends them', async () => {
-  const run = scene.start(['restart']);
+  const run = fixture.start(['restart']);
   const open = () =>
-    [...scene.api.replica.state.rollouts.values()].filter(({ value }) => value.ended === undefined);
+    [...fixture.api.replica.state.rollouts.values()].filter(({ value }) => value.ended === undefined);
   await vi.waitFor(() => expect(open(), run.err.text).toHaveLength(2), { timeout: 20_000 });
   run.signal('SIGINT');
   await run.code;
@@ -214,17 +219,18 @@ test('restart without a name begins one for each service, and --stop ends them',
 });
 
 test.each(['logs', 'logs shop', 'logs .'])('skep %s reads the whole application', async (line) => {
-  const run = scene.start(line.split(' '));
+  const run = fixture.start(line.split(' '));
   await vi.waitFor(
     () => {
       // A name may also be that of a removed LRP, so the command first searches the stored logs.
-      for (const { request, cell } of scene.api.opened) if (request.kind !== 'logs') cell.close(1011, 'none');
-      const logs = scene.api.opened.filter(({ request }) => request.kind === 'logs');
+      for (const { request, cell } of fixture.api.opened)
+        if (request.kind !== 'logs') cell.close(1011, 'none');
+      const logs = fixture.api.opened.filter(({ request }) => request.kind === 'logs');
       expect(logs, run.err.text).toHaveLength(3);
     },
     { timeout: 20_000 },
   );
-  for (const { cell } of scene.api.opened) cell.close(1011, 'over');
+  for (const { cell } of fixture.api.opened) cell.close(1011, 'over');
   await run.code;
   expect(run.err.text).not.toContain('alone');
 });
@@ -237,7 +243,7 @@ test('down means the application, and refuses a service', async () => {
 
 test('elsewhere, no name is an error, also beside a file that cannot be read', async () => {
   for (const files of [{ note: '' }, { 'compose.yml': 'name: [' }]) {
-    inFolder(files);
+    inDirectory(files);
     for (const verb of ['logs', 'stop', 'start', 'restart', 'down', 'history', 'rollback'])
       expect(await skep(`${verb} --yes`)).toMatchObject({
         code: 2,
@@ -265,14 +271,14 @@ test.each(['sed -i s/a/b/ f', 'nginx -t', 'pg_dump -h localhost', 'grep -q x f']
   async (line) => {
     const err = expect.stringMatching(/put -- before the command.*nothing ran/s);
     expect(await skep(`exec db ${line}`)).toEqual({ code: 2, out: '', err });
-    expect(scene.api.opened).toEqual([]);
+    expect(fixture.api.opened).toEqual([]);
     expect(await execRequest(`exec db -- ${line}`)).toMatchObject({ args: line.split(' ') });
   },
 );
 
 test('with a whole name, -h behind the command still prints the help', async () => {
   expect(await skep('exec shop_db df -h')).toMatchObject({ code: 0, out: expect.stringContaining('Usage:') });
-  expect(scene.api.opened).toEqual([]);
+  expect(fixture.api.opened).toEqual([]);
 });
 
 test('exec takes -u, -e and -w; the audit gets no value, and an older cell refuses', async () => {
@@ -285,12 +291,12 @@ test('exec takes -u, -e and -w; the audit gets no value, and an older cell refus
       { name: 'FROM_SHELL', value: 'x=y' },
     ],
   });
-  const events = JSON.stringify([...scene.api.replica.state.events.values()]);
+  const events = JSON.stringify([...fixture.api.replica.state.events.values()]);
   expect([events.includes('asked to run'), events.includes('s3cret')]).toEqual([true, false]);
   expect((await skep('exec -w srv db ls')).err).toContain('begins with /');
-  await scene.seed({ cells: [buildCell('c-1')] });
+  await fixture.seed({ cells: [buildCell('c-1')] });
   expect((await skep('exec -w /srv db ls')).err).toContain('does not know -e and -w');
-  expect(scene.api.opened).toEqual([]);
+  expect(fixture.api.opened).toEqual([]);
 });
 
 test.each([
@@ -299,7 +305,7 @@ test.each([
   ['-p second up db --plan', 'second', ['db']],
   ['--file=../compose.yml up db --plan', 'shop', ['db']],
 ])('skep %s', async (line, name, changed) => {
-  const { out } = await scene.skep([...line.split(' '), '-o', 'json'], { env: { ZONE: 'CET' } });
+  const { out } = await fixture.skep([...line.split(' '), '-o', 'json'], { env: { ZONE: 'CET' } });
   const plan = JSON.parse(out) as { name: string; services: { name: string; action: string }[] };
   expect([plan.name, plan.services.flatMap((one) => (one.action === 'keep' ? [] : one.name))]).toEqual([
     name,

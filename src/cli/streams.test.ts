@@ -1,15 +1,15 @@
 /** `skep exec`, `attach` and `logs`, in this process, with cells in the test's hands. */
 import { describe, expect, test, vi } from 'vitest';
 import { buildActual, buildDesired, buildTask } from '../../test/kit/builders.ts';
-import { cliScene, runningPut } from '../../test/kit/cli/cli-scene.ts';
+import { cliFixture, runningPut } from '../../test/kit/cli/cli-fixture.ts';
 import { channels, packFrame } from '../api/cells/stream-frames.ts';
 import type { Socket } from '../base/socket.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import { encode } from '../store/core/codec.ts';
 import { actualKey } from '../store/core/keys.ts';
 
-const scene = cliScene();
-const { start, skep, seedLrp } = scene;
+const fixture = cliFixture();
+const { start, skep, seedLrp } = fixture;
 const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 describe('streams', () => {
@@ -20,8 +20,8 @@ describe('streams', () => {
     text('stdout', JSON.stringify({ at, text: line }));
 
   async function opened(count: number): Promise<Socket[]> {
-    await until(() => expect(scene.api.opened.length).toBeGreaterThanOrEqual(count));
-    return scene.api.opened.map(({ cell }) => cell);
+    await until(() => expect(fixture.api.opened.length).toBeGreaterThanOrEqual(count));
+    return fixture.api.opened.map(({ cell }) => cell);
   }
 
   /** Every frame that the cell is sent. */
@@ -40,7 +40,7 @@ describe('streams', () => {
     await seedLrp('web', 1);
     const run = start(['exec', '-i', 'web', '--', 'cat', '-n']);
     const [cell] = await opened(1);
-    expect(scene.api.opened[0]?.request).toMatchObject({
+    expect(fixture.api.opened[0]?.request).toMatchObject({
       kind: 'exec',
       args: ['cat', '-n'],
       tty: false,
@@ -94,14 +94,14 @@ describe('streams', () => {
       cellId: 'c-1',
       instanceGuid: 'web-0',
     });
-    await scene.seed({
+    await fixture.seed({
       desired: [buildDesired({ guid: 'web', instances: 1 })],
       actual: [web],
       tasks: [task, both],
     });
     const runs = ['web', 'night', 'task:web'].map((name) => start(['console', name], { terminal: true }));
     const cells = await opened(3);
-    const containers = scene.api.opened.map(({ request }) =>
+    const containers = fixture.api.opened.map(({ request }) =>
       'instanceGuid' in request ? request.instanceGuid : '',
     );
     expect(new Set(containers)).toEqual(new Set(['try-1', 'try-2', 'web-0']));
@@ -119,7 +119,7 @@ describe('streams', () => {
     await seedLrp('web', 1);
     const run = start(['exec', 'web'], { terminal: true });
     const [cell] = await opened(1);
-    expect(scene.api.opened[0]?.request).toMatchObject({
+    expect(fixture.api.opened[0]?.request).toMatchObject({
       args: ['sh'],
       tty: true,
       stdin: true,
@@ -164,7 +164,7 @@ describe('streams', () => {
       [['--no-prefix'], 'one …'],
       [['-o', 'jsonl'], expect.stringContaining('"text":"one","goesOn":true}')],
     ] as const) {
-      const before = scene.api.opened.length;
+      const before = fixture.api.opened.length;
       const run = start(['logs', 'web', ...flags]);
       const cell = (await opened(before + 1)).at(-1);
       await cell!.send(text('stdout', JSON.stringify({ at: 1, text: 'one', goesOn: true })));
@@ -180,7 +180,7 @@ describe('streams', () => {
     const script = 'echo "ö"\n'.repeat(12_000);
     const run = start(['exec', '-i', 'web', '--', 'sh', '-c', script]);
     const [cell] = await opened(1);
-    expect(scene.api.opened[0]?.request).toMatchObject({ kind: 'exec', args: ['sh', '-c', script] });
+    expect(fixture.api.opened[0]?.request).toMatchObject({ kind: 'exec', args: ['sh', '-c', script] });
     const frames = received(cell!);
     run.stdin.type('typed');
     await until(() => expect(frames[0]?.text).toBe('typed'));
@@ -197,7 +197,7 @@ describe('streams', () => {
   test('exec into what does not run is refused with its state and reason', async () => {
     const crashed = buildActual({ state: 'CRASHED', crashCount: 3, crashReason: 'Exited with status 17' });
     await seedLrp('web', 0);
-    await scene.api.seed({
+    await fixture.api.seed({
       puts: [{ key: actualKey('web' as ProcessGuid, 0), value: encode('actual', crashed) }],
     });
     const { code, err } = await skep(['exec', 'web/0', '--', 'true']);
@@ -219,7 +219,7 @@ describe('streams', () => {
     await seedLrp('web', 2);
     const run = start(['logs', 'web', '-n', '5']);
     const [a, b] = await opened(2);
-    expect(scene.api.opened[0]?.request).toMatchObject({ kind: 'logs', tail: 5, follow: false });
+    expect(fixture.api.opened[0]?.request).toMatchObject({ kind: 'logs', tail: 5, follow: false });
     await a!.send(logLine(1, 'one'));
     await a!.send(logLine(3, 'three \u001b[2J'));
     await b!.send(logLine(2, 'two'));
@@ -228,7 +228,7 @@ describe('streams', () => {
       cell.close(1000);
     }
     expect(await run.code).toBe(0);
-    const names = scene.api.opened.map(({ request }) =>
+    const names = fixture.api.opened.map(({ request }) =>
       request.kind === 'logs' ? request.instanceGuid : '',
     );
     const [first, second] = names[0]?.includes('web-0') ? ['web/0', 'web/1'] : ['web/1', 'web/0'];
@@ -238,7 +238,7 @@ describe('streams', () => {
   test('logs of what never ran say why there are none', async () => {
     const reason = 'failed to create container: cannot pull image a/b:1: no such host';
     const crashed = { state: 'CRASHED', crashCount: 3, crashReason: reason } as const;
-    await scene.seed({
+    await fixture.seed({
       desired: [buildDesired({ guid: 'web', instances: 1 }), buildDesired({ guid: 'big', instances: 1 })],
       actual: [buildActual({ guid: 'web', index: 0, ...crashed }), buildActual({ guid: 'big', index: 0 })],
     });
@@ -261,7 +261,7 @@ describe('streams', () => {
     await cell!.send(control({ kind: 'opened' }));
     await cell!.send(logLine(1, 'before'));
     await until(() => expect(run.out.text).toBe('before\n'));
-    await scene.api.seed({
+    await fixture.api.seed({
       puts: [
         runningPut('web', 0, { instanceGuid: 'next', crashReason: 'Exited with status 137 (out of memory)' }),
       ],
@@ -287,7 +287,7 @@ describe('streams', () => {
     await until(() => expect(run.out.text.split('\n')).toHaveLength(3));
     cell!.close(1011, 'lost');
     const [, again] = await opened(2);
-    expect(scene.api.opened[1]?.request).toMatchObject({ since: 2_000 });
+    expect(fixture.api.opened[1]?.request).toMatchObject({ since: 2_000 });
     await again!.send(logLine(2_000, 'b'));
     await again!.send(logLine(2_000, 'c'));
     await until(() => expect(run.out.text.split('\n')).toHaveLength(4));

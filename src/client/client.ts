@@ -47,7 +47,7 @@ export interface Client {
    */
   watch(query: WatchQuery, options: { readonly signal: AbortSignal }): AsyncIterable<WatchMessage>;
   /**
-   * Journal events after `since`, then new ones. `since` is the id of an event, or '' for all. It ends and throws as
+   * Events after `since`, then new ones. `since` is the id of an event, or '' for all. It ends and throws as
    * `watch` does.
    */
   events(query: EventQuery, options: { readonly signal: AbortSignal }): AsyncIterable<EventRow>;

@@ -3,7 +3,7 @@
 import type { WatchMessage } from '../api/endpoints.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Socket } from '../base/socket.ts';
-import type { JournalEvent } from '../model/event.ts';
+import type { ClusterEvent } from '../model/event.ts';
 
 export interface EventQuery {
   /** The id of the last event that the client has. '': send all. Absent: send only new ones. */
@@ -11,7 +11,7 @@ export interface EventQuery {
   readonly subject?: string | undefined;
 }
 
-export type EventRow = JournalEvent & { readonly id: string };
+export type EventRow = ClusterEvent & { readonly id: string };
 
 export const watchMessages = (
   open: () => Promise<Socket>,

@@ -12,7 +12,7 @@ import { pastedIn, reasonOf } from '../compose/read/yaml-words.ts';
 import { type AgentConfig, type ConfigProblem, checkAgentConfig } from './core/agent-config.ts';
 import { inMesh } from './mesh/enter.ts';
 import { userPlaces } from './ordinary-user.ts';
-import { asTold } from './serving-file.ts';
+import { withClusterOverrides } from './serving-file.ts';
 
 export const defaultConfigPath = '/etc/skep/agent.yaml';
 
@@ -64,7 +64,7 @@ export function readAgentConfig(path: string | undefined, flags: ConfigOverrides
 
 /** The settings, with what the cluster has told this host since. */
 export const loadAgentConfig = (path: string | undefined, flags: ConfigOverrides): AgentConfig =>
-  inMesh(asTold(readAgentConfig(path, flags)));
+  inMesh(withClusterOverrides(readAgentConfig(path, flags)));
 
 /** The same with the flags of the agent's last start. A user who is not root often has no file at all. */
 export function loadStartedConfig(path: string | undefined): AgentConfig {

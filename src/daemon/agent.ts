@@ -24,7 +24,7 @@ import { runCell } from './cell.ts';
 import { preparePki } from './certificates.ts';
 import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
-import { lockDataFolder, openDataFolder } from './data-folder.ts';
+import { lockDataDirectory, openDataDirectory } from './data-directory.ts';
 import { explainSwitch } from './explain.ts';
 import { inMesh, prepareMesh } from './mesh/enter.ts';
 import { startMesh } from './mesh/start.ts';
@@ -34,7 +34,7 @@ import { askToReload, type LiveSettings, reloadOnSignal } from './reload.ts';
 import { untilRemounted } from './remount.ts';
 import { type RestartNotice, restartNotice } from './restart-notice.ts';
 import { hostRole, type StartServer } from './role.ts';
-import { asTold, repairServing } from './serving-file.ts';
+import { repairServing, withClusterOverrides } from './serving-file.ts';
 
 /** Runs until SIGTERM or SIGINT; the exit status. */
 export async function runAgent(configPath: string | undefined, flags: ConfigOverrides): Promise<number> {
@@ -52,7 +52,7 @@ export async function runAgent(configPath: string | undefined, flags: ConfigOver
   let settings: LiveSettings | undefined;
   try {
     const written = load();
-    const config = asTold(written);
+    const config = withClusterOverrides(written);
     const output = standardError();
     log = pinoLog(config.logLevel, output).with({ agent: config.name });
     settings = reloadOnSignal(written, load, log);
@@ -130,8 +130,8 @@ async function run(
   const { config, log } = base;
   raisePriority(log);
   paceCollections();
-  openDataFolder(config.dataDir, log);
-  const lock = await lockDataFolder(config.dataDir);
+  openDataDirectory(config.dataDir, log);
+  const lock = await lockDataDirectory(config.dataDir);
   keepStartFlags(config.dataDir, flags, log);
   mkdirSync(dirname(config.socket), { recursive: true });
   mkdirSync(join(config.dataDir, 'etcd'), { recursive: true, mode: 0o700 });

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { errnoOf } from '../base/core/errno.ts';
 import { writeDurably } from '../base/durable.ts';
 import type { CopyFile } from '../server/alerts/copy.ts';
-import { PkiFolder } from './pki-files.ts';
+import { PkiDirectory } from './pki-files.ts';
 
 export function alertCopyFile(dataDir: string): CopyFile {
-  const folder = new PkiFolder(dataDir);
+  const folder = new PkiDirectory(dataDir);
   const path = join(folder.path, 'alerts.json');
   return {
     read: () =>

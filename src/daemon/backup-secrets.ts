@@ -29,7 +29,7 @@ export async function secretsIn(file: BackupFile): Promise<BackupSecrets | undef
 }
 
 /** The names that the passphrase of the backup does not open: all of them, if it has none. */
-export function needServer({ ring, values }: BackupSecrets): string[] {
+export function secretsNeedingServerKey({ ring, values }: BackupSecrets): string[] {
   const wrapped = ring.keys.filter(({ wraps }) => ring.passphrase && ring.passphrase.publicKey in wraps);
   return closedNames(values, new Set(wrapped.map(({ id }) => id)));
 }
@@ -44,7 +44,7 @@ export function unlock({ ring: { passphrase: lock } }: BackupSecrets, passphrase
   });
 }
 
-export interface SecretWishes {
+export interface SecretOptions {
   /** Restore even if secrets cannot be opened. */
   readonly withoutSecrets: boolean;
   /** Called only if this host lacks a key. Undefined: nobody gives a passphrase. */
@@ -58,16 +58,16 @@ export interface SecretWishes {
 export async function keysFor(
   secrets: BackupSecrets,
   dataDir: string,
-  wishes: SecretWishes,
+  options: SecretOptions,
 ): Promise<{ held: HeldKeys; closed: string[] }> {
   const { ring, values } = secrets;
   const held = new HeldKeys(dataDir);
   held.take(ring);
   const wouldHelp = ring.passphrase !== undefined && values.some(({ keyId = '' }) => !held.keys.has(keyId));
-  const passphrase = wouldHelp ? await wishes.passphrase() : undefined;
+  const passphrase = wouldHelp ? await options.passphrase() : undefined;
   if (passphrase !== undefined) held.take(ring, [unlock(secrets, passphrase)]);
   const closed = closedNames(values, held.keys);
-  if (closed.length === 0 || wishes.withoutSecrets) return { held, closed };
+  if (closed.length === 0 || options.withoutSecrets) return { held, closed };
   const way =
     wouldHelp && passphrase === undefined
       ? 'give the passphrase of the backup: --passphrase-file FILE'

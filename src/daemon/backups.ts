@@ -9,7 +9,7 @@ import type { AgentContext } from './context.ts';
 import type { StoreAccess } from './etcd-member.ts';
 
 /** The directory for a server's own backups. */
-export const backupFolderOf = (dataDir: string): string => join(dataDir, 'backups');
+export const backupDirectoryOf = (dataDir: string): string => join(dataDir, 'backups');
 
 export interface ServerBackupsOptions {
   readonly store: StoreAccess;
@@ -30,7 +30,7 @@ export function startBackups(
 ): ServerBackups {
   const { everyMinutes, newest, days } = config.backups;
   const keeper = new BackupKeeper({
-    folder: backupFolderOf(config.dataDir),
+    folder: backupDirectoryOf(config.dataDir),
     pages: store.pages,
     clusterId,
     server: config.name,

@@ -23,10 +23,10 @@ import { ptyShell } from '../agent/host/pty-shell.ts';
 import { releaseInstaller } from '../agent/host/release-installer.ts';
 import { resticRepositories } from '../agent/host/restic.ts';
 import { rsyncCopier } from '../agent/host/rsync-copier.ts';
-import { secretFolder } from '../agent/host/secret-folder.ts';
+import { secretDirectory } from '../agent/host/secret-directory.ts';
 import { stepHost } from '../agent/host/step-host.ts';
+import { volumeDirectories } from '../agent/host/volume-directories.ts';
 import { volumeFiles } from '../agent/host/volume-files.ts';
-import { volumeFolders } from '../agent/host/volume-folders.ts';
 import type { Installer } from '../agent/host.ts';
 import type { Runtime } from '../agent/runtime.ts';
 import { networkProber } from '../agent/workloads/prober.ts';
@@ -94,7 +94,7 @@ export async function runCell(
     prober: networkProber(),
     sinkDirectory: join(config.dataDir, 'sinks'),
     spoolDirectory: join(config.dataDir, 'spool'),
-    secretFolder: secretFolder(config, () => cell.status().engine.remappedTo),
+    secretFolder: secretDirectory(config, () => cell.status().engine.remappedTo),
     ...mountParts(context, live),
     backupTools: backupTools(context),
     stepHost: stepsOf(config.dataDir, engine, engineOptions),
@@ -156,7 +156,7 @@ function cellConfig({ config, version }: AgentContext): Omit<CellConfig, keyof R
 
 function mountParts({ config, clock, log }: AgentContext, live: Reloadable) {
   const { dataDir, cell } = config;
-  const folders = volumeFolders({ dataDir, volumeDir: cell.volumeDir, clock });
+  const folders = volumeDirectories({ dataDir, volumeDir: cell.volumeDir, clock });
   const dockerHost = config.dockerHost ?? process.env['DOCKER_HOST'];
   const own = [dataDir, folders.root, config.socket];
   return {
@@ -172,7 +172,7 @@ function mountParts({ config, clock, log }: AgentContext, live: Reloadable) {
 function backupTools({ config, clock, rng }: AgentContext) {
   const cacheFolder = join(config.dataDir, 'restic-cache');
   // Another data directory gives another place in memory, which the secrets of containers do not share.
-  const keyFolder = secretFolder({ socket: config.socket, dataDir: cacheFolder });
+  const keyFolder = secretDirectory({ socket: config.socket, dataDir: cacheFolder });
   const { backupFolders } = config.cell;
   return {
     repositories: resticRepositories({ backupFolders, cacheFolder, keyFolder, clock, rng }),

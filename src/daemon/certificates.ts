@@ -12,16 +12,16 @@ import { x509Maker } from '../base/node/x509-maker.ts';
 import { lifeMs } from '../model/auth.ts';
 import { isIp } from '../model/ip.ts';
 import type { Bbs } from '../store/bbs.ts';
-import { etcdDataFolder } from '../store/core/etcd-args.ts';
-import { authoritiesKey } from '../store/core/keys.ts';
+import { etcdDataDirectory } from '../store/core/etcd-args.ts';
+import { caSetKey } from '../store/core/keys.ts';
 import { agreeClusterId, persist } from './cluster-records.ts';
 import type { BaseContext } from './context.ts';
 import { certificateSource } from './core/certificate-source.ts';
-import { agreeAuthorities, foundingAuthorities, newAuthorities, selfSigned } from './found.ts';
+import { agreeOnCaSet, foundingCaSet, newCaSet, selfSigned } from './found.ts';
 import { HostCertificates, hostAddresses } from './host-certificates.ts';
 import { joinCluster } from './joining.ts';
 import { outsideCredentials } from './outside-etcd.ts';
-import { PkiFolder } from './pki-files.ts';
+import { PkiDirectory } from './pki-files.ts';
 
 /** Undefined without TLS. Waits for a server when the host joins. Throws only errors that an operator must fix. */
 export async function preparePki(
@@ -29,7 +29,7 @@ export async function preparePki(
   signal: AbortSignal,
 ): Promise<HostCertificates | undefined> {
   const { config } = context;
-  const folder = new PkiFolder(config.dataDir);
+  const folder = new PkiDirectory(config.dataDir);
   const known = folder.readHost();
   const source = certificateSource(config, {
     folder: folder.path,
@@ -53,12 +53,12 @@ export async function preparePki(
 }
 
 function hasOpenStore(dataDir: string): boolean {
-  const member = join(etcdDataFolder(join(dataDir, 'etcd')), 'member');
+  const member = join(etcdDataDirectory(join(dataDir, 'etcd')), 'member');
   return existsSync(member) && !existsSync(join(dataDir, 'pki'));
 }
 
-async function found(context: BaseContext, folder: PkiFolder): Promise<HostCertificates> {
-  const { host } = await selfSigned(context, await foundingAuthorities(context, folder));
+async function found(context: BaseContext, folder: PkiDirectory): Promise<HostCertificates> {
+  const { host } = await selfSigned(context, await foundingCaSet(context, folder));
   folder.writeHost(host);
   context.log.info('agent.founded', { clusterId: host.clusterId });
   return new HostCertificates(folder, host);
@@ -96,7 +96,7 @@ async function resume(context: BaseContext, certificates: HostCertificates): Pro
 /** Everybody who may write to an outside etcd may sign certificates. So a host with that access needs no token. */
 async function fromOutsideStore(
   context: BaseContext,
-  folder: PkiFolder,
+  folder: PkiDirectory,
   signal: AbortSignal,
 ): Promise<HostCertificates> {
   const { config, clock, log, rng } = context;
@@ -106,8 +106,8 @@ async function fromOutsideStore(
   const bbs = etcdBbs({ endpoints: config.etcdEndpoints, credentials, clock, log, rng });
   try {
     const clusterId = await agreeClusterId(bbs, context, signal);
-    const drawn = await newAuthorities(context, clusterId);
-    const authorities = await persist(context, signal, () => agreeAuthorities(bbs, drawn, signal));
+    const drawn = await newCaSet(context, clusterId);
+    const authorities = await persist(context, signal, () => agreeOnCaSet(bbs, drawn, signal));
     const { host, puts } = await selfSigned(context, authorities);
     await persist(context, signal, () => bbs.commit([{ compare: [], puts }], { signal }));
     folder.writeHost(host);
@@ -150,9 +150,9 @@ export async function settleTrust(
   bbs: Bbs,
   signal: AbortSignal,
 ): Promise<void> {
-  const folder = new PkiFolder(context.config.dataDir);
+  const folder = new PkiDirectory(context.config.dataDir);
   const founding = folder.readFounding();
-  const authorities = await persist(context, signal, () => agreeAuthorities(bbs, founding, signal));
+  const authorities = await persist(context, signal, () => agreeOnCaSet(bbs, founding, signal));
   if (founding !== undefined) {
     await persist(context, signal, async () => {
       const { host, puts } = await selfSigned(context, authorities);
@@ -180,10 +180,10 @@ export async function renewServer(
   signal: AbortSignal,
 ): Promise<void> {
   try {
-    const { records } = await bbs.read([authoritiesKey], { signal });
-    const { host, puts } = await selfSigned(context, await agreeAuthorities(bbs, undefined, signal));
+    const { records } = await bbs.read([caSetKey], { signal });
+    const { host, puts } = await selfSigned(context, await agreeOnCaSet(bbs, undefined, signal));
     // If the CAs have changed meanwhile, this write fails, and nothing signed by the old ones is kept.
-    const compare = [{ key: authoritiesKey, revision: records[0]?.revision ?? 0 }];
+    const compare = [{ key: caSetKey, revision: records[0]?.revision ?? 0 }];
     const [outcome] = await bbs.commit([{ compare, puts }], { signal });
     if (outcome?.committed !== true)
       throw new SkepError('Busy', 'the CAs of the cluster were changed at this moment');

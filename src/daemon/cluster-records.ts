@@ -5,7 +5,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { randomName } from '../base/core/rng.ts';
 import { withPort } from '../model/address.ts';
 import { wordsOf } from '../model/capabilities.ts';
-import type { JournalEvent } from '../model/event.ts';
+import type { ClusterEvent } from '../model/event.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { decode, encode } from '../store/core/codec.ts';
 import { eventKey, root, serverKey } from '../store/core/keys.ts';
@@ -66,7 +66,7 @@ export function announceServer(
     const puts = [{ key, value: encode('server', record) }];
     if (revision === 0) {
       const message = `server ${config.name} joined, its API answers at ${apiAddress}`;
-      const event: JournalEvent = { v: 1, type: 'server.joined', at: now, subject: config.name, message };
+      const event: ClusterEvent = { v: 1, type: 'server.joined', at: now, subject: config.name, message };
       puts.push({ key: eventKey(now, randomName(rng)), value: encode('event', event) });
     }
     const [outcome] = await bbs.commit([{ compare: [{ key, revision }], puts }], { signal });

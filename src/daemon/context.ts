@@ -1,5 +1,5 @@
 /** What the parts of an agent need: settings, log, clock, metrics, certificates. */
-import type { HostTroubles } from '../agent/host.ts';
+import type { HostProblemSource } from '../agent/host.ts';
 import type { MetricRegistry } from '../base/core/metric-registry.ts';
 import type { Log } from '../base/log.ts';
 import type { systemClock } from '../base/node/system-clock.ts';
@@ -16,7 +16,7 @@ export interface BaseContext {
   readonly version: string;
   readonly metrics: MetricRegistry;
   /** What is wrong with this host now, such as a full disk. */
-  readonly lacks: HostTroubles;
+  readonly lacks: HostProblemSource;
 }
 
 export interface AgentContext extends BaseContext {

@@ -9,7 +9,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { randomName } from '../base/core/rng.ts';
 import { wsDial } from '../base/node/ws-socket.ts';
 import { createClient } from '../client/client.ts';
-import { etcdDataFolder } from '../store/core/etcd-args.ts';
+import { etcdDataDirectory } from '../store/core/etcd-args.ts';
 import { persist } from './cluster-records.ts';
 import type { AgentContext } from './context.ts';
 
@@ -29,7 +29,9 @@ export async function bootstrapOf(
   const { config, rng } = context;
   const alone = `${config.name}=${peerUrl}`;
   // An etcd that could not reach the others leaves `member` without a log. It must be told about them again.
-  const hasData = existsSync(join(etcdDataFolder(dataDir), config.join.length > 0 ? 'member/wal' : 'member'));
+  const hasData = existsSync(
+    join(etcdDataDirectory(dataDir), config.join.length > 0 ? 'member/wal' : 'member'),
+  );
   if (hasData || config.join.length === 0) {
     return {
       initialCluster: alone,

@@ -20,7 +20,7 @@ import { bootstrapOf, untilVoter } from './etcd-joining.ts';
 import type { HostCertificates } from './host-certificates.ts';
 import { type MemberStatuses, memberStatuses } from './member-statuses.ts';
 import { outsideCredentials } from './outside-etcd.ts';
-import { standingAsker, untilRemoved } from './removal.ts';
+import { membershipChecker, untilRemoved } from './removal.ts';
 import type { EtcdTrust } from './trust-keeper.ts';
 
 export interface StoreAccess {
@@ -116,7 +116,7 @@ async function ownMember(context: AgentContext, signal: AbortSignal): Promise<Ow
     trust: certificates && etcdTrust(etcd, certificates, members, statuses),
     removed: (waiting) =>
       untilRemoved(
-        { health: () => etcd.health, ended: etcd.done, standing: standingAsker(context) },
+        { health: () => etcd.health, ended: etcd.done, standing: membershipChecker(context) },
         context,
         waiting,
       ),

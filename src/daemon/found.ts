@@ -4,17 +4,17 @@ import { type ShownCertificate, validityFrom } from '../base/certificates.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { randomName } from '../base/core/rng.ts';
 import { x509Maker } from '../base/node/x509-maker.ts';
-import { type Authorities, authoritiesSchema, type CertificateRecord, lifeMs } from '../model/auth.ts';
+import { type CaSet, type CertificateRecord, caSetSchema, lifeMs } from '../model/auth.ts';
 import { issueCertificate, issueHost } from '../server/auth/issue.ts';
 import { certificateKey, putJson, recordPuts } from '../server/auth/records.ts';
 import type { Bbs } from '../store/bbs.ts';
-import { authoritiesKey } from '../store/core/keys.ts';
+import { caSetKey } from '../store/core/keys.ts';
 import type { BaseContext } from './context.ts';
 import { hostAddresses } from './host-certificates.ts';
-import type { HostPki, PkiFolder } from './pki-files.ts';
+import type { HostPki, PkiDirectory } from './pki-files.ts';
 
 /** Makes two CAs. One signs only for the store, so that no other certificate opens it. */
-export async function newAuthorities(context: BaseContext, clusterId: string): Promise<Authorities> {
+export async function newCaSet(context: BaseContext, clusterId: string): Promise<CaSet> {
   const now = context.clock.now();
   const validity = validityFrom(now, lifeMs.authority);
   return {
@@ -27,16 +27,16 @@ export async function newAuthorities(context: BaseContext, clusterId: string): P
 }
 
 /** Keeps the CAs in the directory until the store has them. So the agent can continue after a crash. */
-export async function foundingAuthorities(context: BaseContext, folder: PkiFolder): Promise<Authorities> {
+export async function foundingCaSet(context: BaseContext, folder: PkiDirectory): Promise<CaSet> {
   const begun = folder.readFounding();
   if (begun !== undefined) return begun;
-  const authorities = await newAuthorities(context, `skep-${randomName(context.rng, 10)}`);
+  const authorities = await newCaSet(context, `skep-${randomName(context.rng, 10)}`);
   folder.writeFounding(authorities);
   return authorities;
 }
 
 /** Makes new keys and certificates of a server, and the records about them. */
-export async function selfSigned(context: Pick<BaseContext, 'config' | 'clock'>, authorities: Authorities) {
+export async function selfSigned(context: Pick<BaseContext, 'config' | 'clock'>, authorities: CaSet) {
   const { config } = context;
   const [cluster, store] = [await x509Maker.request(config.name), await x509Maker.request(config.name)];
   const { answer, record } = await issueHost(context, x509Maker, authorities, {
@@ -65,7 +65,7 @@ export async function selfSigned(context: Pick<BaseContext, 'config' | 'clock'>,
   return { host, puts: [...recordPuts(record), ...puts] };
 }
 
-const newest = ({ cluster }: Authorities, certificate: string, key: string): ShownCertificate => ({
+const newest = ({ cluster }: CaSet, certificate: string, key: string): ShownCertificate => ({
   certificate,
   key,
   authority: cluster.certificate,
@@ -77,7 +77,7 @@ const newest = ({ cluster }: Authorities, certificate: string, key: string): Sho
  */
 async function olderLeaf(
   { config, clock }: Pick<BaseContext, 'config' | 'clock'>,
-  { other, otherIsOlder, ...authorities }: Authorities,
+  { other, otherIsOlder, ...authorities }: CaSet,
   { key, request }: { readonly key: string; readonly request: string },
 ): Promise<{ readonly shown: ShownCertificate; readonly record: CertificateRecord } | undefined> {
   if (other === undefined || otherIsOlder !== true) return undefined;
@@ -94,24 +94,24 @@ async function olderLeaf(
 }
 
 /** Returns the CAs in the store. If it has none, it takes the given ones. */
-export async function agreeAuthorities(
+export async function agreeOnCaSet(
   bbs: Bbs,
-  offered: Authorities | undefined,
+  offered: CaSet | undefined,
   signal: AbortSignal,
-): Promise<Authorities> {
+): Promise<CaSet> {
   if (offered !== undefined) {
     await bbs.commit(
       [
         {
-          compare: [{ key: authoritiesKey, revision: 0 }],
-          puts: [{ key: authoritiesKey, value: JSON.stringify(offered) }],
+          compare: [{ key: caSetKey, revision: 0 }],
+          puts: [{ key: caSetKey, value: JSON.stringify(offered) }],
         },
       ],
       { signal },
     );
   }
-  const { records } = await bbs.read([authoritiesKey], { signal });
-  const parsed = authoritiesSchema.safeParse(JSON.parse(records[0]?.value ?? 'null'));
+  const { records } = await bbs.read([caSetKey], { signal });
+  const parsed = caSetSchema.safeParse(JSON.parse(records[0]?.value ?? 'null'));
   if (parsed.success) return parsed.data;
   throw new SkepError('InvalidConfig', 'the cluster in this store was founded without TLS', {
     field: 'insecure',

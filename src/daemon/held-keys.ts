@@ -4,17 +4,17 @@ import { idOfKey, publicKeyOf, randomKey, unwrapKey } from '../base/node/sealing
 import type { Trust } from '../model/auth.ts';
 import type { Keyring, Recipient } from '../model/keyring.ts';
 import { wantedEpoch } from './core/keyring.ts';
-import { PkiFolder, type SecretsKeyFile } from './pki-files.ts';
+import { PkiDirectory, type SecretsKeyFile } from './pki-files.ts';
 
 export class HeldKeys {
   /** The keys that encrypt values, by id. */
   readonly keys = new Map<string, string>();
-  readonly #folder: PkiFolder;
+  readonly #folder: PkiDirectory;
   /** The newest is last. The others still unwrap what old backups hold. */
   #own: SecretsKeyFile['own'];
 
   constructor(dataDir: string) {
-    this.#folder = new PkiFolder(dataDir);
+    this.#folder = new PkiDirectory(dataDir);
     const file = this.#folder.readSecretsKey();
     this.#own = file?.own ?? [];
     for (const key of file?.keys ?? []) this.keys.set(idOfKey(key), key);

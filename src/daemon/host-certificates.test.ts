@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { testAuthorities } from '../../test/kit/tls-server.ts';
+import { testCaSet } from '../../test/kit/tls-server.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { silentLog } from '../base/log.ts';
 import { systemClock } from '../base/node/system-clock.ts';
@@ -14,7 +14,7 @@ import { renewStore } from './certificates.ts';
 import { checkAgentConfig } from './core/agent-config.ts';
 import { selfSigned } from './found.ts';
 import { HostCertificates, hostCertificates } from './host-certificates.ts';
-import { PkiFolder } from './pki-files.ts';
+import { PkiDirectory } from './pki-files.ts';
 
 let dataDir: string;
 beforeEach(() => {
@@ -30,8 +30,8 @@ function contextOf(clock = virtualClock(systemClock.now())) {
 
 test('what etcd reads is made from one file, and all of it is for its owner alone', async () => {
   const context = contextOf();
-  const folder = new PkiFolder(dataDir);
-  const { host } = await selfSigned(context, await testAuthorities('c', context.clock.now()));
+  const folder = new PkiDirectory(dataDir);
+  const { host } = await selfSigned(context, await testCaSet('c', context.clock.now()));
   folder.writeHost(host);
   expect(folder.readHost()).toEqual(host);
   const { caFile, pairFile } = folder.storeFilesOf(host);
@@ -45,9 +45,9 @@ test('what etcd reads is made from one file, and all of it is for its owner alon
 test('certificates are due at two thirds of their life, and renewing tells who listens', async () => {
   const context = contextOf();
   const { clock } = context;
-  const authorities = await testAuthorities('c', clock.now());
+  const authorities = await testCaSet('c', clock.now());
   const { host } = await selfSigned(context, authorities);
-  const held = new HostCertificates(new PkiFolder(dataDir), host);
+  const held = new HostCertificates(new PkiDirectory(dataDir), host);
   let told = 0;
   const stop = held.onChange(() => {
     told += 1;
@@ -69,8 +69,8 @@ test('certificates are due at two thirds of their life, and renewing tells who l
 test('a server that was off until everything had expired signs for its store without anybody', async () => {
   const context = contextOf();
   const { clock } = context;
-  const { host } = await selfSigned(context, await testAuthorities('c', clock.now()));
-  const held = new HostCertificates(new PkiFolder(dataDir), host);
+  const { host } = await selfSigned(context, await testCaSet('c', clock.now()));
+  const held = new HostCertificates(new PkiDirectory(dataDir), host);
   await clock.advance(lifeMs.host * 2);
   expect(held.isStoreDue(clock.now())).toBe(true);
   await renewStore(context, held);
@@ -80,16 +80,16 @@ test('a server that was off until everything had expired signs for its store wit
 
 test('a host that joined as a cell opens no store', async () => {
   const context = contextOf();
-  const { host } = await selfSigned(context, await testAuthorities('c', context.clock.now()));
+  const { host } = await selfSigned(context, await testCaSet('c', context.clock.now()));
   const { store: _store, storeAuthority: _authority, ...cell } = host;
-  const held = new HostCertificates(new PkiFolder(dataDir), cell);
+  const held = new HostCertificates(new PkiDirectory(dataDir), cell);
   expect(() => held.storeCredentials()).toThrow(/joined as a cell/);
 });
 
 test('a host that is no server any more is due for the certificate of a cell, after a restart too', async () => {
   const context = contextOf();
-  const { host } = await selfSigned(context, await testAuthorities('c', context.clock.now()));
-  const held = new HostCertificates(new PkiFolder(dataDir), host);
+  const { host } = await selfSigned(context, await testCaSet('c', context.clock.now()));
+  const held = new HostCertificates(new PkiDirectory(dataDir), host);
   const { woken } = held;
   held.forgetStore();
   expect(woken.aborted).toBe(true);
@@ -100,9 +100,9 @@ test('a host that is no server any more is due for the certificate of a cell, af
 
 test('what etcd is to refuse is a list in a file of its own name, which a renewal keeps', async () => {
   const context = contextOf();
-  const authorities = await testAuthorities('c', context.clock.now());
+  const authorities = await testCaSet('c', context.clock.now());
   const { host } = await selfSigned(context, authorities);
-  const held = new HostCertificates(new PkiFolder(dataDir), host);
+  const held = new HostCertificates(new PkiDirectory(dataDir), host);
   expect(held.storeFiles.crlFile).toBeUndefined();
   const listed = await x509Maker.revocationList(authorities.store, ['4FAB'], context.clock.now());
   held.refuse(['4FAB'], listed);
@@ -121,8 +121,8 @@ test('what etcd is to refuse is a list in a file of its own name, which a renewa
 test('while the authorities are changed a server signs with the new and shows the old as well', async () => {
   const context = contextOf();
   const now = context.clock.now();
-  const [old, fresh] = [await testAuthorities('c', now), await testAuthorities('c', now)];
-  const founded = new HostCertificates(new PkiFolder(dataDir), (await selfSigned(context, old)).host);
+  const [old, fresh] = [await testCaSet('c', now), await testCaSet('c', now)];
+  const founded = new HostCertificates(new PkiDirectory(dataDir), (await selfSigned(context, old)).host);
   const caFile = founded.storeFiles.caFile;
   const spread = {
     ...old,

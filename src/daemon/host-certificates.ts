@@ -10,10 +10,10 @@ import { isDue } from '../model/auth.ts';
 import type { RenewedTls } from '../server/http/tls-options.ts';
 import type { StoreCredentials, StoreMaterial } from '../store/etcd/grpc.ts';
 import type { AgentConfig } from './core/agent-config.ts';
-import { type HostPki, PkiFolder, type StoreFiles } from './pki-files.ts';
+import { type HostPki, PkiDirectory, type StoreFiles } from './pki-files.ts';
 
 export class HostCertificates implements RenewedTls {
-  readonly #folder: PkiFolder;
+  readonly #folder: PkiDirectory;
   readonly #listeners = new Set<() => void>();
   #host: HostPki;
   #store: StoreMaterial | undefined;
@@ -22,7 +22,7 @@ export class HostCertificates implements RenewedTls {
   #confirmed = -1;
   #wake = new AbortController();
 
-  constructor(folder: PkiFolder, host: HostPki) {
+  constructor(folder: PkiDirectory, host: HostPki) {
     this.#folder = folder;
     this.#host = host;
     this.#store = storeMaterial(host);
@@ -176,7 +176,7 @@ export function hostAddresses({ address }: Pick<AgentConfig, 'address'>): string
 /** Reads the certificates in the data directory. Undefined without TLS, or before this host has joined. */
 export function hostCertificates({ dataDir, insecure }: AgentConfig): HostCertificates | undefined {
   if (insecure) return undefined;
-  const folder = new PkiFolder(dataDir);
+  const folder = new PkiDirectory(dataDir);
   const host = folder.readHost();
   return host === undefined ? undefined : new HostCertificates(folder, host);
 }

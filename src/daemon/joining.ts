@@ -11,23 +11,23 @@ import {
   parseToken,
   type TokenText,
 } from '../api/auth/joining.ts';
-import { authorityName } from '../base/certificates.ts';
+import { caName } from '../base/certificates.ts';
 import { backoffMs } from '../base/core/backoff.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
-import { fetchAuthority } from '../base/node/pinned-authority.ts';
+import { fetchCa } from '../base/node/pinned-ca.ts';
 import { wsDial } from '../base/node/ws-socket.ts';
 import { x509Maker } from '../base/node/x509-maker.ts';
 import { decodeText } from '../base/read-text.ts';
 import { createClient } from '../client/client.ts';
 import type { BaseContext } from './context.ts';
 import { type HostCertificates, hostAddresses } from './host-certificates.ts';
-import { joinedMesh, meshWish } from './mesh/enter.ts';
-import { type HostPki, PkiFolder } from './pki-files.ts';
+import { joinedMesh, meshJoinRequest } from './mesh/enter.ts';
+import { type HostPki, PkiDirectory } from './pki-files.ts';
 
 /** Asks the servers in turn until one answers. Throws only errors that a new try cannot cure. */
 export async function joinCluster(
   context: BaseContext,
-  folder: PkiFolder,
+  folder: PkiDirectory,
   signal: AbortSignal,
 ): Promise<HostPki> {
   const { config, clock, log, rng } = context;
@@ -92,18 +92,18 @@ async function askToJoin(
   signal: AbortSignal,
 ): Promise<HostPki> {
   const { name, server } = config;
-  const ca = await fetchAuthority(address, token.pin, signal);
-  const serverName = authorityName(token.pin);
+  const ca = await fetchCa(address, token.pin, signal);
+  const serverName = caName(token.pin);
   const tls = { current: () => ({ ca, serverName }) };
   const client = createClient({ servers: [address], tls, dial: wsDial, clock });
   const request = await x509Maker.requestFor(name, keys.key);
   const storeRequest = server ? await x509Maker.requestFor(name, keys.storeKey) : undefined;
   const role = server ? 'server' : 'cell';
   const body = joinRequest(token, { role, name, addresses: hostAddresses(config), request }, storeRequest);
-  const mesh = await meshWish(config);
+  const mesh = await meshJoinRequest(config);
   const answer = await client.call('join', { body: { ...body, ...(mesh && { mesh }) } }, { signal });
   // Before the certificates: a host that has them never asks again. A cell that becomes a server has its place.
-  if (mesh !== undefined && new PkiFolder(config.dataDir).readHost() === undefined)
+  if (mesh !== undefined && new PkiDirectory(config.dataDir).readHost() === undefined)
     joinedMesh(config, answer.mesh);
   return joinedHost(answer, keys);
 }

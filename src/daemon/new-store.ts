@@ -10,27 +10,27 @@ import { silentLog } from '../base/log.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
 import { withPort } from '../model/address.ts';
-import { authoritiesSchema } from '../model/auth.ts';
+import { caSetSchema } from '../model/auth.ts';
 import { putJson } from '../server/auth/records.ts';
 import { type BackupFile, readBackup } from '../store/backup-file.ts';
 import type { Put } from '../store/bbs.ts';
 import type { EtcdMemberConfig } from '../store/core/etcd-args.ts';
-import { authoritiesKey, trustKey } from '../store/core/keys.ts';
+import { caSetKey, trustKey } from '../store/core/keys.ts';
 import { type EtcdBbs, etcdBbs } from '../store/etcd/etcd-bbs.ts';
 import { endEtcd, findEtcd } from '../store/etcd/etcd-process.ts';
 import { startEtcd } from '../store/etcd/supervisor.ts';
 import { renewStore } from './certificates.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { restoredTrust, type TrustNote } from './core/restored-trust.ts';
-import { lockDataFolder, prepareDataFolder } from './data-folder.ts';
+import { lockDataDirectory, prepareDataDirectory } from './data-directory.ts';
 import { selfSigned } from './found.ts';
 import { HostCertificates } from './host-certificates.ts';
-import { PkiFolder } from './pki-files.ts';
+import { PkiDirectory } from './pki-files.ts';
 
 /** The host's certificates; undefined without TLS. Renews expired ones. */
 async function repairCertificates(config: AgentConfig): Promise<HostCertificates | undefined> {
   if (config.insecure) return undefined;
-  const folder = new PkiFolder(config.dataDir);
+  const folder = new PkiDirectory(config.dataDir);
   const host = folder.readHost();
   if (host?.store === undefined) {
     throw new SkepError('InvalidRequest', `this host has no certificate for a store in ${folder.path}`, {
@@ -52,20 +52,20 @@ interface Adoption {
  * Makes this host a server of the cluster in the backup. It signs its own certificates with the CAs in the
  * backup. Returns what to write to the store about that.
  */
-export async function adoptAuthorities(config: AgentConfig, file: BackupFile): Promise<Adoption> {
+export async function adoptCaSet(config: AgentConfig, file: BackupFile): Promise<Adoption> {
   if (config.insecure) return { puts: [] };
-  const saved = await authoritiesIn(file);
+  const saved = await caSetIn(file);
   if (saved === undefined) {
     throw new SkepError('InvalidRequest', `${file.path} is of a cluster without TLS`, {
       field: 'insecure',
       hint: 'set "insecure: true" in the settings of this host',
     });
   }
-  const folder = new PkiFolder(config.dataDir);
+  const folder = new PkiDirectory(config.dataDir);
   const known = folder.readHost();
   const own = known && { clusterId: known.clusterId, epoch: known.trust ?? 0, ca: known.cluster.ca };
   const { authorities, trust, note } = restoredTrust(saved, own, systemClock.now());
-  const newer = trust === undefined ? [] : [putJson(authoritiesKey, authorities), putJson(trustKey, trust)];
+  const newer = trust === undefined ? [] : [putJson(caSetKey, authorities), putJson(trustKey, trust)];
   if (known?.store !== undefined && known.cluster.ca === authorities.cluster.certificate)
     return { puts: newer, note };
   const { host, puts } = await selfSigned({ config, clock: systemClock }, authorities);
@@ -73,10 +73,10 @@ export async function adoptAuthorities(config: AgentConfig, file: BackupFile): P
   return { puts: [...newer, ...puts], note };
 }
 
-async function authoritiesIn(file: BackupFile) {
+async function caSetIn(file: BackupFile) {
   for await (const portion of readBackup(file)) {
-    const found = portion.find(({ key }) => key === authoritiesKey);
-    if (found !== undefined) return authoritiesSchema.parse(JSON.parse(found.value));
+    const found = portion.find(({ key }) => key === caSetKey);
+    if (found !== undefined) return caSetSchema.parse(JSON.parse(found.value));
   }
   return undefined;
 }
@@ -94,9 +94,9 @@ export async function holdServer(config: AgentConfig, verb: string): Promise<Ser
       hint: 'run it on a host whose configuration has "server: true" and no "etcdEndpoints", and whose data directory has no serving.json that says otherwise',
     });
   }
-  prepareDataFolder(config.dataDir);
+  prepareDataDirectory(config.dataDir);
   try {
-    return await lockDataFolder(config.dataDir);
+    return await lockDataDirectory(config.dataDir);
   } catch (error) {
     if (!(error instanceof SkepError) || error.code !== 'ResourceConflict') throw error;
     throw new SkepError('ResourceConflict', `the agent of this host runs: ${error.message}`, {
@@ -106,7 +106,7 @@ export async function holdServer(config: AgentConfig, verb: string): Promise<Ser
   }
 }
 
-export const etcdFolderOf = (config: AgentConfig): string => join(config.dataDir, 'etcd');
+export const etcdDirectoryOf = (config: AgentConfig): string => join(config.dataDir, 'etcd');
 
 /** Ends an etcd that outlived its agent. Returns whether there was one. */
 export async function endLeftEtcd(config: AgentConfig, folder: string): Promise<boolean> {

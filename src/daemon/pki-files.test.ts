@@ -8,7 +8,7 @@ import { systemRng } from '../base/node/system-rng.ts';
 import { preparePki } from './certificates.ts';
 import type { BaseContext } from './context.ts';
 import { checkAgentConfig } from './core/agent-config.ts';
-import { PkiFolder } from './pki-files.ts';
+import { PkiDirectory } from './pki-files.ts';
 
 async function founder() {
   const dataDir = mkdtempSync(join(tmpdir(), 'skep-pki-'));
@@ -18,7 +18,7 @@ async function founder() {
   const context = { config: checked.config, log: silentLog, clock: systemClock, rng: systemRng };
   const start = () => preparePki(context as BaseContext, new AbortController().signal);
   await start();
-  return { start, folder: new PkiFolder(dataDir), at: (name: string) => join(dataDir, 'pki', name) };
+  return { start, folder: new PkiDirectory(dataDir), at: (name: string) => join(dataDir, 'pki', name) };
 }
 
 test.each(['store.pem', 'store-ca.pem'])('an agent that starts writes an empty %s again', async (name) => {

@@ -9,9 +9,9 @@ import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
 import { SkepError } from '../base/core/errors.ts';
-import { syncFolderSync, writeDurablySync } from '../base/durable.ts';
+import { syncDirectorySync, writeDurablySync } from '../base/durable.ts';
 import { certificatesIn } from '../base/node/x509-facts.ts';
-import { authoritiesSchema, authoritySchema } from '../model/auth.ts';
+import { caSchema, caSetSchema } from '../model/auth.ts';
 
 /** `ca` holds all trusted certificates, as PEM. The one that signed this certificate comes first. */
 const pairSchema = z.object({ ca: z.string(), certificate: z.string(), key: z.string() });
@@ -33,7 +33,7 @@ export const hostPkiSchema = z.object({
    * The CA that signs for etcd. With it, servers can start even if their certificates have expired. It is no
    * new risk here, because the data of etcd hold it too.
    */
-  storeAuthority: authoritySchema.optional(),
+  storeAuthority: caSchema.optional(),
 });
 export type HostPki = z.infer<typeof hostPkiSchema>;
 
@@ -62,7 +62,7 @@ const sorted = (pem: string): string =>
 
 const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 12);
 
-export class PkiFolder {
+export class PkiDirectory {
   readonly path: string;
 
   constructor(dataDir: string) {
@@ -105,10 +105,10 @@ export class PkiFolder {
   }
 
   readFounding() {
-    return this.#read('founding.json', authoritiesSchema);
+    return this.#read('founding.json', caSetSchema);
   }
 
-  writeFounding(authorities: z.infer<typeof authoritiesSchema>): void {
+  writeFounding(authorities: z.infer<typeof caSetSchema>): void {
     this.#write('founding.json', `${JSON.stringify(authorities)}\n`);
   }
 
@@ -132,7 +132,7 @@ export class PkiFolder {
 
   forget(name: 'founding.json' | 'joining.json' | 'secrets-key.json' | 'alerts.json'): void {
     rmSync(join(this.path, name), { force: true });
-    if (existsSync(this.path)) syncFolderSync(this.path);
+    if (existsSync(this.path)) syncDirectorySync(this.path);
   }
 
   #read<S extends z.ZodType>(
@@ -159,6 +159,6 @@ export class PkiFolder {
     mkdirSync(this.path, { recursive: true, mode: 0o700 });
     writeDurablySync(join(this.path, name), text);
     // The directory may be new.
-    syncFolderSync(dirname(this.path));
+    syncDirectorySync(dirname(this.path));
   }
 }

@@ -7,8 +7,8 @@ import { setPriority } from 'node:os';
 import { type Clock, pause, toNextBeat } from '../base/clock.ts';
 import { errnoOf } from '../base/core/errno.ts';
 import { messageOf, stackOf } from '../base/core/errors.ts';
+import { favourProcess } from '../base/cpu-share.ts';
 import type { Log } from '../base/log.ts';
-import { favourProcess } from '../base/processor-share.ts';
 
 const niceness = -10;
 /** As in the systemd unit: the kernel kills this process nearly last when memory runs out. */

@@ -14,11 +14,11 @@ import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
-import { etcdDataFolder } from '../store/core/etcd-args.ts';
+import { etcdDataDirectory } from '../store/core/etcd-args.ts';
 import { eventKey, root } from '../store/core/keys.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { recoveryPlan, stampOf } from './core/restoring.ts';
-import { endLeftEtcd, etcdFolderOf, holdServer, withEtcd } from './new-store.ts';
+import { endLeftEtcd, etcdDirectoryOf, holdServer, withEtcd } from './new-store.ts';
 
 export interface RecoverRequest {
   readonly config: AgentConfig;
@@ -40,8 +40,8 @@ export interface Recovery {
 export async function recover({ config, signal, confirm, say }: RecoverRequest): Promise<Recovery> {
   const lock = await holdServer(config, 'recover');
   try {
-    const folder = etcdFolderOf(config);
-    if (!existsSync(join(etcdDataFolder(folder), 'member'))) {
+    const folder = etcdDirectoryOf(config);
+    if (!existsSync(join(etcdDataDirectory(folder), 'member'))) {
       throw new SkepError('InvalidRequest', `${folder} holds no state: this host was never a server`, {
         hint: 'run it on a server that survived, or restore a backup: skep backup restore FILE',
       });

@@ -72,7 +72,7 @@ const askDeadlineMs = 3_000;
  * Asks all other servers that this host knows, because one that was removed itself knows nothing. Undefined without
  * TLS.
  */
-export function standingAsker(context: AgentContext): RemovalSigns['standing'] {
+export function membershipChecker(context: AgentContext): RemovalSigns['standing'] {
   const { config, certificates, clock } = context;
   if (certificates === undefined) return undefined;
   const own = withPort(config.address, config.ports.api);
@@ -101,7 +101,7 @@ export async function removalBehind(
 ): Promise<string> {
   const isRefused = error instanceof SkepError && error.code === 'Unauthorized';
   const wasServer = context.certificates?.host.store !== undefined;
-  const reason = isRefused && wasServer ? await standingAsker(context)?.(signal) : undefined;
+  const reason = isRefused && wasServer ? await membershipChecker(context)?.(signal) : undefined;
   if (reason === undefined) throw error;
   return reason;
 }

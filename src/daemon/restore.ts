@@ -17,15 +17,15 @@ import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import { eventKey, parseKey } from '../store/core/keys.ts';
 import { type RestoredRecords, restoreRecords } from '../store/restore-records.ts';
-import { keysFor, type SecretWishes, secretsIn } from './backup-secrets.ts';
+import { keysFor, type SecretOptions, secretsIn } from './backup-secrets.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import type { TrustNote } from './core/restored-trust.ts';
-import { checkBackup, type RestoreWishes, restoredRecord, stampOf } from './core/restoring.ts';
-import { readClusterId, writeClusterId } from './data-folder.ts';
+import { checkBackup, type RestoreOptions, restoredRecord, stampOf } from './core/restoring.ts';
+import { readClusterId, writeClusterId } from './data-directory.ts';
 import { checkRestoredMesh, restoreMesh } from './mesh/enter.ts';
-import { adoptAuthorities, endLeftEtcd, etcdFolderOf, holdServer, withEtcd } from './new-store.ts';
+import { adoptCaSet, endLeftEtcd, etcdDirectoryOf, holdServer, withEtcd } from './new-store.ts';
 
-export interface RestoreRequest extends RestoreWishes, SecretWishes {
+export interface RestoreRequest extends RestoreOptions, SecretOptions {
   readonly config: AgentConfig;
   readonly file: string;
   readonly signal: AbortSignal;
@@ -54,7 +54,7 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
   checkRestoredMesh(config, meshHosts);
   const lock = await holdServer(config, 'restore');
   try {
-    const folder = etcdFolderOf(config);
+    const folder = etcdDirectoryOf(config);
     const secrets = await secretsIn(backup);
     const keys = secrets && (await keysFor(secrets, config.dataDir, request));
     await request.confirm(backup, existsSync(folder));
@@ -99,7 +99,7 @@ async function build({ request, backup, staging, restored }: Building) {
   const how = { dataDir: staging, initialClusterState: 'new', clusterToken: randomName(systemRng) } as const;
   const skip = new Set(backup.corrupt.map(({ key }) => key));
   let toldAt = systemClock.monotonic();
-  const { puts: aboutTrust, note: trustNote } = await adoptAuthorities(config, backup);
+  const { puts: aboutTrust, note: trustNote } = await adoptCaSet(config, backup);
   try {
     return await withEtcd(config, how, signal, async (bbs) => {
       const onProgress = (records: number): void => {

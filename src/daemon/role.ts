@@ -9,14 +9,14 @@ import { delimiter, join } from 'node:path';
 import type { ServeRequest, ServerRole } from '../agent/server-role.ts';
 import { untilAborted } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
-import { layDataAside } from '../store/etcd/data-folder.ts';
+import { keepAsOldData } from '../store/etcd/data-directory.ts';
 import { type CellNotice, cellNotice } from './cell-notice.ts';
 import { persist } from './cluster-records.ts';
 import type { AgentContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { trialLeftMs, whyNoServer } from './core/server-role.ts';
 import { joinAsServer } from './joining.ts';
-import { PkiFolder } from './pki-files.ts';
+import { PkiDirectory } from './pki-files.ts';
 import { otherServers, readServers, readServing, writeServers, writeServing } from './serving-file.ts';
 
 /** How long to remember the result of these checks: each heartbeat asks, every two seconds. */
@@ -123,7 +123,7 @@ class Role implements HostRole {
         await joinAsServer(this.#context, certificates.host, { token, servers }, this.#signal),
       );
     }
-    const aside = layDataAside(join(config.dataDir, 'etcd'), clock.now());
+    const aside = keepAsOldData(join(config.dataDir, 'etcd'), clock.now());
     if (aside !== undefined) log.info('server.old_data_laid_aside', { aside });
     writeServers(config.dataDir, servers);
     writeServing(config.dataDir, {
@@ -206,7 +206,7 @@ class Role implements HostRole {
     const { config, certificates, clock, log } = this.#context;
     const forgetKeys = async (): Promise<void> => {
       for (const file of ['secrets-key.json', 'alerts.json'] as const)
-        new PkiFolder(config.dataDir).forget(file);
+        new PkiDirectory(config.dataDir).forget(file);
     };
     // First, so that a crash cannot leave the keys on a host that is only a cell.
     await persist(this.#context, this.#signal, forgetKeys);
@@ -217,7 +217,7 @@ class Role implements HostRole {
     await handle.stop();
     // The server may have written the file again while it stopped.
     await forgetKeys();
-    const aside = layDataAside(join(config.dataDir, 'etcd'), clock.now());
+    const aside = keepAsOldData(join(config.dataDir, 'etcd'), clock.now());
     certificates?.forgetStore();
     this.#server = undefined;
     this.#isBegun = false;

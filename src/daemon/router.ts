@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { troubleChecks } from '../agent/core/host-doctor.ts';
+import { problemChecks } from '../agent/core/host-doctor.ts';
 import { findEngine } from '../agent/docker/engine.ts';
 import { type Check, check } from '../api/status/doctor-shapes.ts';
 import { loopbackText } from '../api/status/status-text.ts';
@@ -124,7 +124,7 @@ export async function networkDoctor(
   const probe = await probeNetwork({ range, answers, clock: systemClock, signal });
   const isEdge = existsSync(join(dataDir, 'proxy', 'haproxy.cfg'));
   return [
-    ...troubleChecks(router?.troubles ?? []),
+    ...problemChecks(router?.troubles ?? []),
     ...networkChecks(probe, router?.isOn ?? true),
     ...bindingChecks(router?.unbound),
     ...(isEdge ? [proxyCheck(await probeProxy({ clock: systemClock, signal }))] : []),

@@ -17,9 +17,9 @@ import { certificateFacts, certificatesIn } from '../base/node/x509-facts.ts';
 import { withPort } from '../model/address.ts';
 import type { Router } from '../router/ports.ts';
 import type { Backups } from '../store/backup-keeper.ts';
-import type { EtcdFigures } from '../store/members.ts';
+import type { EtcdMetrics } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
-import { backupFolderOf } from './backups.ts';
+import { backupDirectoryOf } from './backups.ts';
 import type { AgentContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import {
@@ -32,7 +32,7 @@ import { backupChecks, etcdChecks, type Reach, reachChecks } from './core/doctor
 import type { StoreAccess } from './etcd-member.ts';
 import { hostCertificates } from './host-certificates.ts';
 import { isOrdinaryUser } from './ordinary-user.ts';
-import { type HostPki, PkiFolder } from './pki-files.ts';
+import { type HostPki, PkiDirectory } from './pki-files.ts';
 import { networkDoctor } from './router.ts';
 import type { ServerVault } from './vault.ts';
 
@@ -42,7 +42,7 @@ import type { ServerVault } from './vault.ts';
  */
 function hostCertificateFacts(config: AgentConfig): HostCertificateFacts | undefined {
   if (config.insecure) return undefined;
-  const folder = new PkiFolder(config.dataDir);
+  const folder = new PkiDirectory(config.dataDir);
   const host = folder.readHost();
   if (host === undefined) return undefined;
   return {
@@ -185,8 +185,8 @@ export function probeThisHost(
   });
 }
 
-/** The figures of the etcd on this host. Throws `Unavailable` when it does not answer. */
-export async function ownEtcdFigures(config: AgentConfig, signal: AbortSignal): Promise<EtcdFigures> {
+/** The metrics of the etcd on this host. Throws `Unavailable` when it does not answer. */
+export async function ownEtcdMetrics(config: AgentConfig, signal: AbortSignal): Promise<EtcdMetrics> {
   const { address, ports } = config;
   const credentials = hostCertificates(config)?.storeCredentials;
   const clientUrl = `${credentials === undefined ? 'http' : 'https'}://${withPort(address, ports.etcdClient)}`;
@@ -198,7 +198,7 @@ export async function ownEtcdFigures(config: AgentConfig, signal: AbortSignal): 
 /** Checks the etcd on this host. It may run on while the agent is down. */
 export async function memberChecks(config: AgentConfig, signal: AbortSignal): Promise<Check[]> {
   try {
-    return etcdChecks(await ownEtcdFigures(config, signal));
+    return etcdChecks(await ownEtcdMetrics(config, signal));
   } catch (error) {
     signal.throwIfAborted();
     const remedy = 'tail -n 50 /var/lib/skep/etcd/etcd.log; systemctl restart skep';
@@ -212,7 +212,7 @@ async function keptChecks({ context, backups }: ServerDoctorOptions): Promise<Ch
     const kept = await backups.list();
     const whole = kept.filter(({ header }) => header !== undefined);
     const facts = {
-      folder: backupFolderOf(config.dataDir),
+      folder: backupDirectoryOf(config.dataDir),
       everyMs: config.backups.everyMinutes * 60_000,
       newestAt: whole[0]?.header?.at,
       count: whole.length,
@@ -220,7 +220,7 @@ async function keptChecks({ context, backups }: ServerDoctorOptions): Promise<Ch
     };
     return backupChecks(facts, clock.now());
   } catch (error) {
-    return [check('backups', 'bad', messageOf(error), `ls -l ${backupFolderOf(config.dataDir)}`)];
+    return [check('backups', 'bad', messageOf(error), `ls -l ${backupDirectoryOf(config.dataDir)}`)];
   }
 }
 

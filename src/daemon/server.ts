@@ -4,7 +4,7 @@
  * as soon as the cluster's id is known, and says what is missing.
  */
 
-import { secretFolder } from '../agent/host/secret-folder.ts';
+import { secretDirectory } from '../agent/host/secret-directory.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { tcpProblem } from '../base/node/tcp-probe.ts';
 import { wsAccept } from '../base/node/ws-socket.ts';
@@ -13,7 +13,7 @@ import { type Brain, createBrain } from '../scheduler/brain.ts';
 import { BrainMetrics, readBrain } from '../scheduler/brain-metrics.ts';
 import { DecisionTrace, type ExplainSink } from '../scheduler/decision-trace.ts';
 import { createExplainer, createPlanner } from '../scheduler/planner.ts';
-import type { CellEar, RouteWatch } from '../scheduler/ports.ts';
+import type { CellContactSource, RouteWatch } from '../scheduler/ports.ts';
 import { keepQuorum, type QuorumKeeperOptions, type ServerCertificates } from '../scheduler/quorum-keeper.ts';
 import { createSurvivalWatch } from '../scheduler/survival-watch.ts';
 import { nodeSender } from '../server/alerts/channels/node/node-sender.ts';
@@ -21,8 +21,7 @@ import { watchMajority } from '../server/alerts/majority.ts';
 import { leavingOf } from '../server/auth/leave.ts';
 import type { ApiContext } from '../server/context.ts';
 import { createDispatcher } from '../server/dispatcher/dispatcher.ts';
-import { TroubledHosts } from '../server/dispatcher/troubled-hosts.ts';
-import { Figures } from '../server/figures.ts';
+import { UnhealthyHosts } from '../server/dispatcher/unhealthy-hosts.ts';
 import { systemGit } from '../server/follow/git/system-git.ts';
 import { createApi } from '../server/http/app.ts';
 import { identifier } from '../server/http/identify.ts';
@@ -31,8 +30,9 @@ import { localTickets } from '../server/http/local-tickets.ts';
 import { meteredAccept, serveMetrics } from '../server/http/metrics.ts';
 import { groupIdOf, socketGroup } from '../server/http/unix-socket.ts';
 import { leaderLoops } from '../server/leader-loops.ts';
-import { MeshDesk } from '../server/mesh/desk.ts';
+import { LiveMetrics } from '../server/live-metrics.ts';
 import { meshLinks } from '../server/mesh/path-handlers.ts';
+import { MeshReports } from '../server/mesh/reports.ts';
 import { readLrps } from '../server/metrics/lrp-metrics.ts';
 import { readServer } from '../server/quorum/server-metrics.ts';
 import { serverOrders } from '../server/quorum/server-orders.ts';
@@ -48,7 +48,7 @@ import { startBackups } from './backups.ts';
 import { renewServer, settleTrust } from './certificates.ts';
 import { agreeClusterId, announceServer, persist } from './cluster-records.ts';
 import type { AgentContext } from './context.ts';
-import { readClusterId, writeClusterId } from './data-folder.ts';
+import { readClusterId, writeClusterId } from './data-directory.ts';
 import type { StoreAccess } from './etcd-member.ts';
 import { type OwnMember, startMember } from './etcd-member.ts';
 import type { HostCertificates } from './host-certificates.ts';
@@ -56,7 +56,7 @@ import { apiHostOf } from './mesh/enter.ts';
 import { removalBehind } from './removal.ts';
 import { keepRenewed } from './renewal.ts';
 import type { RunningServer } from './role.ts';
-import { ownEtcdFigures, serverDoctor } from './server-doctor.ts';
+import { ownEtcdMetrics, serverDoctor } from './server-doctor.ts';
 import { keepTrust } from './trust-keeper.ts';
 import { ServerVault } from './vault.ts';
 import { keepVault } from './vault-keeper.ts';
@@ -69,7 +69,7 @@ interface ServerContext extends AgentContext {
 /** What a server needs to be a candidate for leader. */
 interface Candidacy {
   readonly store: StoreAccess;
-  readonly ear: CellEar & RouteWatch;
+  readonly ear: CellContactSource & RouteWatch;
   readonly context: ApiContext;
 }
 
@@ -190,11 +190,11 @@ class Server implements RunningServer {
 
   #outsideForHandlers(): Pick<ApiContext, 'addressesOf' | 'checkProvider' | 'git'> {
     const { config, clock } = this.#context;
-    const reader = async () => (await import('../cli/app/reader/program.ts')).readerProgram;
+    const reader = async () => (await import('../cli/git/reader/program.ts')).readerProgram;
     const folder = `${config.dataDir}/git`;
     const git = systemGit({
       folder,
-      keys: secretFolder({ socket: config.socket, dataDir: folder }),
+      keys: secretDirectory({ socket: config.socket, dataDir: folder }),
       clock,
       reader,
     });
@@ -232,11 +232,11 @@ class Server implements RunningServer {
     const replica = createReplica({ bbs: store.bbs, clock, log });
     void this.#guard(replica.run(this.#replica.signal));
     this.#keepTrust(store.bbs, replica);
-    const figures = new Figures(clock);
+    const figures = new LiveMetrics(clock);
     const vault = this.#keepVault(store.bbs, replica);
     const basics = { replica, bbs: store.bbs, clock, rng, log };
     const common = { ...basics, clusterId, server: config.name, figures, vault };
-    const hosts = new TroubledHosts({
+    const hosts = new UnhealthyHosts({
       replica,
       server: config.name,
       own: () => this.#context.lacks.troubles,
@@ -259,13 +259,13 @@ class Server implements RunningServer {
       etcdFigures:
         members === undefined
           ? undefined
-          : ({ signal }: { readonly signal: AbortSignal }) => ownEtcdFigures(config, signal),
+          : ({ signal }: { readonly signal: AbortSignal }) => ownEtcdMetrics(config, signal),
       ...this.#planning(replica),
       tickets,
       certificates: isOpen ? undefined : x509Maker,
       identify: identifier({ ...common, isOpen, tickets, socketRoles: config.socketRoles }),
       dispatcher,
-      mesh: this.#context.mesh && new MeshDesk(this.#context.mesh.range, basics),
+      mesh: this.#context.mesh && new MeshReports(this.#context.mesh.range, basics),
       troubledHosts: () => hosts.list(),
       monitor: this.#monitor({ ...common, dispatcher }),
       version,

@@ -4,7 +4,13 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../base/log.ts';
 import { type AgentConfigInput, checkAgentConfig } from './core/agent-config.ts';
-import { asTold, readServing, repairServing, writeServers, writeServing } from './serving-file.ts';
+import {
+  readServing,
+  repairServing,
+  withClusterOverrides,
+  writeServers,
+  writeServing,
+} from './serving-file.ts';
 
 let dataDir: string;
 beforeEach(() => {
@@ -15,7 +21,7 @@ afterEach(() => rmSync(dataDir, { recursive: true, force: true }));
 const told = (more: Partial<AgentConfigInput>) => {
   const checked = checkAgentConfig({ name: 'h2', dataDir, address: '127.0.0.2', ...more });
   if (!checked.ok) throw new Error(checked.problems[0]?.reason);
-  return asTold(checked.config);
+  return withClusterOverrides(checked.config);
 };
 const serves = (is: boolean) => writeServing(dataDir, { v: 1, serves: is, reason: 'a test', at: 1 });
 const joining = { join: ['127.0.0.1:7400'] };

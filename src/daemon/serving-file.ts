@@ -11,7 +11,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { writeDurably, writeDurablySync } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
 import { withPort } from '../model/address.ts';
-import { etcdDataFolder } from '../store/core/etcd-args.ts';
+import { etcdDataDirectory } from '../store/core/etcd-args.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 
 const servingSchema = z.object({
@@ -43,7 +43,7 @@ export function readServing(dataDir: string): Serving | undefined {
 
 const restored = "the file was damaged, so etcd's data has decided";
 const hasStore = (dataDir: string): boolean =>
-  existsSync(join(etcdDataFolder(join(dataDir, 'etcd')), 'member/wal'));
+  existsSync(join(etcdDataDirectory(join(dataDir, 'etcd')), 'member/wal'));
 
 /** Writes a damaged file again. Throws `InvalidConfig` for a cell that knows no server. */
 export function repairServing({ dataDir, server, join: given }: AgentConfig, log: Log, now: number): void {
@@ -101,7 +101,7 @@ export function rememberServers(dataDir: string, log: Log): (servers: readonly s
  * Adds to the settings what the cluster told this host. The operator decides with `server: false`. Learnt servers
  * come after those in the settings.
  */
-export function asTold(config: AgentConfig): AgentConfig {
+export function withClusterOverrides(config: AgentConfig): AgentConfig {
   const serving = config.serverSetting === false ? undefined : readServing(config.dataDir);
   const learnt = otherServers(config);
   // An empty list means that this host founds a cluster. That must stay so until the cluster has told it something.

@@ -14,7 +14,7 @@ import { encode } from '../store/core/codec.ts';
 import { markKey, root, sealedKey, serverKey, trustKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import { memoryBbs } from '../store/memory/memory-bbs.ts';
-import { keysFor, needServer } from './backup-secrets.ts';
+import { keysFor, secretsNeedingServerKey } from './backup-secrets.ts';
 import type { SecretsKeyFile } from './pki-files.ts';
 import { ServerVault } from './vault.ts';
 import { keepVault } from './vault-keeper.ts';
@@ -235,7 +235,7 @@ const wishing = (passphrase?: string, withoutSecrets = false) => ({
 test('a backup without a passphrase opens on a server that came later, and on no other host', async () => {
   const { backup, keep, trust, announce, clock, dataDir } = await withSecret('a');
   const old = await backup();
-  expect(needServer(old)).toEqual(['secret db']);
+  expect(secretsNeedingServerKey(old)).toEqual(['secret db']);
   keep('a');
   await trust(3, 'steady');
   await announce('b');
@@ -253,7 +253,7 @@ test('the passphrase also opens later keys, until it is removed', async () => {
   await trust(3, 'steady');
   const saved = await backup();
   const restore = (passphrase?: string) => keysFor(saved, dataDir('new'), wishing(passphrase));
-  expect(needServer(saved)).toEqual([]);
+  expect(secretsNeedingServerKey(saved)).toEqual([]);
   expect((await restore('cafe\u0301')).closed).toEqual([]);
   await expect(restore('cafe')).rejects.toThrow('not the passphrase');
   expect(await refusal(restore())).toMatchObject({ hint: expect.stringContaining('--passphrase-file') });

@@ -16,7 +16,7 @@ import {
   type ProcessGuid,
   processGuidSchema,
 } from './ids.ts';
-import { type ImageFolders, imageDataSchema } from './image-data.ts';
+import { type ImageDirectories, imageDataSchema } from './image-data.ts';
 import { type MoveCause, moveCauseSchema, moveText } from './move-cause.ts';
 import { refusalCauseSchema } from './refusal-cause.ts';
 import { crashBackoffMs, nextCrashCount } from './restart-policy.ts';
@@ -132,7 +132,7 @@ export const actualLrpSchema = z.object({
       since: z.number(),
       /** The reason for programs. Absent when an older release wrote it. */
       cause: moveCauseSchema.optional(),
-      /** When the journal said that the cell did not stop it in time. */
+      /** When the event log said that the cell did not stop it in time. */
       overdueAt: z.number().optional(),
     })
     .optional(),
@@ -171,7 +171,7 @@ export interface StartReport extends InstanceKey, Pick<ActualLrp, Reported> {
   readonly containerId: string;
   /** Restarts that the cell made by itself while it reached no server. */
   readonly crashCount?: number | undefined;
-  readonly imageFolders?: ImageFolders | undefined;
+  readonly imageFolders?: ImageDirectories | undefined;
 }
 
 /** What the brain knows when it claims an instance for a cell. */

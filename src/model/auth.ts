@@ -38,27 +38,27 @@ export const trustConfirmationSchema = z.object({
 const pem = z.string().startsWith('-----BEGIN ');
 
 /** One certificate authority. */
-export const authoritySchema = z.object({
+export const caSchema = z.object({
   certificate: pem,
   key: pem,
 });
-export type AuthorityKeys = z.infer<typeof authoritySchema>;
+export type CaKeys = z.infer<typeof caSchema>;
 
 /** `cluster` signs certificates for the API. `store` signs only those for etcd, so that no user can open etcd. */
-export const authoritiesSchema = z.object({
+export const caSetSchema = z.object({
   v: z.literal(1),
   clusterId: z.string(),
-  cluster: authoritySchema,
-  store: authoritySchema,
+  cluster: caSchema,
+  store: caSchema,
   at: z.number(),
   /** The trust epoch. Absent: 0, they were never replaced. */
   trust: z.number().int().optional(),
   /** The second pair of CAs while they are being replaced. */
-  other: z.object({ cluster: authoritySchema, store: authoritySchema }).optional(),
+  other: z.object({ cluster: caSchema, store: caSchema }).optional(),
   /** `true`: `other` is the old pair. A host that was away still trusts only this one. */
   otherIsOlder: z.boolean().optional(),
 });
-export type Authorities = z.infer<typeof authoritiesSchema>;
+export type CaSet = z.infer<typeof caSetSchema>;
 
 export const tokenRoles = ['server', 'cell'] as const;
 export type TokenRole = (typeof tokenRoles)[number];
@@ -114,7 +114,7 @@ export const revocationSchema = z.object({
 export type Revocation = Readonly<z.infer<typeof revocationSchema>>;
 
 /** What a revoked certificate still counts as at `now`. */
-export function standingOf({ cellUntil }: Revocation, now: number): 'cell' | 'nothing' {
+export function remainingAccess({ cellUntil }: Revocation, now: number): 'cell' | 'nothing' {
   return cellUntil !== undefined && now < cellUntil ? 'cell' : 'nothing';
 }
 

@@ -5,7 +5,7 @@
 
 import { z } from 'zod';
 import { hostMountsSchema } from './host-mounts.ts';
-import { hostTroubleSchema } from './host-trouble.ts';
+import { hostProblemSchema } from './host-problem.ts';
 import { type CellId, cellIdSchema } from './ids.ts';
 import { keptSummarySchema } from './image-data.ts';
 import { recipientSchema } from './keyring.ts';
@@ -94,7 +94,7 @@ export const cellPresenceSchema = z.object({
   /** `true`: a container with a network of its own cannot forge addresses there, even with `NET_RAW`. */
   bindsAddresses: z.boolean().optional(),
   /** What the host lacks now. Absent: nothing, or its agent is older. */
-  troubles: z.array(hostTroubleSchema).max(32).optional(),
+  troubles: z.array(hostProblemSchema).max(32).optional(),
   /** The public addresses that it holds or could hold. */
   addresses: z.array(addressReportSchema).max(publicAddressesMax).readonly().optional(),
   /** Images that take more than some seconds to pull here. Instances that wait for one do not count as late. */

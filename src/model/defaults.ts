@@ -86,7 +86,7 @@ export const defaults = {
   /** How long an instance may finish the requests of routes, before it gets its stop signal. */
   requestWaitMs: 60_000,
   claimDeadlineMs: 10 * 60_000,
-  /** On top of the time that an instance has to stop. After that the journal says that the cell did not stop it. */
+  /** On top of the time that an instance has to stop. After that the event log says that the cell did not stop it. */
   stopDeadlineMs: 10 * 60_000,
   /** Instances that still run on a drained cell after this are stopped, unless the operator says otherwise. */
   drainDeadlineMs: 60 * 60_000,
@@ -133,10 +133,10 @@ export const defaults = {
   reasonMaxChars: 1_024,
   annotationMaxBytes: 10_240,
   routesMaxBytes: 131_072,
-  eventJournalMax: 10_000,
+  eventsMax: 10_000,
   /** From the first number on, repeated events are dropped until the second is left. */
-  eventJournalCrowded: 9_000,
-  eventJournalThinned: 8_000,
+  eventsCrowded: 9_000,
+  eventsThinned: 8_000,
   slowConsumerMaxPending: 1_024,
   apiDeadlineMs: 10_000,
   /** How long a server waits for a slow store, to read for a change and again to write it. */

@@ -1,6 +1,6 @@
 /** What the `cause` of an event holds besides its code, so that a reader needs neither the sentence nor old records. */
 import { z } from 'zod';
-import type { JournalEvent } from './event.ts';
+import type { ClusterEvent } from './event.ts';
 
 const factsSchema = z
   .object({
@@ -50,16 +50,16 @@ const factsSchema = z
 export type EventFacts = Readonly<z.infer<typeof factsSchema>>;
 
 /** Events of older releases have none. */
-export const eventFacts = ({ cause }: JournalEvent): EventFacts =>
+export const eventFacts = ({ cause }: ClusterEvent): EventFacts =>
   (cause && factsSchema.safeParse(cause).data) ?? {};
 
 export const taskSucceeded = 'completed';
 
-export const isFailedTask = ({ type, message }: JournalEvent): boolean =>
+export const isFailedTask = ({ type, message }: ClusterEvent): boolean =>
   type === 'task.completed' && message !== taskSucceeded;
 
 /** The LRP of an instance, or the schedule of a run. Anything else is its own source. */
-export const sourceOf = ({ type, subject }: JournalEvent): string =>
+export const sourceOf = ({ type, subject }: ClusterEvent): string =>
   subject.replace(type.startsWith('task.') ? /-\d{8}-\d{6}(-\d+)?$/ : /\/\d+$/, '');
 
 type Scaled = { readonly instances: number };

@@ -1,4 +1,4 @@
-/** One line of the journal: what happened, to what, why, and who asked for it. */
+/** One event: what happened, to what, why, and who asked for it. */
 import { z } from 'zod';
 
 export const eventTypes = [
@@ -107,7 +107,7 @@ export const eventTypes = [
 ] as const;
 export type EventType = (typeof eventTypes)[number];
 
-export const journalEventSchema = z.object({
+export const clusterEventSchema = z.object({
   v: z.literal(1),
   type: z.enum(eventTypes),
   at: z.number(),
@@ -124,10 +124,10 @@ export const journalEventSchema = z.object({
   /** The request that made this change, or that has led to it. */
   requestId: z.string().optional(),
 });
-export type JournalEvent = Readonly<z.infer<typeof journalEventSchema>>;
+export type ClusterEvent = Readonly<z.infer<typeof clusterEventSchema>>;
 
 /** `web` also stands for its instances, such as `web/2`. Undefined stands for everything. */
-export function isAbout(event: JournalEvent, subject: string | undefined): boolean {
+export function isAbout(event: ClusterEvent, subject: string | undefined): boolean {
   return subject === undefined || event.subject === subject || event.subject.startsWith(`${subject}/`);
 }
 

@@ -73,7 +73,7 @@ export function hostMountRefusal(
 }
 
 /** The directory of the host that a volume with the local driver and `o=bind` stands for. Undefined: it is no such volume. */
-export function boundFolder({ driver }: Pick<Volume, 'driver'>): HostPath | undefined {
+export function boundDirectory({ driver }: Pick<Volume, 'driver'>): HostPath | undefined {
   const flags = (driver?.options['o'] ?? '').split(',').map((flag) => flag.trim());
   if (driver?.name !== 'local' || !flags.some((flag) => flag === 'bind' || flag === 'rbind'))
     return undefined;

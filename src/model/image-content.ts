@@ -55,11 +55,11 @@ export const distinctLayers = (layers: readonly Layer[]): Layer[] => [
 /** What must travel to meet all wishes. All ends work it out in this order, so a piece needs no header. */
 export function partsFor(
   { layers }: Pick<ImageContent, 'layers'>,
-  wishes: readonly Pick<LayerPart, 'digest' | 'from'>[],
+  options: readonly Pick<LayerPart, 'digest' | 'from'>[],
 ): LayerPart[] {
-  const byLayer = Map.groupBy(wishes, ({ digest }) => digest);
+  const byLayer = Map.groupBy(options, ({ digest }) => digest);
   return distinctLayers(layers).flatMap((layer) => {
-    const from = Math.min(...(byLayer.get(layer.digest) ?? []).map((wish) => wish.from));
+    const from = Math.min(...(byLayer.get(layer.digest) ?? []).map((request) => request.from));
     return from < layer.bytes ? [{ ...layer, from }] : [];
   });
 }

@@ -10,9 +10,9 @@ export const keptDays = 7;
 /** How many directories a cell keeps. Beyond that the smallest go first. */
 export const keptMax = 256;
 /** A record must stay small. */
-export const imageFoldersMax = 16;
+export const imageDirectoriesMax = 16;
 
-export const imageFoldersSchema = z
+export const imageDirectoriesSchema = z
   .array(
     z.object({
       /** Where the container finds it. */
@@ -21,10 +21,10 @@ export const imageFoldersSchema = z
       place: z.enum(['container', 'joining', 'volume']),
     }),
   )
-  .max(imageFoldersMax);
-export type ImageFolders = z.infer<typeof imageFoldersSchema>;
+  .max(imageDirectoriesMax);
+export type ImageDirectories = z.infer<typeof imageDirectoriesSchema>;
 
-export const imageDataSchema = z.object({ cellId: cellIdSchema, folders: imageFoldersSchema });
+export const imageDataSchema = z.object({ cellId: cellIdSchema, folders: imageDirectoriesSchema });
 export type ImageData = z.infer<typeof imageDataSchema>;
 
 /** What a cell says in its presence about the data that containers have left. */
@@ -38,7 +38,7 @@ interface Holder {
   readonly imageData?: ImageData | undefined;
 }
 
-export const foldersAt = ({ imageData }: Holder, place: ImageFolders[number]['place']): string[] =>
+export const directoriesAt = ({ imageData }: Holder, place: ImageDirectories[number]['place']): string[] =>
   (imageData?.folders ?? []).filter((folder) => folder.place === place).map(({ path }) => path);
 
 /** The cell on which an instance has data that no volume holds. */
@@ -46,7 +46,7 @@ export const cellWithData = ({ imageData }: Holder): ImageData['cellId'] | undef
   imageData?.folders.some(({ place }) => place === 'container') === true ? imageData.cellId : undefined;
 
 /** As the engine spells it: an image may say `/data/` or `//data`. */
-export const plainFolder = (path: string): string =>
+export const plainDirectory = (path: string): string =>
   `/${path
     .split('/')
     .filter((part) => part !== '' && part !== '.')
@@ -58,7 +58,7 @@ export type Mounted = Pick<Mounting, 'mounts'> & Pick<ContainerOptions, 'tmpfs'>
 export function volumeAbove({ mounts = [], tmpfs = [] }: Mounted, folder: string): VolumeMount | undefined {
   if (folder.split('/').includes('..')) return undefined;
   const [nearest] = [...mounts, ...tmpfs]
-    .filter(({ path }) => isWithin(folder, plainFolder(path)))
+    .filter(({ path }) => isWithin(folder, plainDirectory(path)))
     .sort((a, b) => b.path.length - a.path.length);
   const mount = mounts.find((one) => one === nearest);
   return mount?.kind === 'volume' && mount.path !== folder ? mount : undefined;

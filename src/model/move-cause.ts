@@ -1,5 +1,5 @@
 /**
- * Why the brain or an operator stops, moves or starts something. Records and the journal hold the cause for programs,
+ * Why the brain or an operator stops, moves or starts something. Records and the event log hold the cause for programs,
  * and the phrase of `moveText` for people and for older releases.
  */
 import { z } from 'zod';

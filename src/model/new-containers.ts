@@ -1,15 +1,15 @@
 /** Whether a cell's engine has a disk for new containers. Apart from the schemas, which the CLI does not load. */
-import type { HostTrouble, HostTroubleCode } from './host-trouble.ts';
+import type { HostProblem, HostProblemCode } from './host-problem.ts';
 
 const takingNothing: readonly string[] = [
   'disk.files',
   'disk.readonly',
   'disk.failing',
-] satisfies HostTroubleCode[];
+] satisfies HostProblemCode[];
 
 /** Why the engine can make no new container; undefined when it can. Those that run keep running. */
-export function noNewContainers(troubles: readonly HostTrouble[] = []): string | undefined {
-  const disk = troubles.find(
+export function noNewContainers(problems: readonly HostProblem[] = []): string | undefined {
+  const disk = problems.find(
     ({ code, figure, ofEngine }) =>
       ofEngine === true && (takingNothing.includes(code) || (code === 'disk.full' && figure === 0)),
   );

@@ -38,7 +38,7 @@ export const routeCertificateSchema = z.object({
   renew: z.boolean().optional(),
   /** `true`: the leader cannot decrypt its key, as after a restore without the passphrase. */
   isKeyLost: z.boolean().optional(),
-  /** When the journal last got a warning that it expires. */
+  /** When the event log last got a warning that it expires. */
   warnedAt: z.number().optional(),
 });
 export type RouteCertificate = Readonly<z.infer<typeof routeCertificateSchema>>;

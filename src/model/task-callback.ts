@@ -59,7 +59,7 @@ export function afterRound(
 }
 
 /** Undefined unless a round has failed. */
-export function callbackTrouble({ callbackError, callbackGaveUpAt }: Calling): string | undefined {
+export function callbackProblem({ callbackError, callbackGaveUpAt }: Calling): string | undefined {
   if (callbackError === undefined) return undefined;
   return `its callback ${callbackGaveUpAt === undefined ? 'is tried again' : 'was given up'}: ${callbackError}`;
 }

@@ -79,7 +79,7 @@ export type VolumeJob = Readonly<z.infer<typeof volumeJobSchema>>;
 export type JobOf<K extends VolumeJob['kind']> = Extract<VolumeJob, { readonly kind: K }>;
 
 /** As in "the move failed". */
-export const jobNouns: Readonly<Record<VolumeJob['kind'], string>> = {
+export const jobLabels: Readonly<Record<VolumeJob['kind'], string>> = {
   copy: 'standby copy',
   move: 'move',
   undo: 'rollback',

@@ -56,7 +56,7 @@ export const dataSetSchema = z.object({
     .optional(),
   /** Of a standby copy: where the next copy may continue. */
   baseline: baselineSchema.optional(),
-  /** `true`: its cell was lost in a takeover, and the journal has not told of its return. */
+  /** `true`: its cell was lost in a takeover, and the event log has not told of its return. */
   isAwaited: z.boolean().optional(),
 });
 export type DataSet = Readonly<z.infer<typeof dataSetSchema>>;

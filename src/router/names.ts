@@ -1,6 +1,6 @@
 /** What the router needs from whoever looks after the names of services on this host. */
 import type { ListedService } from '../api/services/service-list.ts';
-import type { HostTrouble } from '../model/host-trouble.ts';
+import type { HostProblem } from '../model/host-problem.ts';
 import type { Asker } from './core/name-views.ts';
 
 export interface ServiceNames {
@@ -24,7 +24,7 @@ export interface Names {
   settled(container: Asker, range: string): Promise<void>;
   /** Writes the resolv.conf of a container, and returns its path. Rejects when the disk refuses the file. */
   resolvConf(container: Asker, range: string): Promise<string>;
-  readonly troubles: readonly HostTrouble[];
+  readonly troubles: readonly HostProblem[];
   onTroubles(changed: () => void): void;
   /** Resolves when the signal has aborted. The name servers run on. */
   readonly done: Promise<void>;

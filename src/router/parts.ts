@@ -1,5 +1,5 @@
 /** The parts that the router joins. Each is in a file of its own; a test may bring others. */
-import type { HostTrouble } from '../model/host-trouble.ts';
+import type { HostProblem } from '../model/host-problem.ts';
 import type { CellId } from '../model/ids.ts';
 import type { EngineNetwork, LocalContainer, Newcomer } from './ports.ts';
 
@@ -29,7 +29,7 @@ export interface Places {
 
 /** HAProxy on an edge host. */
 export interface ProxyState {
-  readonly troubles: readonly HostTrouble[];
+  readonly troubles: readonly HostProblem[];
   /** The list whose instances it still has, while it takes in a newer one. Until then no instance may stop. */
   readonly behind: { readonly revision: number; readonly epoch: number } | undefined;
   onChange(changed: () => void): void;

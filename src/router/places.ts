@@ -115,7 +115,7 @@ class EnginePlaces implements RunningPlaces {
     return undefined;
   }
 
-  /** Another newcomer may have had the same wish, so there may be room already. */
+  /** Another newcomer may have had the same request, so there may be room already. */
   async #makeRoom(newcomer: Newcomer, range: string, signal: AbortSignal): Promise<Spot> {
     const refused: AppNetwork[] = [];
     for (;;) {

@@ -5,7 +5,7 @@
 import type { ConnectionsAnswer } from '../api/services/connection-shapes.ts';
 import type { ListenersAnswer, WantedPort } from '../api/services/listener-shapes.ts';
 import type { Routing, ServicesMessage } from '../api/services/service-list.ts';
-import type { HostTrouble } from '../model/host-trouble.ts';
+import type { HostProblem } from '../model/host-problem.ts';
 import type { EgressRule, Protocol } from '../model/service.ts';
 import type { Resolver } from './core/names.ts';
 import type { AppNetwork, OtherNetwork } from './core/places.ts';
@@ -118,7 +118,7 @@ export interface Router {
   /** Counts the open TCP connections to each instance. It reads them all, so call it only when somebody asks. */
   connections(options: { readonly signal: AbortSignal }): Promise<ConnectionsAnswer>;
   /** What keeps services from working on this host. */
-  readonly troubles: readonly HostTrouble[];
+  readonly troubles: readonly HostProblem[];
   /** Calls back when `troubles`, `isOn` or `bindsAddresses` has changed. */
   onTroubles(changed: () => void): void;
   /** Resolves when the signal has aborted. Rules and name servers stay. */

@@ -8,7 +8,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
-import type { HostTrouble } from '../model/host-trouble.ts';
+import type { HostProblem } from '../model/host-problem.ts';
 import { publishedKey } from './core/service-elements.ts';
 import { type HeldPort, HeldPorts, type PortHolder, takenPorts } from './held-ports.ts';
 import type { Kernel } from './kernel-port.ts';
@@ -20,7 +20,7 @@ export interface PublishedPorts {
    * has tried to hold them: until then the rules of an earlier agent are right.
    */
   readonly free: ReadonlySet<string> | undefined;
-  readonly troubles: readonly HostTrouble[];
+  readonly troubles: readonly HostProblem[];
   /** Those of the ports that programs other than Skep have. */
   taken(ports: readonly WantedPort[], options: { readonly signal: AbortSignal }): Promise<ListenersAnswer>;
   /** Looks again soon. */
@@ -46,16 +46,16 @@ export function watchPublishedPorts(options: PublishedPortsOptions): PublishedPo
   const { kernel, list } = options;
   const held = new HeldPorts({ ...options, listeners: (how) => kernel.listeners(how) });
   let free: ReadonlySet<string> | undefined;
-  let troubles: readonly HostTrouble[] = [];
+  let problems: readonly HostProblem[] = [];
 
   async function pass(): Promise<void> {
     if (list.current === undefined) return;
     const wanted = portsToHold(list.current.services.values());
     const taken = await held.hold([...wanted.values()]);
     const next = new Set([...wanted].flatMap(([key, one]) => (one.hostOnly || taken.has(key) ? [] : [key])));
-    if (free !== undefined && isSame(free, next) && taken.size === troubles.length) return;
+    if (free !== undefined && isSame(free, next) && taken.size === problems.length) return;
     free = next;
-    troubles = [...taken].map(([key, reason]) => ({
+    problems = [...taken].map(([key, reason]) => ({
       code: 'network.port',
       figure: wanted.get(key)?.port ?? 0,
       reason,
@@ -77,7 +77,7 @@ export function watchPublishedPorts(options: PublishedPortsOptions): PublishedPo
       return free;
     },
     get troubles() {
-      return troubles;
+      return problems;
     },
     async taken(ports, how) {
       const [listeners, ours] = await Promise.all([kernel.listeners(how), held.keys(how)]);

@@ -10,7 +10,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import { type Loop, startLoop } from '../base/loop.ts';
-import type { HostTrouble } from '../model/host-trouble.ts';
+import type { HostProblem } from '../model/host-problem.ts';
 import type { CellId } from '../model/ids.ts';
 import { secretMac } from './core/binding.ts';
 import type { HostFacts } from './core/host-rules.ts';
@@ -147,7 +147,7 @@ class HostRouter implements Router {
     return { revision, epoch, silent: [...this.#options.neighbours.unanswered] };
   }
 
-  get troubles(): readonly HostTrouble[] {
+  get troubles(): readonly HostProblem[] {
     const reason = this.#isChecked ? this.#keeper.off?.slice(0, longestReason) : undefined;
     const off = reason === undefined ? [] : [{ code: 'network.off', reason }];
     const { names, proxy } = this.#options;

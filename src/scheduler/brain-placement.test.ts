@@ -15,7 +15,7 @@ import { brainSettingsSchema } from '../model/cell-spec.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import { placementSchema } from '../model/placement.ts';
 import { actualKey, presenceKey } from '../store/core/keys.ts';
-import type { CellEar } from './ports.ts';
+import type { CellContactSource } from './ports.ts';
 
 const settings = (change: object) => brainSettingsSchema.parse({ v: 1, ...change });
 const placement = (rules: object) => placementSchema.parse(rules);
@@ -171,7 +171,7 @@ describe('a cell that the leader does not hear', () => {
   const cells = [buildCell('a', { capacity: { memoryMb: 100_000 } }), buildCell('b')];
   const desired = [buildDesired({ memoryMb: 100 })];
   const hears =
-    (...silent: string[]): CellEar['unheard'] =>
+    (...silent: string[]): CellContactSource['unheard'] =>
     async (present) =>
       new Set([...present].filter((cellId) => silent.includes(cellId)));
 

@@ -9,8 +9,8 @@ import { noHostMounts } from '../model/host-mounts.ts';
 import type { CellId } from '../model/ids.ts';
 import { switchData } from '../model/volume.ts';
 import { cellSpecKey, rosterKey, volumeKey } from '../store/core/keys.ts';
+import { scorePlacement } from './core/plan/placement-scores.ts';
 import { plan } from './core/plan/plan.ts';
-import { standingOf } from './core/plan/standing.ts';
 
 const [a, b] = ['a', 'b'] as [CellId, CellId];
 const mounting = (guid: string, ...names: string[]) =>
@@ -315,7 +315,7 @@ test('plans and why know the home', async () => {
     buildVolume('data', 'a', { bytes: 7 }),
     buildVolume('idle', 'a'),
   );
-  expect(standingOf(state, web, 0, builtAt)?.summary).toBe('it runs on a, because volume data is there');
+  expect(scorePlacement(state, web, 0, builtAt)?.summary).toBe('it runs on a, because volume data is there');
   expect(plan(state, { kind: 'loseCells', cells: [a] }, builtAt).summary).toContain(
     '(volume data is on cell a, which is away)',
   );

@@ -134,7 +134,7 @@ describe('the journal', () => {
   test('is cut to its bound in a sweep', async () => {
     const b = await brainBench(onTestFinished, { cells: ['a'] });
     const line = encode('event', { v: 1, type: 'lrp.changed', at: builtAt, subject: 'web', message: 'x' });
-    const count = defaults.eventJournalMax + 500;
+    const count = defaults.eventsMax + 500;
     const puts = Array.from({ length: count }, (_, i) => ({
       compare: [],
       puts: [{ key: eventKey(builtAt - count + i, 'x'), value: line }],
@@ -144,12 +144,12 @@ describe('the journal', () => {
     await b.lead();
     await b.clock.advance(defaults.convergeSweepMs + soonMs);
     const { records } = await b.bbs.list('/skep/v1/event/', { signal: forever });
-    expect(records.length).toBeLessThanOrEqual(defaults.eventJournalMax + 10);
+    expect(records.length).toBeLessThanOrEqual(defaults.eventsMax + 10);
     expect(records.at(-1)?.value).toContain('cell.joined');
   });
   test('drops the repeated events of a crash loop before an older event', async () => {
     const b = await brainBench(onTestFinished, { cells: ['a'] });
-    const puts = Array.from({ length: defaults.eventJournalCrowded }, (_, i) => {
+    const puts = Array.from({ length: defaults.eventsCrowded }, (_, i) => {
       const at = builtAt - 3_600_000 + i;
       const type = i === 0 ? 'lrp.changed' : 'instance.crashed';
       const value = encode('event', { v: 1, type, at, subject: 'web', message: 'x' });
@@ -160,7 +160,7 @@ describe('the journal', () => {
     await b.lead();
     await b.clock.advance(defaults.convergeSweepMs + soonMs);
     const types = [...b.state.events.values()].map(({ type }) => type);
-    expect(types.length).toBeLessThanOrEqual(defaults.eventJournalThinned + 10);
+    expect(types.length).toBeLessThanOrEqual(defaults.eventsThinned + 10);
     expect(types[0]).toBe('lrp.changed');
     expect(types).toContain('events.dropped');
   });

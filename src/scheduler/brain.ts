@@ -11,7 +11,7 @@ import { defaults } from '../model/defaults.ts';
 import type { Bbs } from '../store/bbs.ts';
 import type { LeaderTerm } from '../store/election.ts';
 import type { Replica } from '../store/replica.ts';
-import type { BrainObserver, CellEar, PassSummary, RouteWatch } from './ports.ts';
+import type { BrainObserver, CellContactSource, PassSummary, RouteWatch } from './ports.ts';
 import { Term } from './term.ts';
 
 export interface BrainOptions {
@@ -28,7 +28,7 @@ export interface BrainOptions {
    */
   readonly servingSince?: number;
   /** The brain asks it before each auction. Without it, every cell that is present counts as heard. */
-  readonly ear?: CellEar;
+  readonly ear?: CellContactSource;
   /** Before an instance stops, the brain waits until all hosts have stopped sending connections to it. */
   readonly routes?: RouteWatch;
   /** They receive everything that the brain decides: the decision trace and the metrics. */

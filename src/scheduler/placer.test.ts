@@ -13,7 +13,7 @@ import { TermWriter } from './term-writer.ts';
  * LRPs of 600 MiB each that wait for a place. By default two of them, and one cell of 1,000 MiB.
  * @param answer of the store to a claim
  */
-function scene(
+function fixture(
   answer: (mutation: Mutation) => MutationOutcome,
   guids = ['api', 'web'],
   cells = [buildCell('a')],
@@ -52,7 +52,7 @@ const written: MutationOutcome = { committed: true, revision: 7 };
 const isOf = (guid: string, { puts: [put] }: Mutation): boolean => put?.key.includes(`/${guid}/`) === true;
 
 test('a claim that conflicts gives its room back: what was refused for it is placed with the next', async () => {
-  const { placer, state } = scene((mutation) => (isOf('api', mutation) ? { committed: false } : written));
+  const { placer, state } = fixture((mutation) => (isOf('api', mutation) ? { committed: false } : written));
   await placer.place(state, false);
   expect(placer.waitingCount).toBe(1);
   await placer.place(state, false);
@@ -61,7 +61,7 @@ test('a claim that conflicts gives its room back: what was refused for it is pla
 
 test('after a write whose outcome is not known the cells are read anew', async () => {
   let isUp = false;
-  const { placer, state } = scene(() => {
+  const { placer, state } = fixture(() => {
     if (!isUp) throw new SkepError('Unavailable', 'no quorum');
     return written;
   });
@@ -81,7 +81,7 @@ test('many claims are written cell by cell, so that each cell needs few messages
   };
   const capacity = { memoryMb: 1_000_000, diskMb: 1_000_000, containers: 1_000 };
   const guids = Array.from({ length: 1_500 }, (_, place) => `web-${place}`);
-  const { placer, state } = scene(
+  const { placer, state } = fixture(
     note,
     guids,
     ['a', 'b', 'c'].map((id) => buildCell(id, { capacity })),

@@ -32,8 +32,8 @@ import {
   waitingTask,
   workOfReplace,
 } from './core/auction/waiting.ts';
+import { placedEvents } from './core/brain-events.ts';
 import type { Decision, DecisionOf } from './core/decision.ts';
-import { placedEvents } from './core/journal.ts';
 import { decisionMutation, type MutationContext } from './core/mutations.ts';
 import { homeEvents, oneForEachNewVolume } from './core/volumes/volume-claims.ts';
 import type { BrainObserver } from './ports.ts';

@@ -9,15 +9,15 @@ import { SkepError } from '../base/core/errors.ts';
 import { inSlices } from '../base/slices.ts';
 import type { Millis, ProcessGuid } from '../model/ids.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { type InstanceScores, scorePlacement } from './core/plan/placement-scores.ts';
 import { type CellsOf, planSteps, type WhatIf } from './core/plan/plan.ts';
 import type { PlanOutcome } from './core/plan/plan-text.ts';
 import { type Shortfall, shortfallSteps } from './core/plan/shortfall.ts';
-import { type InstanceStanding, standingOf } from './core/plan/standing.ts';
 import { obstacleOn } from './core/volumes/volume-target.ts';
 
 interface PlaceExplainer {
   readonly obstacleOn: typeof obstacleOn;
-  standing(state: ClusterState, guid: ProcessGuid, index: number, now: Millis): InstanceStanding | undefined;
+  standing(state: ClusterState, guid: ProcessGuid, index: number, now: Millis): InstanceScores | undefined;
   /** Rejects with the reason of the signal. */
   shortfall(
     state: ClusterState,
@@ -30,7 +30,7 @@ interface PlaceExplainer {
 export function createExplainer(): PlaceExplainer {
   return {
     obstacleOn,
-    standing: standingOf,
+    standing: scorePlacement,
     shortfall: (state, { guid, index }, clock, signal) =>
       inSlices(shortfallSteps(state, guid, index), clock, signal),
   };

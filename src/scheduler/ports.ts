@@ -6,7 +6,7 @@ import type { Placement, Unplaced } from '../model/auction.ts';
 import type { CellId, Millis } from '../model/ids.ts';
 import type { Decision } from './core/decision.ts';
 
-export interface CellEar {
+export interface CellContactSource {
   /**
    * The cells among `present` that this server does not hear. A host that has just died is still present for some
    * seconds, and should get no new work. The answer takes up to half a second. It does not say that a cell is lost.

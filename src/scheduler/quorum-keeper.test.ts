@@ -7,7 +7,7 @@ import { seededRng } from '../base/core/rng.ts';
 import { silentLog } from '../base/log.ts';
 import { defaultBrainSettings } from '../model/cell-spec.ts';
 import { emptyQuorum } from '../model/quorum.ts';
-import { encode, encodeAt, type Noun } from '../store/core/codec.ts';
+import { encode, encodeAt, type RecordValue } from '../store/core/codec.ts';
 import { leaderKey, presenceKey, quorumKey, revokedKey, serverKey, settingsKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import { type MemoryBbs, memoryBbs } from '../store/memory/memory-bbs.ts';
@@ -27,7 +27,7 @@ interface Bench {
   certificates: ServerCertificates | undefined;
   /** What the next orders answer. */
   refusal: SkepError | undefined;
-  put(key: string, noun: Noun): Promise<void>;
+  put(key: string, noun: RecordValue): Promise<void>;
   host(name: string, serving?: { can: boolean; is: boolean }): Promise<void>;
   /** Another server leads: the fence of the term that runs is gone. */
   depose(): Promise<void>;
@@ -44,7 +44,7 @@ async function bench(...servers: string[]): Promise<Bench> {
   void replica.run(ending.signal);
   const members = fakeMembers(...servers);
   const ordered: string[] = [];
-  const put = async (key: string, noun: Noun): Promise<void> => {
+  const put = async (key: string, noun: RecordValue): Promise<void> => {
     await bbs.commit([{ compare: [], puts: [{ key, value: encodeAt(key, noun) }] }], { signal: forever });
     await clock.settle();
   };
@@ -131,7 +131,7 @@ test('a server that was removed is out of the record of servers, and the host in
   const { clock, members, host, lead, put, replica, ordered, told } = await bench('h1', 'h2', 'h3');
   await put(settingsKey, { ...defaultBrainSettings, serverReplaceAfterMs: 4_000 });
   const record = { v: 1, server: 'h3', apiAddress: 'h3:7400', memberId: 'id-h3', version: '1', startedAt: 0 };
-  await put(serverKey('h3'), record as Noun);
+  await put(serverKey('h3'), record as RecordValue);
   await host('h4');
   members.silent.add('h3');
   await lead();

@@ -1,12 +1,12 @@
 /** Names the request behind an event of the brain, in the event and in the log of the leader. */
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
-import type { JournalEvent } from '../model/event.ts';
+import type { ClusterEvent } from '../model/event.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { Replica } from '../store/replica.ts';
 import type { BrainObserver } from './ports.ts';
 
-export function withRequest({ requests }: ClusterState, log: Log, event: JournalEvent): JournalEvent {
+export function withRequest({ requests }: ClusterState, log: Log, event: ClusterEvent): ClusterEvent {
   const requestId = requests.behind(event, event.at);
   if (requestId === undefined) return event;
   log.info('brain.acted', { requestId, what: event.type, subject: event.subject, cell: event.cellId });

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { buildState } from '../../test/kit/builders.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { seededRng } from '../base/core/rng.ts';
-import type { JournalEvent } from '../model/event.ts';
+import type { ClusterEvent } from '../model/event.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import { encode } from '../store/core/codec.ts';
 import { eventPrefix, leaderKey, restoredKey, strayEndKey, strayPrefix } from '../store/core/keys.ts';
@@ -11,7 +11,7 @@ import { TermWriter } from './term-writer.ts';
 
 const { signal } = new AbortController();
 
-async function scene() {
+async function fixture() {
   const clock = virtualClock();
   const bbs = memoryBbs({ clock });
   await bbs.commit([{ compare: [], puts: [{ key: leaderKey, value: '{}' }] }], { signal });
@@ -21,7 +21,7 @@ async function scene() {
 }
 
 test('what was noted of a restore goes once nothing is kept because of it', async () => {
-  const { clock, bbs, writer } = await scene();
+  const { clock, bbs, writer } = await fixture();
   const at = clock.now();
   const restored = { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: at + 10 } as const;
   const end = { v: 1, guid: 'web' as ProcessGuid, at } as const;
@@ -40,8 +40,8 @@ test('what was noted of a restore goes once nothing is kept because of it', asyn
 });
 
 test('of a mass of lines the first 500 of a kind are written, and how many more there were', async () => {
-  const { clock, bbs, writer } = await scene();
-  const line = (type: JournalEvent['type'], index: number): JournalEvent => {
+  const { clock, bbs, writer } = await fixture();
+  const line = (type: ClusterEvent['type'], index: number): ClusterEvent => {
     return { v: 1, type, at: clock.now(), subject: `web/${index}`, message: 'm' };
   };
   writer.note([line('cell.lost', 0)]);
@@ -49,7 +49,7 @@ test('of a mass of lines the first 500 of a kind are written, and how many more 
   await writer.flush();
   await writer.flush();
   const { records } = await bbs.list(eventPrefix, { signal });
-  const events = records.map(({ value }) => JSON.parse(value) as JournalEvent);
+  const events = records.map(({ value }) => JSON.parse(value) as ClusterEvent);
   const suspects = events.filter(({ type }) => type === 'instance.suspect');
   expect(events).toHaveLength(502);
   expect(events[0]).toMatchObject({ type: 'cell.lost' });
@@ -57,7 +57,7 @@ test('of a mass of lines the first 500 of a kind are written, and how many more 
 });
 
 test('a batch has 1,000 records, however many belong to one write', async () => {
-  const { bbs, writer } = await scene();
+  const { bbs, writer } = await fixture();
   const commit = vi.spyOn(bbs, 'commit');
   const items = Array.from({ length: 1_200 }, (_, at) => at);
   const twoRecords = (at: number) => ({

@@ -1,12 +1,12 @@
 /**
- * All writes of one term of leadership. Each write compares the fence. Lines for the journal wait here until `flush`.
+ * All writes of one term of leadership. Each write compares the fence. Lines for the event log wait here until `flush`.
  */
 
 import type { Clock } from '../base/clock.ts';
 import { type Rng, randomName } from '../base/core/rng.ts';
 import { capabilities } from '../model/capabilities.ts';
 import { defaultDomain, defaults } from '../model/defaults.ts';
-import type { EventType, JournalEvent } from '../model/event.ts';
+import type { ClusterEvent, EventType } from '../model/event.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import { domainKey, eventKey, eventPrefix, strayPrefix } from '../store/core/keys.ts';
@@ -14,7 +14,7 @@ import { hasOlderHost } from '../store/core/older-hosts.ts';
 import type { Fence, Mutation, Put } from '../store/core/records.ts';
 import { keepsStrays } from '../store/core/restore-plan.ts';
 import type { ClusterState } from '../store/core/state.ts';
-import { thinJournal } from './core/thin-journal.ts';
+import { thinEvents } from './core/thin-events.ts';
 import { RunningWrites } from './running-writes.ts';
 
 export interface TermWriterOptions {
@@ -25,7 +25,7 @@ export interface TermWriterOptions {
   /** Receives what is about to be written, because the change may arrive before the answer of the store. */
   readonly expect: (mutations: readonly Mutation[]) => void;
   /** Sees each line before it is written, and may add to it. */
-  readonly traced?: (event: JournalEvent) => JournalEvent;
+  readonly traced?: (event: ClusterEvent) => ClusterEvent;
   readonly signal: AbortSignal;
 }
 
@@ -34,7 +34,7 @@ const batchMax = defaults.txnMaxItems;
 const batchesAtOnce = 6;
 /**
  * How many lines of one kind one `flush` may write. Otherwise the loss of many cells would push everything else out of
- * the journal.
+ * the event log.
  */
 const ownLinesMax = 500;
 
@@ -44,7 +44,7 @@ export class TermWriter {
   /** How many lines of each kind came since the last flush. */
   readonly #noted = new Map<EventType, number>();
   #lineCount = 0;
-  /** The size and the oldest event of the journal when it was last searched for repeated events. */
+  /** The size and the oldest event of the event log when it was last searched for repeated events. */
   #searched = '';
   #revision: number;
 
@@ -98,8 +98,8 @@ export class TermWriter {
     return committed;
   }
 
-  /** Keeps lines for the journal until `flush`. If there are too many of one kind, it only counts the rest. */
-  note(events: readonly JournalEvent[]): void {
+  /** Keeps lines for the event log until `flush`. If there are too many of one kind, it only counts the rest. */
+  note(events: readonly ClusterEvent[]): void {
     for (const event of events) {
       const count = this.#noted.get(event.type) ?? 0;
       this.#noted.set(event.type, count + 1);
@@ -133,7 +133,7 @@ export class TermWriter {
     }
   }
 
-  #line(event: JournalEvent): void {
+  #line(event: ClusterEvent): void {
     this.#lineCount += 1;
     // The count keeps lines of the same moment in order.
     const order = String(this.#lineCount % 1_000_000).padStart(6, '0');
@@ -141,17 +141,17 @@ export class TermWriter {
     this.#lines.push({ key, value: encode('event', event) });
   }
 
-  /** Deletes lines that are older than the newest ones that the journal keeps, and repeated ones before it is full. */
+  /** Deletes lines that are older than the newest ones that the event log keeps, and repeated ones before it is full. */
   async trimJournal(state: ClusterState): Promise<void> {
     const { size } = state.events;
     const [oldest] = state.events.keys();
     const { bbs, fence, clock, rng, signal } = this.#options;
-    if (oldest !== undefined && size >= defaults.eventJournalMax)
+    if (oldest !== undefined && size >= defaults.eventsMax)
       await bbs.deleteRange(eventPrefix, eventPrefix + oldest, { fence, signal });
-    if (size < defaults.eventJournalCrowded || this.#searched === `${size} ${oldest}`) return;
+    if (size < defaults.eventsCrowded || this.#searched === `${size} ${oldest}`) return;
     if (hasOlderHost(state, capabilities.droppedEvents)) return;
     this.#searched = `${size} ${oldest}`;
-    const thinnings = thinJournal(state.events, clock.now());
+    const thinnings = thinEvents(state.events, clock.now());
     await this.commit(thinnings, ({ note }) => ({
       compare: [],
       puts: [{ key: eventKey(note.at, randomName(rng)), value: encode('event', note) }],

@@ -19,10 +19,10 @@ import type { Replica } from '../store/replica.ts';
 import { addressMutation, addressSteps } from './core/addresses.ts';
 import { createAgenda } from './core/agenda.ts';
 import { autoRebalanceSteps } from './core/auto-rebalance.ts';
-import { cellEvents, isLost, type KnownCells, knownFromJournal, missingCells } from './core/cell-watch.ts';
+import { decisionEvents, event } from './core/brain-events.ts';
+import { cellEvents, isLost, type KnownCells, knownFromEvents, missingCells } from './core/cell-watch.ts';
 import { convergeSteps } from './core/converge.ts';
 import type { Decision } from './core/decision.ts';
-import { decisionEvents, event } from './core/journal.ts';
 import { decisionMutation } from './core/mutations.ts';
 import {
   emptyScope,
@@ -36,7 +36,7 @@ import {
 } from './core/scope.ts';
 import { nextRoster, pausedCells, stormEvents } from './core/storm.ts';
 import { Placer } from './placer.ts';
-import type { BrainObserver, CellEar, RouteWatch } from './ports.ts';
+import type { BrainObserver, CellContactSource, RouteWatch } from './ports.ts';
 import { placedTasks, withRequest } from './request-trace.ts';
 import { TermWriter } from './term-writer.ts';
 
@@ -49,7 +49,7 @@ export interface TermOptions {
   readonly serverName: string;
   /** See `BrainOptions`. */
   readonly servingSince?: number;
-  readonly ear?: CellEar;
+  readonly ear?: CellContactSource;
   readonly routes?: RouteWatch;
   readonly observers: readonly BrainObserver[];
   readonly term: LeaderTerm;
@@ -94,12 +94,12 @@ export class Term {
   #scope = fullScope();
   /** LRPs whose addresses this pass looks at. */
   #reached = emptyScope();
-  /** LRPs without an address, because none was left. The journal tells of each once. */
+  /** LRPs without an address, because none was left. The event log tells of each once. */
   #short: ReadonlySet<ProcessGuid> = new Set();
   #freshDomains = new Set<string>();
   /** The last pass did not finish. */
   #isUnsure = false;
-  /** Undefined until the first pass has read the journal. */
+  /** Undefined until the first pass has read the event log. */
   #knownCells: KnownCells | undefined;
   /** Records that cannot be read, and why. Each is reported once. */
   readonly #corrupt = new Map<string, string>();
@@ -258,7 +258,7 @@ export class Term {
 
   async #open(state: ClusterState): Promise<void> {
     const { clock, serverName, term } = this.#options;
-    this.#knownCells = knownFromJournal(state);
+    this.#knownCells = knownFromEvents(state);
     for (const { type, subject, message } of state.events.values()) {
       if (type === 'record.corrupt') this.#corrupt.set(root + subject, message);
     }
@@ -351,7 +351,7 @@ export class Term {
     }
   }
 
-  /** Counts decisions, and tells the journal and the observers of them. */
+  /** Counts decisions, and tells the event log and the observers of them. */
   readonly #decided = (tried: readonly Decision[], written: readonly Decision[]): void => {
     if (tried.length === 0) return;
     const { clock, log, observers } = this.#options;

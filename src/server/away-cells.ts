@@ -12,7 +12,7 @@ import type { ClusterState } from '../store/core/state.ts';
 import { notesOf } from './status/core/notes.ts';
 import { memberOf, zoneOf } from './views/instances.ts';
 import { imageDataNotes } from './volumes/image-data.ts';
-import { asideNotes } from './volumes/problems.ts';
+import { oldCopyNotes } from './volumes/problems.ts';
 
 // The part of `skep status` that asks nobody to act: cells that are off on purpose, and what a restore left behind.
 
@@ -37,7 +37,7 @@ export function statusNotes(
       .filter(({ cellId }) => state.cells.has(cellId))
       .map(({ guid, index }) => ({ guid, index, isWanted: state.desired.has(guid as ProcessGuid) })),
   });
-  notes.push(...asideNotes(state), ...imageDataNotes(state));
+  notes.push(...oldCopyNotes(state), ...imageDataNotes(state));
   notes.push(...problemLines(withFewLines(notices, 5, (count) => `${count} more: skep image watched`)));
   return { notes, ...(strays.length === 0 ? {} : { strays: strays.slice(0, straysMax) }) };
 }

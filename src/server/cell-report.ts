@@ -10,13 +10,13 @@ import type { Log } from '../base/log.ts';
 import type { CellPresence } from '../model/cell.ts';
 import type { CellId } from '../model/ids.ts';
 import type { Bbs, Mutation, Put, StoredRecord } from '../store/bbs.ts';
-import { type Decoded, decode, type Noun } from '../store/core/codec.ts';
+import { type Decoded, decode, type RecordValue } from '../store/core/codec.ts';
 import type { Key } from '../store/core/keys.ts';
 import type { Versioned } from '../store/core/versioned.ts';
 import type { Replica } from '../store/replica.ts';
 import type { Asking } from './ask-cell.ts';
 import type { CommitQueue } from './dispatcher/cell-commits.ts';
-import type { CellJournal, CellLine } from './dispatcher/cell-journal.ts';
+import type { CellEvents, CellLine } from './dispatcher/cell-events.ts';
 import type { Vault } from './vault.ts';
 
 /** What the handlers of one cell's requests need. */
@@ -27,7 +27,7 @@ export interface CellContext {
   readonly bbs: Bbs;
   readonly vault?: Vault | undefined;
   readonly commits: CommitQueue;
-  readonly journal: CellJournal;
+  readonly events: CellEvents;
   /** To ask other cells. */
   readonly dispatcher: Asking['dispatcher'];
   /** Receives the presence of the cell before it is written. */
@@ -85,7 +85,10 @@ export async function settleReport<R>(context: CellContext, report: Report<R>): 
 }
 
 /** A stored record, or 'corrupt' when it cannot be read. */
-export function slotOf<K extends Key['kind']>(kind: K, record: StoredRecord | undefined): Slot<Noun<K>> {
+export function slotOf<K extends Key['kind']>(
+  kind: K,
+  record: StoredRecord | undefined,
+): Slot<RecordValue<K>> {
   if (record === undefined) return undefined;
   const decoded: Decoded<K> = decode(kind, record.value);
   return decoded.ok ? { key: record.key, revision: record.revision, value: decoded.value } : 'corrupt';
@@ -98,8 +101,8 @@ export function corruptRefusal(subject: string): Decision {
   return { kind: 'refuse', error: new SkepError('Unavailable', message, { hint }) };
 }
 
-/** A journal line as part of the write that it describes. Empty when there are too many of its kind. */
-export function journalPuts(context: CellContext, line: CellLine): Put[] {
+/** An event as part of the write that it describes. Empty when there are too many of its kind. */
+export function eventPuts(context: CellContext, line: CellLine): Put[] {
   const requestId = context.replica.state.requests.behind(line, context.clock.now());
-  return context.journal.puts(context.cellId, requestId === undefined ? line : { ...line, requestId });
+  return context.events.puts(context.cellId, requestId === undefined ? line : { ...line, requestId });
 }

@@ -12,7 +12,7 @@ import { defaults } from '../model/defaults.ts';
 import { withoutQuotedOptions } from '../model/quoted-options.ts';
 import type { ApiContext, Call } from './context.ts';
 import { RecentForwards } from './copy-forward.ts';
-import { journal, write } from './write.ts';
+import { putEvent, write } from './write.ts';
 
 /**
  * Passes messages both ways until one end closes. Then it closes the other end with the same code and reason. It reads
@@ -121,8 +121,8 @@ function enteredText({ kind, arg, path = '', port }: StreamQuery): string | unde
 const recentForwards = new WeakMap<ApiContext, RecentForwards>();
 
 /**
- * Writes who entered a container to the journal. This happens before the cell answers, and the cell may still refuse.
- * If the journal cannot be written, this is only logged, because consoles must work without a majority too.
+ * Writes who entered a container to the event log. This happens before the cell answers, and the cell may still refuse.
+ * If the event log cannot be written, this is only logged, because consoles must work without a majority too.
  */
 export async function tellEntered(context: ApiContext, query: StreamQuery, call: Call): Promise<void> {
   const message = enteredText(query);
@@ -136,7 +136,7 @@ export async function tellEntered(context: ApiContext, query: StreamQuery, call:
     if (!recent.isNew(key, context.clock.monotonic())) return;
   }
   try {
-    const event = journal(context, call, {
+    const event = putEvent(context, call, {
       type: 'console.entered',
       subject: query.target,
       message: query.sidecar === undefined ? message : `in sidecar ${query.sidecar}: ${message}`,

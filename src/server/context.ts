@@ -7,11 +7,11 @@ import type { RouteName, RouteOutput, routes } from '../api/endpoints.ts';
 import type { DnsProvider } from '../api/routes/dns-provider.ts';
 import type { SinkReport } from '../api/sinks/sink-protocol.ts';
 import type { Doctor } from '../api/status/doctor-shapes.ts';
+import type { PlacementScores } from '../api/status/placement-scores.ts';
 import type { Plan, PlanRequest, Survives } from '../api/status/plan-shapes.ts';
 import type { FoundProblem } from '../api/status/problem.ts';
 import type { Shortfall } from '../api/status/shortfall.ts';
-import type { Standing } from '../api/status/standing.ts';
-import { lackOf, type TroubledHost } from '../api/status/status-text.ts';
+import { lackOf, type UnhealthyHost } from '../api/status/status-text.ts';
 import type { CertificateMaker } from '../base/certificates.ts';
 import type { Clock } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -25,13 +25,13 @@ import type { VolumeId } from '../model/volume-use.ts';
 import type { Backups } from '../store/backup-keeper.ts';
 import type { Bbs, Comparison, Fence } from '../store/bbs.ts';
 import type { ClusterState } from '../store/core/state.ts';
-import type { AskingStatuses, EtcdFigures, MemberStatus, Members } from '../store/members.ts';
+import type { AskingStatuses, EtcdMetrics, MemberStatus, Members } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
 import type { AlertSender } from './alerts/channels/sender.ts';
-import type { Figures } from './figures.ts';
 import type { Git } from './follow/git.ts';
-import type { ImageDesk } from './images/desk.ts';
-import type { MeshDesk } from './mesh/desk.ts';
+import type { ImageLookup } from './images/lookup.ts';
+import type { LiveMetrics } from './live-metrics.ts';
+import type { MeshReports } from './mesh/reports.ts';
 import type { EdgeReports } from './routes/feed.ts';
 import type { BackupLock, Vault } from './vault.ts';
 import type { ViewHub } from './views/hub.ts';
@@ -79,7 +79,7 @@ export interface LateCell {
 }
 
 /** What the leader's brain asks about cells. The API itself does not use it. */
-export interface Hearing {
+export interface CellContacts {
   /**
    * The cells among `present` that this server does not hear. The answer takes up to half a second. It does not say
    * that a cell is lost. Throws the reason of the signal.
@@ -101,7 +101,7 @@ interface Explainer {
   /** Why the cell could not run the instances that mount these volumes. Undefined: it could. */
   obstacleOn(state: ClusterState, volumes: readonly VolumeId[], cellId: CellId): string | undefined;
   /** Undefined when the instance is on no cell that is present, or is not wanted any more. */
-  standing(state: ClusterState, guid: ProcessGuid, index: number, now: Millis): Standing | undefined;
+  standing(state: ClusterState, guid: ProcessGuid, index: number, now: Millis): PlacementScores | undefined;
   /** Undefined unless something of that name was refused a place. */
   shortfall(
     state: ClusterState,
@@ -111,7 +111,7 @@ interface Explainer {
   ): Promise<Shortfall | undefined>;
 }
 
-/** What the brain can try. Of an update it gets the result, and not the wish. */
+/** What the brain can try. Of an update it gets the result, and not the request. */
 export type Question =
   | Exclude<PlanRequest, { kind: 'update' }>
   /** Another number of instances, or one on every cell, but no other definition. */
@@ -183,15 +183,15 @@ export interface ApiContext {
   readonly backupLock?: BackupLock | undefined;
   /** Checks the host and the store of this server. */
   readonly doctor?: ((call: { readonly signal: AbortSignal }) => Promise<Doctor>) | undefined;
-  /** Figures of this server's own etcd member. Absent with an etcd of your own. */
-  readonly etcdFigures?: ((call: { readonly signal: AbortSignal }) => Promise<EtcdFigures>) | undefined;
+  /** Metrics of this server's own etcd member. Absent with an etcd of your own. */
+  readonly etcdFigures?: ((call: { readonly signal: AbortSignal }) => Promise<EtcdMetrics>) | undefined;
   /** What hosts lack now, beginning with this server. */
-  readonly troubledHosts?: (() => readonly TroubledHost[]) | undefined;
+  readonly troubledHosts?: (() => readonly UnhealthyHost[]) | undefined;
   /** What the hosts of the mesh have last told this server, by name. Absent: the cluster has no mesh. */
-  readonly mesh?: MeshDesk | undefined;
+  readonly mesh?: MeshReports | undefined;
   readonly dispatcher: Dispatcher;
   /** What containers and hosts use now. Absent: no cell is asked for it. */
-  readonly figures?: Figures | undefined;
+  readonly figures?: LiveMetrics | undefined;
   /** The problems that need a history, such as a disk that fills up. */
   readonly monitor?: { problems(state: ClusterState, now: Millis): FoundProblem[] } | undefined;
   /** Makes plans. Absent: nothing is checked before a drain. */
@@ -201,7 +201,7 @@ export interface ApiContext {
   /** Explains why an instance is where it is. */
   readonly explainer?: Explainer | undefined;
   /** Asks cells about images. `createApi` sets it. */
-  readonly images?: ImageDesk | undefined;
+  readonly images?: ImageLookup | undefined;
   /** The open views. `createApi` sets it. */
   readonly views?: ViewHub | undefined;
   /** Signs certificates. Absent without TLS. */
@@ -221,7 +221,7 @@ export interface ApiContext {
 
 /** One call: who makes it, and the signal that ends it. */
 export interface Call {
-  /** Who asks, for the journal: `uid 0 (unix socket)`, `127.0.0.1`. */
+  /** Who asks, for the event log: `uid 0 (unix socket)`, `127.0.0.1`. */
   readonly actor: string;
   /** For logs and events. Absent when the server acts by itself. */
   readonly requestId?: string | undefined;

@@ -19,7 +19,7 @@ export interface Vault {
 export interface BackupLock {
   /**
    * Wraps all keys, and later ones too, for this passphrase instead of the one before. Undefined: for none.
-   * @param line of the journal, written in the same transaction
+   * @param line of the event log, written in the same transaction
    */
   setPassphrase(lock: PassphraseLock | undefined, line: Put, options: Asking): Promise<void>;
 }

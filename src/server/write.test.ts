@@ -9,7 +9,7 @@ import { serverKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import { type MemoryBbs, memoryBbs } from '../store/memory/memory-bbs.ts';
 import type { ApiContext } from './context.ts';
-import { journal, put, write } from './write.ts';
+import { put, putEvent, write } from './write.ts';
 
 const key = '/skep/v1/desired/web';
 
@@ -146,7 +146,7 @@ describe('a store that confirms late', () => {
     const context = contextWith(forgetful((commit) => commit().then(changed)));
     const create = write(context, call(), [key], ([record]) => {
       if (record !== undefined) throw new Error('it exists already');
-      const event = journal(context, call(), { type: 'lrp.desired', subject: 'web', message: '' });
+      const event = putEvent(context, call(), { type: 'lrp.desired', subject: 'web', message: '' });
       return { puts: [{ key, value: '1' }, event], result: 'made' };
     });
     expect((await outcome(create)).result).toBe('made');

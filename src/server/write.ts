@@ -10,7 +10,7 @@ import { defaults } from '../model/defaults.ts';
 import type { EventType } from '../model/event.ts';
 import type { EventFacts } from '../model/event-facts.ts';
 import type { Mutation, Put, StoredRecord } from '../store/bbs.ts';
-import { decode, encodeAt, type Noun } from '../store/core/codec.ts';
+import { decode, encodeAt, type RecordValue } from '../store/core/codec.ts';
 import { eventKey, type Key, leaderKey, turnKey } from '../store/core/keys.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { ApiContext, Call } from './context.ts';
@@ -137,10 +137,10 @@ async function showWrite(context: ApiContext, revision: number, signal: AbortSig
  * Reads a record. Undefined: there is none. Throws `Internal` when it cannot be read, because nobody should decide
  * about a record that they cannot read.
  */
-export function nounOf<K extends Key['kind']>(
+export function decodeRecord<K extends Key['kind']>(
   kind: K,
   record: StoredRecord | undefined,
-): Noun<K> | undefined {
+): RecordValue<K> | undefined {
   if (record === undefined) return undefined;
   const decoded = decode(kind, record.value);
   if (decoded.ok) return decoded.value;
@@ -149,12 +149,12 @@ export function nounOf<K extends Key['kind']>(
   });
 }
 
-export function put(key: string, noun: Noun, leaseId?: string): Put {
-  return { key, value: encodeAt(key, noun), ...(leaseId === undefined ? {} : { leaseId }) };
+export function put(key: string, record: RecordValue, leaseId?: string): Put {
+  return { key, value: encodeAt(key, record), ...(leaseId === undefined ? {} : { leaseId }) };
 }
 
-/** A journal line. Write it together with the change that it describes. */
-export function journal(
+/** An event. Write it together with the change that it describes. */
+export function putEvent(
   context: ApiContext,
   call: Partial<Pick<Call, 'actor' | 'requestId'>>,
   event: {

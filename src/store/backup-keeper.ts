@@ -9,7 +9,7 @@ import { type Clock, pause } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { renameDurably } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
-import type { JournalEvent } from '../model/event.ts';
+import type { ClusterEvent } from '../model/event.ts';
 import { inspectBackup, type VerifiedBackup, verifyBackup, writeBackupFile } from './backup-file.ts';
 import { backupBytes } from './backup-writer.ts';
 import type { ReadPages } from './bbs.ts';
@@ -55,8 +55,8 @@ export interface BackupKeeperOptions {
   readonly log: Log;
   /** Whether the store can be read now. A backup that is due waits for it, and this is not a failure. */
   isReady(): boolean | Promise<boolean>;
-  /** Writes a line to the journal. May throw. */
-  note(event: JournalEvent, options: { readonly signal: AbortSignal }): Promise<void>;
+  /** Writes a line to the event log. May throw. */
+  note(event: ClusterEvent, options: { readonly signal: AbortSignal }): Promise<void>;
 }
 
 /** The wait after a failed backup. */
@@ -72,7 +72,7 @@ export class BackupKeeper implements Backups {
   readonly #options: BackupKeeperOptions;
   #isSaving = false;
   #streams = 0;
-  /** Whether the journal already has the failure. It gets one line until a backup succeeds again. */
+  /** Whether the event log already has the failure. It gets one line until a backup succeeds again. */
   #hasFailed = false;
   /** When the next backup is due, as long as the directory holds these. */
   #due: { readonly names: string; readonly at: number } | undefined;
@@ -240,8 +240,8 @@ export class BackupKeeper implements Backups {
     await this.#note({ v: 1, type: 'backup.failed', at: clock.now(), subject: server, message }, signal);
   }
 
-  /** A backup is still good when the journal cannot be written. */
-  async #note(event: JournalEvent, signal: AbortSignal): Promise<void> {
+  /** A backup is still good when the event log cannot be written. */
+  async #note(event: ClusterEvent, signal: AbortSignal): Promise<void> {
     try {
       await this.#options.note(event, { signal });
     } catch (error) {

@@ -1,6 +1,6 @@
 /** The port to the members of etcd's cluster: their list, changes to it, and their health. */
 
-export interface EtcdFigures {
+export interface EtcdMetrics {
   /** Why it does not serve. '' when it does. */
   readonly unhealthy: string;
   readonly version: string;

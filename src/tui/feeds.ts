@@ -31,7 +31,7 @@ const settledMs = 5_000;
 /** Each cell is asked. */
 const consolesEveryMs = 3_000;
 const forwardsEveryMs = 500;
-/** Journal events that a page begins with. */
+/** Events that a page begins with. */
 const firstEvents = 50;
 
 export interface FeedsOptions {

@@ -17,7 +17,7 @@ import { instanceName } from '../model/instance-name.ts';
 import { withSidecarName } from '../model/sidecar-use.ts';
 import type { Task } from '../model/task.ts';
 import type { ClusterConnection } from './connection.ts';
-import { isAsked, type LogRequest, mayHaveWritten, standingNote } from './core/log-request.ts';
+import { instanceStateNote, isAsked, type LogRequest, mayHaveWritten } from './core/log-request.ts';
 import type { LogLine } from './core/logs/log-buffer.ts';
 
 /** Instances that are read at once, for a page and for a pane. */
@@ -182,7 +182,7 @@ class LogFeed {
     const crashed = told.filter((each) => each.presence === 'ORDINARY' && mayHaveWritten(each));
     // The note at the end of their lines says as much.
     for (const instance of told)
-      if (!isBrief || !crashed.includes(instance)) this.#note(standingNote(instance));
+      if (!isBrief || !crashed.includes(instance)) this.#note(instanceStateNote(instance));
     if (silent.length > told.length)
       this.#note(`-- ${silent.length - told.length} more instances have no container --`);
     if (crashed.length > 0 && !isBrief)

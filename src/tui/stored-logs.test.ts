@@ -1,14 +1,14 @@
 /** The logs page with cells that have stored lines. */
 import { expect, test } from 'vitest';
 import { logLine, logSource } from '../../test/kit/logs/fake-log-store.ts';
-import { logScene } from '../../test/kit/logs/log-scene.ts';
+import { logFixture } from '../../test/kit/logs/log-fixture.ts';
 import type { ActionId } from './core/actions.ts';
 import type { LogLine } from './core/logs/log-buffer.ts';
 import { logsPage } from './core/logs/logs-page.ts';
 import type { PageContext, PageEvent } from './core/page.ts';
 import { storedPage } from './stored-logs.ts';
 
-const { scene, seed } = logScene();
+const { scene, seed } = logFixture();
 const base = Date.UTC(2020, 0, 2);
 const range = (from: number, to: number): number[] =>
   Array.from({ length: to - from + 1 }, (_, at) => from + at);

@@ -8,7 +8,7 @@ import { actualLrpSchema } from '../../src/model/actual-lrp.ts';
 import { cellPresenceSchema, leaderSchema, serverSchema } from '../../src/model/cell.ts';
 import { brainSettingsSchema, cellSpecSchema } from '../../src/model/cell-spec.ts';
 import { desiredLrpSchema } from '../../src/model/desired-lrp.ts';
-import { eventTypes, journalEventSchema } from '../../src/model/event.ts';
+import { clusterEventSchema, eventTypes } from '../../src/model/event.ts';
 import type { CellId } from '../../src/model/ids.ts';
 import { taskSchema } from '../../src/model/task.ts';
 import { encode } from '../../src/store/core/codec.ts';
@@ -23,10 +23,10 @@ import {
   taskKey,
 } from '../../src/store/core/keys.ts';
 import { buildActual, buildCell, buildDesired, buildDrained, buildTask, builtAt } from '../kit/builders.ts';
-import { cliScene } from '../kit/cli/cli-scene.ts';
+import { cliFixture } from '../kit/cli/cli-fixture.ts';
 import { obeyed, poison, trick } from './poison.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 
 const refusal = {
   message: 'no cell has enough memory',
@@ -108,7 +108,7 @@ function records(): [key: string, value: string][] {
         actor: 'alice',
         cellId: 'c-1',
       };
-      return [eventKey(event.at, `e${i}`), encode('event', poison(event as never, journalEventSchema))];
+      return [eventKey(event.at, `e${i}`), encode('event', poison(event as never, clusterEventSchema))];
     }),
     ['/skep/v1/desired/bad', `{"v":1,"guid":${JSON.stringify(trick)}}`],
   ];
@@ -145,9 +145,9 @@ const ownColours = new RegExp(String.raw`\u001b\[[0-9;]*m`, 'g');
 test.each(commands.map((command) => [command.join(' '), command] as const))(
   'skep %s',
   async (_name, command) => {
-    await scene.api.seed({ puts: records().map(([key, value]) => ({ key, value })) });
+    await fixture.api.seed({ puts: records().map(([key, value]) => ({ key, value })) });
     for (const more of [[], ['-o', 'wide'], ['-o', 'json'], ['-o', 'yaml']]) {
-      const { out, err } = await scene.skep([...command, ...more], { terminal: false });
+      const { out, err } = await fixture.skep([...command, ...more], { terminal: false });
       const shown = (out + err).replaceAll(ownColours, '');
       expect(
         obeyed.exec(shown)?.[0],
@@ -159,12 +159,12 @@ test.each(commands.map((command) => [command.join(' '), command] as const))(
 );
 
 test('the tricks are there to be shown, and data keeps them', async () => {
-  await scene.api.seed({ puts: records().map(([key, value]) => ({ key, value })) });
-  const { out } = await scene.skep(['events']);
+  await fixture.api.seed({ puts: records().map(([key, value]) => ({ key, value })) });
+  const { out } = await fixture.skep(['events']);
   expect(out).toContain('X^[[2J');
-  const json = await scene.skep(['events', '-o', 'json']);
+  const json = await fixture.skep(['events', '-o', 'json']);
   expect(JSON.stringify(JSON.parse(json.out))).toContain(JSON.stringify(trick).slice(1, -1));
-  const yaml = await scene.skep(['events', '-o', 'yaml']);
+  const yaml = await fixture.skep(['events', '-o', 'yaml']);
   expect(parse(yaml.out)).toEqual(JSON.parse(json.out));
 });
 
@@ -177,7 +177,7 @@ test('names that a caller types and errors that a server answers', async () => {
     [trick],
     ['ps', `--${trick}`],
   ]) {
-    const { code, out, err } = await scene.skep(command);
+    const { code, out, err } = await fixture.skep(command);
     expect(code).not.toBe(0);
     expect(obeyed.exec(out + err)?.[0], JSON.stringify(err)).toBeUndefined();
   }

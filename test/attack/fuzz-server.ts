@@ -6,7 +6,7 @@ import { x509Maker } from '../../src/base/node/x509-maker.ts';
 import { type Role } from '../../src/model/identity.ts';
 import { createExplainer, createPlanner } from '../../src/scheduler/planner.ts';
 import { serveMetrics } from '../../src/server/http/metrics.ts';
-import { authoritiesKey, root } from '../../src/store/core/keys.ts';
+import { caSetKey, root } from '../../src/store/core/keys.ts';
 import { buildActual, buildDesired, buildTask, clusterRecords } from '../kit/builders.ts';
 import { type Holder, startTlsServer, type TlsServer } from '../kit/tls-server.ts';
 import type { KnownStrings } from './samples.ts';
@@ -111,7 +111,7 @@ async function reset({ bbs, replica, authorities }: TlsServer): Promise<void> {
   });
   const puts = records.map(([key, value]) => ({ key, value }));
   const [outcome] = await bbs.commit(
-    [{ compare: [], puts: [...puts, { key: authoritiesKey, value: JSON.stringify(authorities) }] }],
+    [{ compare: [], puts: [...puts, { key: caSetKey, value: JSON.stringify(authorities) }] }],
     { signal },
   );
   if (!outcome?.committed) throw new Error('the store refused its records');

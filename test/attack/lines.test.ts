@@ -4,7 +4,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { type RawHttp, rawHttp } from '../kit/raw-http.ts';
-import { holderOf, testAuthorities } from '../kit/tls-server.ts';
+import { holderOf, testCaSet } from '../kit/tls-server.ts';
 import { Lines } from './lines.ts';
 import type { SpoiledRequest } from './requests.ts';
 
@@ -24,7 +24,7 @@ afterEach(() => close());
  */
 async function endingServer(options: { keep?: string; begins?: boolean; broken?: boolean }) {
   const now = Date.now();
-  const authorities = await testAuthorities('skep-test', now);
+  const authorities = await testCaSet('skep-test', now);
   const { ca, certificate, key } = (await holderOf(authorities, now, 'host-a', ['server'])).current();
   const served = new Map<unknown, number>();
   const server = createServer({ cert: certificate, key }, ({ socket }, response) => {

@@ -11,7 +11,7 @@ import type { Log, LogFields } from '../../src/base/log.ts';
 import { wsDial } from '../../src/base/node/ws-socket.ts';
 import type { Role } from '../../src/model/identity.ts';
 import { type RawAnswer, rawHttp } from '../kit/raw-http.ts';
-import { type Holder, holderOf, startTlsServer, type TlsServer, testAuthorities } from '../kit/tls-server.ts';
+import { type Holder, holderOf, startTlsServer, type TlsServer, testCaSet } from '../kit/tls-server.ts';
 
 const { signal } = new AbortController();
 const limits = { signal };
@@ -93,7 +93,7 @@ test.each([
   [
     "another CA's certificate",
     async () => {
-      const other = await testAuthorities(server.clusterId, server.clock.now());
+      const other = await testCaSet(server.clusterId, server.clock.now());
       const { certificate, key } = (
         await holderOf(other, server.clock.now(), 'mallory', ['admin'])
       ).current();

@@ -10,20 +10,20 @@ import { driveTui } from '../kit/tui/tui-app.ts';
 import { clusterNow, clusterRows } from '../kit/tui/tui-cluster.ts';
 import { metricData } from '../kit/tui/tui-metrics.ts';
 
-interface Scene {
+interface Fixture {
   readonly home?: (pages: PageFactories) => Page;
   readonly data?: (want: Want) => readonly Data[];
   readonly size?: { readonly columns: number; readonly rows: number };
 }
 
-function open(keys: string, scene: Scene = {}) {
+function open(keys: string, fixture: Fixture = {}) {
   const app = driveTui({
     size: { columns: 80, rows: 24 },
     now: clusterNow,
     rows: (kind) => clusterRows('healthy')[kind],
     home: (pages) => pages.list({ kind: 'lrps' }),
     data: (want) => metricData(want),
-    ...scene,
+    ...fixture,
   });
   app.send({
     kind: 'connection',
@@ -33,7 +33,7 @@ function open(keys: string, scene: Scene = {}) {
   return { app, screen: frameText(app.draw()) };
 }
 
-test.each<[string, string, Scene, typeof asciiGlyphs]>([
+test.each<[string, string, Fixture, typeof asciiGlyphs]>([
   ['lrp-80x24', 'm', {}, unicodeGlyphs],
   ['cell-day-80x24', '2 m tab pageup', {}, asciiGlyphs],
   [
@@ -42,9 +42,9 @@ test.each<[string, string, Scene, typeof asciiGlyphs]>([
     { home: (pages) => pages.metrics({ kind: 'route', name: 'a.test' }), size: { columns: 132, rows: 43 } },
     unicodeGlyphs,
   ],
-])('%s', async (name, keys, scene, glyphs) => {
+])('%s', async (name, keys, fixture, glyphs) => {
   const theme = roleTheme(glyphs);
-  await expect(screenText(open(keys, scene).app.draw(theme), theme)).toMatchFileSnapshot(
+  await expect(screenText(open(keys, fixture).app.draw(theme), theme)).toMatchFileSnapshot(
     `screens/metrics-${name}.txt`,
   );
 });

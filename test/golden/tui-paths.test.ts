@@ -2,14 +2,14 @@
 
 import { expect, test } from 'vitest';
 import { unicodeGlyphs } from '../../src/tui/core/screen/theme.ts';
-import { noAnswer, pathMap, sceneHosts } from '../kit/mesh-paths.ts';
+import { fixtureHosts, noAnswer, pathMap } from '../kit/mesh-paths.ts';
 import { roleTheme, screenText } from '../kit/tui/screen-text.ts';
 import { driveTui } from '../kit/tui/tui-app.ts';
 import { clusterNow, clusterRows } from '../kit/tui/tui-cluster.ts';
 
 test('paths', async () => {
   const paths = { 'h2 h3': { largestPacket: 1232 }, 'h2 h4': noAnswer };
-  const value = { hosts: sceneHosts, rows: pathMap({ paths }).all() };
+  const value = { hosts: fixtureHosts, rows: pathMap({ paths }).all() };
   const app = driveTui({
     size: { columns: 80, rows: 24 },
     now: clusterNow,

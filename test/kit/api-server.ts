@@ -21,12 +21,12 @@ import { type Client, createClient } from '../../src/client/client.ts';
 import type { CellId } from '../../src/model/ids.ts';
 import { createExplainer, createPlanner } from '../../src/scheduler/planner.ts';
 import type { ApiContext, Dispatcher } from '../../src/server/context.ts';
-import { Figures } from '../../src/server/figures.ts';
 import { createApi } from '../../src/server/http/app.ts';
 import { identifier } from '../../src/server/http/identify.ts';
 import { type Listening, listenApi } from '../../src/server/http/listen.ts';
 import { localTickets } from '../../src/server/http/local-tickets.ts';
 import { serveMetrics } from '../../src/server/http/metrics.ts';
+import { LiveMetrics } from '../../src/server/live-metrics.ts';
 import type { Mutation } from '../../src/store/bbs.ts';
 import { createReplica } from '../../src/store/follow-replica.ts';
 import { type MemoryBbs, memoryBbs } from '../../src/store/memory/memory-bbs.ts';
@@ -46,7 +46,7 @@ export interface ApiServer {
   readonly links: { cellId: CellId; socket: Socket }[];
   readonly streams: { streamId: string; socket: Socket }[];
   /** What cells have reported: nothing, unless a test does it. */
-  readonly figures: Figures;
+  readonly figures: LiveMetrics;
   readonly signal: AbortSignal;
   notReady: string | undefined;
   /** What each cell says about any image. Null: that it cannot tell. Undefined: nothing, until the deadline. */
@@ -108,7 +108,7 @@ export async function startApiServer({
     close: () => undefined,
     ...(edge && { edge }),
   };
-  const figures = new Figures(clock);
+  const figures = new LiveMetrics(clock);
   const socketPath = join(folder, 'skep.sock');
   const state: Pick<ApiServer, 'notReady' | 'survives' | 'heldImage'> = {
     notReady: undefined,

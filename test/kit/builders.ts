@@ -12,7 +12,7 @@ import { type PlacementRules, placementSchema } from '../../src/model/placement.
 import { noResources, type Resources } from '../../src/model/resources.ts';
 import type { Roster } from '../../src/model/roster.ts';
 import { desireTask, type Task, taskSpecSchema } from '../../src/model/task.ts';
-import { encodeAt, type Noun } from '../../src/store/core/codec.ts';
+import { encodeAt, type RecordValue } from '../../src/store/core/codec.ts';
 import { MutableState } from '../../src/store/core/fold.ts';
 import {
   type ActualSlot,
@@ -125,7 +125,7 @@ export interface ClusterRecords {
 
 /** Key and text of every record, in no special order. */
 export function clusterRecords(records: ClusterRecords): (readonly [key: string, value: string])[] {
-  const pair = (key: string, value: Noun): readonly [string, string] => [key, encodeAt(key, value)];
+  const pair = (key: string, value: RecordValue): readonly [string, string] => [key, encodeAt(key, value)];
   return [
     ...(records.desired ?? []).map((lrp) => pair(desiredKey(lrp.guid), lrp)),
     ...(records.actual ?? []).map((lrp) => {

@@ -23,7 +23,7 @@ export interface FakeClient extends Client {
   readonly calls: string[];
   /** Views, streams and journals that are open now. */
   readonly open: number;
-  /** Every view, stream and journal that is open breaks. */
+  /** Every view, stream and event log that is open breaks. */
   cut(): void;
 }
 

@@ -8,7 +8,7 @@ const deadlineMs = 300_000;
 const pauseMs = 100;
 
 /** The folder that the files of this run share, which goes with the run; a plain `vitest run` has none. */
-export function sharedFolder(): string | undefined {
+export function sharedDirectory(): string | undefined {
   const run = process.env['SKEP_TEST_RUN'];
   if (run === undefined) return undefined;
   mkdirSync(join(run, 'made'), { recursive: true });

@@ -28,7 +28,7 @@ export interface MeshHosts extends HostCluster {
   logs(): Promise<string>;
 }
 
-export interface MeshWishes {
+export interface MeshOptions {
   /** How many hosts the rig has. */
   readonly count: number;
   /** Those that form the cluster, with the only server first. */
@@ -42,7 +42,7 @@ export const meshRig = (): Rig => rigOf({ name: `m${process.pid % 100_000}`, env
 
 export async function meshHosts(
   rig: Rig,
-  { count, hosts, endpoints, internet }: MeshWishes,
+  { count, hosts, endpoints, internet }: MeshOptions,
 ): Promise<MeshHosts> {
   const bundle = skepProgram.at(-1) ?? '';
   const program = [process.execPath, `/opt/skep/${basename(bundle)}`];

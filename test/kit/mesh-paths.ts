@@ -3,7 +3,7 @@ import type { HeardReport, MeshReport, PeerReport } from '../../src/api/mesh/mes
 import type { CellId } from '../../src/model/ids.ts';
 import { PathMap } from '../../src/server/mesh/core/paths.ts';
 
-export interface MeshScene {
+export interface MeshFixture {
   /** By `h1 h3` for both ends, or by `h1>h3` for one. */
   readonly paths?: Readonly<Record<string, Partial<PeerReport>>>;
   readonly hosts?: Readonly<Record<string, Partial<MeshReport> & { readonly ageMs?: number }>>;
@@ -19,13 +19,13 @@ export const through = (via: string) => ({
 
 const names = ['h1', 'h2', 'h3', 'h4'] as CellId[];
 
-export const sceneHosts = names.map((name, at) => ({
+export const fixtureHosts = names.map((name, at) => ({
   name,
   address: `198.18.0.${at + 1}`,
   endpoint: at < 2 ? `203.0.113.${at + 1}:7403` : undefined,
 }));
 
-export function pathMap({ paths = {}, hosts = {} }: MeshScene = {}): PathMap {
+export function pathMap({ paths = {}, hosts = {} }: MeshFixture = {}): PathMap {
   const peerOf = (from: CellId, peer: CellId): PeerReport => {
     const pair = [from, peer].sort().join(' ');
     const roundTripMs = pair === 'h1 h2' ? 0.4 : 61;
@@ -49,5 +49,5 @@ export function pathMap({ paths = {}, hosts = {} }: MeshScene = {}): PathMap {
     const peers = names.filter((peer) => peer !== name).map((peer) => peerOf(name, peer));
     return [name, { ageMs, report: { driver: 'kernel', local: [], peers, ...more } }];
   });
-  return new PathMap(sceneHosts, new Map(reports));
+  return new PathMap(fixtureHosts, new Map(reports));
 }

@@ -13,7 +13,7 @@ import { systemRng } from '../../src/base/node/system-rng.ts';
 import { wsAccept, wsDial } from '../../src/base/node/ws-socket.ts';
 import { x509Maker } from '../../src/base/node/x509-maker.ts';
 import { type Client, createClient } from '../../src/client/client.ts';
-import { type Authorities, lifeMs } from '../../src/model/auth.ts';
+import { type CaSet, lifeMs } from '../../src/model/auth.ts';
 import type { Role } from '../../src/model/identity.ts';
 import type { CellId } from '../../src/model/ids.ts';
 import { issueCertificate } from '../../src/server/auth/issue.ts';
@@ -24,7 +24,7 @@ import { identifier } from '../../src/server/http/identify.ts';
 import { type Listening, listenApi } from '../../src/server/http/listen.ts';
 import { localTickets } from '../../src/server/http/local-tickets.ts';
 import type { ApiOptions } from '../../src/server/http/options.ts';
-import { authoritiesKey } from '../../src/store/core/keys.ts';
+import { caSetKey } from '../../src/store/core/keys.ts';
 import { createReplica } from '../../src/store/follow-replica.ts';
 import { type MemoryBbs, memoryBbs } from '../../src/store/memory/memory-bbs.ts';
 import type { Replica } from '../../src/store/replica.ts';
@@ -37,7 +37,7 @@ export interface Holder extends TlsSource {
 
 export interface TlsServer {
   readonly clusterId: string;
-  readonly authorities: Authorities;
+  readonly authorities: CaSet;
   readonly bbs: MemoryBbs;
   readonly replica: Replica;
   readonly clock: VirtualClock;
@@ -55,7 +55,7 @@ export interface TlsServer {
 }
 
 /** Two fresh authorities. */
-export async function testAuthorities(clusterId: string, now: number): Promise<Authorities> {
+export async function testCaSet(clusterId: string, now: number): Promise<CaSet> {
   const validity = { notBefore: now - 60_000, notAfter: now + lifeMs.authority };
   const cluster = await x509Maker.authority(`Skep cluster ${clusterId}`, validity);
   const store = await x509Maker.authority(`Skep store ${clusterId}`, validity);
@@ -63,7 +63,7 @@ export async function testAuthorities(clusterId: string, now: number): Promise<A
 }
 
 export async function holderOf(
-  authorities: Authorities,
+  authorities: CaSet,
   now: number,
   name: string,
   roles: readonly Role[],
@@ -105,9 +105,9 @@ export async function startTlsServer({
   const abort = new AbortController();
   const clock = virtualClock(systemClock.now());
   const clusterId = 'skep-test';
-  const authorities = await testAuthorities(clusterId, clock.now());
+  const authorities = await testCaSet(clusterId, clock.now());
   const bbs = memoryBbs({ clock });
-  await bbs.commit([{ compare: [], puts: [{ key: authoritiesKey, value: JSON.stringify(authorities) }] }], {
+  await bbs.commit([{ compare: [], puts: [{ key: caSetKey, value: JSON.stringify(authorities) }] }], {
     signal: abort.signal,
   });
   const replica = createReplica({ bbs, clock, log });

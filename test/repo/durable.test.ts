@@ -21,8 +21,8 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/agent/host/metric-files.ts': ['appendFile', 'rows with checksums; a cut loses the last minutes'],
   'src/agent/host/pty-shell.ts': ['writeFile', '/proc'],
   'src/agent/host/rsync-copier.ts': ['writeFile', 'the input of one run of rsync'],
-  'src/agent/host/secret-folder.ts': ['writeFile', 'a tmpfs'],
-  'src/agent/host/volume-folders.ts': [
+  'src/agent/host/secret-directory.ts': ['writeFile', 'a tmpfs'],
+  'src/agent/host/volume-directories.ts': [
     'copyFile rename writeFile',
     'a probe, a removal, and notes of pauses, which a cut ends',
   ],
@@ -33,7 +33,7 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/agent/logs/search/search-main.ts': ['writeFile', '/proc'],
   'src/base/node/line-file.ts': ['appendFile rename', 'a log'],
   'src/base/node/prove-user.ts': ['open', 'the proof for one connection'],
-  'src/base/processor-share.ts': ['writeFile', '/proc'],
+  'src/base/cpu-share.ts': ['writeFile', '/proc'],
   'src/cli/run/known-layers.ts': ['writeFile', 'a cache; a damaged one counts as empty'],
   'src/cli/run/local-cluster.ts': [
     'open writeFile',
@@ -44,9 +44,9 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/router/dns/name-server.ts': ['open writeFile', 'a log and a pid'],
   'src/router/kernel/keepalived.ts': ['open', 'a log'],
   'src/router/dns/resolv-files.ts': ['writeFile', 'files that end with their containers'],
-  'src/daemon/data-folder.ts': ['writeFile', 'a probe and a pid'],
+  'src/daemon/data-directory.ts': ['writeFile', 'a probe and a pid'],
   'src/daemon/recover.ts': ['cp', 'syncTree follows'],
-  'src/store/etcd/data-folder.ts': ['open', 'tries the disk'],
+  'src/store/etcd/data-directory.ts': ['open', 'tries the disk'],
   'src/store/etcd/etcd-process.ts': ['open', 'a log'],
   'src/store/etcd/hand-over.ts': ['copyFile', 'a log'],
   'src/tui/blessed/process-host.ts': ['writeFile', 'the report of a crash'],

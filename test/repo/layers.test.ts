@@ -53,7 +53,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
   protobufjs: ['src/store/etcd/'],
   dockerode: ['src/agent/docker/'],
   'tar-stream': [
-    'src/base/folder-archive.ts',
+    'src/base/directory-archive.ts',
     'src/agent/docker/',
     'src/agent/steps/archive.ts',
     'src/cli/copy/',

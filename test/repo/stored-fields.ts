@@ -16,7 +16,7 @@ export const plainRecords = {
   pushedImage: pushedSchema,
   registry: registrySchema,
   keyring: keyringSchema,
-  authorities: auth.authoritiesSchema,
+  authorities: auth.caSetSchema,
   token: auth.tokenSchema,
   certificate: auth.certificateSchema,
   user: auth.userSchema,

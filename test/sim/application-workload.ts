@@ -103,8 +103,8 @@ export class ApplicationWorkload {
     const params = { name: spec.name };
     const services = spec.services.map(({ name, lrp }) => `${name}=${lrp.image}`);
     this.#client.call(`plan ${services.join(' ')} ${spec.routes?.[0]?.host}`, async (context, call) => {
-      const wish = routes.planApplication.body.parse({ spec });
-      const { basis } = await operations.planApplication(context, { params, body: wish }, call);
+      const request = routes.planApplication.body.parse({ spec });
+      const { basis } = await operations.planApplication(context, { params, body: request }, call);
       const body = routes.applyApplication.body.parse({ spec, basis });
       this.#client.call('apply', (next, again) => operations.applyApplication(next, { params, body }, again));
     });

@@ -8,7 +8,7 @@ import type { ContainerSpec } from '../../src/agent/runtime.ts';
 import type { EngineWatch } from './engine-gate.ts';
 import type { EventLog } from './event-log.ts';
 import type { SimHost } from './host.ts';
-import { mayBeUnwell } from './images.ts';
+import { mayBeUnhealthy } from './images.ts';
 import type { Ledger } from './ledger.ts';
 import type { SimProcess } from './process.ts';
 import type { StoreChecker } from './store-checker.ts';
@@ -118,10 +118,10 @@ export class ContainerChecker {
   }
 
   #mayEnd(host: SimHost, verb: string, { identity }: ContainerSpec): void {
-    const isUnwell = ({ spec }: { spec: ContainerSpec }) =>
-      spec.identity.instanceGuid === identity.instanceGuid && mayBeUnwell(spec.image);
+    const isUnhealthy = ({ spec }: { spec: ContainerSpec }) =>
+      spec.identity.instanceGuid === identity.instanceGuid && mayBeUnhealthy(spec.image);
     if (
-      [...host.engine.containers.values()].some(isUnwell) ||
+      [...host.engine.containers.values()].some(isUnhealthy) ||
       this.#options.ledger?.isCutOff(identity) === true
     )
       return;

@@ -2,29 +2,29 @@
 
 import type { CellOptions } from '../../src/agent/cell.ts';
 import type { VolumeFiles } from '../../src/agent/volumes/backups/ports.ts';
-import type { VolumeFolders } from '../../src/agent/volumes/folders.ts';
+import type { VolumeDirectories } from '../../src/agent/volumes/directories.ts';
 import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../src/base/core/rng.ts';
 import { fakeCopier } from '../kit/volumes/fake-copier.ts';
 import {
-  type FakeVolumeFolders,
+  type FakeVolumeDirectories,
   fakeHostPaths,
-  fakeVolumeFolders,
-} from '../kit/volumes/fake-volume-folders.ts';
+  fakeVolumeDirectories,
+} from '../kit/volumes/fake-volume-directories.ts';
 import { awaited, type SimProcess } from './process.ts';
 import type { World } from './world.ts';
 
 const never = new AbortController().signal;
 
 export class SimDisk {
-  readonly folders: FakeVolumeFolders;
+  readonly folders: FakeVolumeDirectories;
   readonly #world: World;
   readonly #rng: Rng;
 
   constructor(world: World) {
     this.#world = world;
     this.#rng = seededRng(intBetween(world.rng, 1, 2 ** 31));
-    this.folders = fakeVolumeFolders(world.clock);
+    this.folders = fakeVolumeDirectories(world.clock);
     this.folders.state.canSnapshot = this.#rng.next() < 0.7;
   }
 
@@ -38,7 +38,7 @@ export class SimDisk {
             work.apply(folders, all).then(done, failed);
           });
         });
-    const volumeFolders: VolumeFolders = {
+    const volumeFolders: VolumeDirectories = {
       ...folders,
       begin: slow(folders.begin),
       rename: slow(folders.rename),

@@ -15,7 +15,7 @@ import { fakeEmulator } from '../kit/console/fake-emulator.ts';
 import type { SimDisk } from './disk.ts';
 import { type EngineWatch, gatedProber, gatedRuntime } from './engine-gate.ts';
 import { SimProcess } from './process.ts';
-import { SimSecretFolder } from './secret-folder.ts';
+import { SimSecretDirectory } from './secret-directory.ts';
 import { SimSteps } from './steps.ts';
 import type { World } from './world.ts';
 
@@ -55,7 +55,7 @@ export class SimHost {
   readonly disk: SimDisk | undefined;
   readonly #options: HostOptions;
   #agent: Agent | undefined;
-  #secrets = new SimSecretFolder();
+  #secrets = new SimSecretDirectory();
   #runs = 0;
   /** Engine calls that the agent may still do before it dies. */
   #callsLeft = Number.POSITIVE_INFINITY;
@@ -161,7 +161,7 @@ export class SimHost {
   lose(): void {
     this.#options.world.network.dark.add(this.name);
     this.#endAgent('loses its power', true);
-    this.#secrets = new SimSecretFolder();
+    this.#secrets = new SimSecretDirectory();
     for (const { id } of this.engine.running()) this.engine.exit(id, 137);
   }
 

@@ -56,6 +56,6 @@ export function healImages(images: Images): void {
 }
 
 /** Whether an agent may stop such a container because it is unwell. */
-export function mayBeUnwell(image: string): boolean {
+export function mayBeUnhealthy(image: string): boolean {
   return image === 'sick';
 }

@@ -38,9 +38,9 @@ function labOf(password: string, migration?: string) {
 }
 
 export async function bringUpLab(context: ApiContext, call: Call): Promise<void> {
-  const wish = routes.planApplication.body.parse({ spec: labOf('real') });
-  const { basis } = await operations.planApplication(context, { params, body: wish }, call);
-  await operations.applyApplication(context, { params, body: { ...wish, basis, message: '' } }, call);
+  const request = routes.planApplication.body.parse({ spec: labOf('real') });
+  const { basis } = await operations.planApplication(context, { params, body: request }, call);
+  await operations.applyApplication(context, { params, body: { ...request, basis, message: '' } }, call);
 }
 
 /** @param migration its image */

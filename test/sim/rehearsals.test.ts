@@ -15,7 +15,7 @@ import type { SimServer } from './server.ts';
 import { Stage } from './stage.ts';
 
 /** Two servers, and one cell that runs `lab`. */
-async function labScene(canSnapshot: boolean) {
+async function labScenario(canSnapshot: boolean) {
   const options = { servers: 2, cells: 1, alike: true, hasApplications: true, duplicates: 0, lostAnswers: 0 };
   const stage = new Stage({ rng: seededRng(1), ...options });
   const { cluster } = stage;
@@ -61,7 +61,7 @@ async function labScene(canSnapshot: boolean) {
 test.each([true, false])(
   'the leader dies after each of its writes in turn (snapshots: %s)',
   async (canSnapshot) => {
-    const calm = await labScene(canSnapshot);
+    const calm = await labScenario(canSnapshot);
     const before = calm.leader.writes;
     expect(await calm.ask(rehearseLab('job'))).toBe('done');
     expect((await calm.ended())?.result?.outcome).toBe('passed');
@@ -69,7 +69,7 @@ test.each([true, false])(
     expect(writes).toBeGreaterThan(12);
     // The two kinds of disk share the writes, and the long run gives each all of them.
     for (let count = canSnapshot || isLongRun ? 1 : 2; count <= writes; count += isLongRun ? 1 : 2) {
-      const { leader, ask, ended } = await labScene(canSnapshot);
+      const { leader, ask, ended } = await labScenario(canSnapshot);
       const { running } = leader;
       leader.dieAfterWrites(count);
       expect(await ask(rehearseLab('job'))).toBe('done');
@@ -82,7 +82,7 @@ test.each([true, false])(
 
 test('the server that stores the new secret dies after each of its writes in turn', async () => {
   for (const count of [1, 2]) {
-    const { stage, follower, ended } = await labScene(true);
+    const { stage, follower, ended } = await labScenario(true);
     const { running } = follower;
     follower.dieAfterWrites(count);
     const call = { actor: 'operator', signal: new AbortController().signal };
@@ -96,7 +96,7 @@ test('the server that stores the new secret dies after each of its writes in tur
 });
 
 test('a copy that is kept has the data, sends no alert although it has failed, and goes in time', async () => {
-  const { stage, cluster, folders, leader, ask, ended } = await labScene(false);
+  const { stage, cluster, folders, leader, ask, ended } = await labScenario(false);
   await ask(rehearseLab('failing-job', 240_000));
   await stage.advance(200_000);
   const [kept] = rehearsalsIn(cluster);
@@ -120,7 +120,7 @@ test('a copy that is kept has the data, sends no alert although it has failed, a
 });
 
 test('a rehearsal that does not fit on the disk is refused, and one that fills it is ended', async () => {
-  const { stage, cluster, folders, ask, ended } = await labScene(false);
+  const { stage, cluster, folders, ask, ended } = await labScenario(false);
   const { freeBytes } = folders.state;
   folders.state.freeBytes = 2 ** 28;
   expect(await ask(rehearseLab('job'))).toMatch(/^the copy does not fit: it needs .* on c1/);
@@ -133,7 +133,7 @@ test('a rehearsal that does not fit on the disk is refused, and one that fills i
 });
 
 test('an agent that dies in the pause leaves the real service running', async () => {
-  const { stage, host, ask, ended } = await labScene(false);
+  const { stage, host, ask, ended } = await labScenario(false);
   await ask(rehearseLab('job'));
   await stage.until(() => host.engine.running().some(({ isPaused }) => isPaused), 10_000);
   host.killAgent();
@@ -143,7 +143,7 @@ test('an agent that dies in the pause leaves the real service running', async ()
 });
 
 test('what somebody has put in the place of a part of the copy stays', async () => {
-  const { stage, cluster, ask } = await labScene(true);
+  const { stage, cluster, ask } = await labScenario(true);
   await ask(rehearseLab('job', 600_000));
   await stage.until(() => rehearsalsIn(cluster)[0]?.phase === 'kept', 60_000);
   const { name: domain = '' } = rehearsalsIn(cluster)[0] ?? {};

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import type { ProcessGuid } from '../../src/model/ids.ts';
 import { operations } from '../../src/server/http/operations.ts';
 import { situation } from './liveness.ts';
-import { call, Scene } from './scene.ts';
+import { call, Scenario } from './scenario.ts';
 import type { SimServer } from './server.ts';
 
 const guid = 'lrp1' as ProcessGuid;
@@ -16,13 +16,13 @@ const limits = { atOnce: 1, timeoutMs: 300_000 };
 type Ask = (api: NonNullable<SimServer['running']>['api']) => Promise<unknown>;
 
 const updateTo = (image: string): Ask => {
-  const wish = { message: '', takeOver: false, steadyMs: 1_000, watchMs: 3_000, stopFirst: false };
-  const body = { change: { image }, ...limits, ...wish };
+  const request = { message: '', takeOver: false, steadyMs: 1_000, watchMs: 3_000, stopFirst: false };
+  const body = { change: { image }, ...limits, ...request };
   return (api) => operations.startUpdate(api, { params: { guid }, body }, call);
 };
 
-async function begin(ask: Ask): Promise<{ scene: Scene; old: ReadonlySet<string | undefined> }> {
-  const scene = await Scene.open({ servers: 2, cells: 2 });
+async function begin(ask: Ask): Promise<{ scene: Scenario; old: ReadonlySet<string | undefined> }> {
+  const scene = await Scenario.open({ servers: 2, cells: 2 });
   await scene.run(count);
   const old = new Set(scene.running.map(({ instanceGuid }) => instanceGuid));
   const asked = scene.cluster.servers.find((one) => one !== scene.leader) ?? scene.leader;
@@ -32,19 +32,19 @@ async function begin(ask: Ask): Promise<{ scene: Scene; old: ReadonlySet<string 
   return { scene, old };
 }
 
-const serving = (scene: Scene): number =>
-  new Set(scene.records.filter(({ routable }) => routable).map(({ index }) => index)).size;
+const serving = (scenario: Scenario): number =>
+  new Set(scenario.records.filter(({ routable }) => routable).map(({ index }) => index)).size;
 
 /** Waits for its end. Returns how many of the old instances still run. */
-async function end(scene: Scene, old: ReadonlySet<string | undefined>): Promise<number> {
+async function end(scenario: Scenario, old: ReadonlySet<string | undefined>): Promise<number> {
   let least = count;
-  await scene.until(() => {
-    least = Math.min(least, serving(scene));
-    return scene.cluster.checker.rollouts.size === 0;
+  await scenario.until(() => {
+    least = Math.min(least, serving(scenario));
+    return scenario.cluster.checker.rollouts.size === 0;
   }, 120_000);
   expect(least).toBe(count);
-  await scene.until(() => situation(scene.cluster).problems.length === 0, 90_000);
-  return scene.running.filter(({ instanceGuid }) => old.has(instanceGuid)).length;
+  await scenario.until(() => situation(scenario.cluster).problems.length === 0, 90_000);
+  return scenario.running.filter(({ instanceGuid }) => old.has(instanceGuid)).length;
 }
 
 test.each<[string, number, Ask]>([

@@ -6,14 +6,14 @@ import type { ProcessGuid, TaskGuid } from '../../src/model/ids.ts';
 import { operations } from '../../src/server/http/operations.ts';
 import { scheduleView } from '../../src/server/schedules/view.ts';
 import { longTest } from '../kit/long-run.ts';
-import { call, Scene } from './scene.ts';
+import { call, Scenario } from './scenario.ts';
 import { firstApplicationSeed, report, simulate } from './simulate.ts';
 
 const params = { name: 'night' };
 const inside = { kind: 'in', service: 'lrp1', args: ['dump'] };
 
-async function sceneWith(job: object, more: object = {}) {
-  const scene = await Scene.open({ cells: 2 });
+async function scenarioWith(job: object, more: object = {}) {
+  const scene = await Scenario.open({ cells: 2 });
   await scene.run(1);
   const api = () => scene.leader.running?.api ?? expect.unreachable();
   const body = routes.setSchedule.body.parse({ cron: 'daily 03:00', job, ...more });
@@ -51,7 +51,7 @@ async function sceneWith(job: object, more: object = {}) {
 }
 
 test('a job inside an instance outlives the leader, and its output outlives the agent', async () => {
-  const { scene, host, run, log, execs, process } = await sceneWith(inside);
+  const { scene, host, run, log, execs, process } = await scenarioWith(inside);
   process?.say('dumping\n');
   scene.leader.kill();
   await scene.until(() => scene.leads, 10_000);
@@ -67,7 +67,7 @@ test('a job inside an instance outlives the leader, and its output outlives the 
 });
 
 test('the cell ends a command at its time limit, and keeps what it wrote', async () => {
-  const { scene, run, task, process } = await sceneWith(inside, { timeLimitMs: 30_000 });
+  const { scene, run, task, process } = await scenarioWith(inside, { timeLimitMs: 30_000 });
   process?.say('slow\n');
   await scene.until(() => run()?.state === 'failed', 60_000);
   expect([run()?.reason, task()?.result]).toEqual(['it reached its time limit', 'slow\n']);
@@ -75,7 +75,7 @@ test('the cell ends a command at its time limit, and keeps what it wrote', async
 });
 
 test('a cancelled command is ended, and is no failure', async () => {
-  const { scene, run, process } = await sceneWith(inside);
+  const { scene, run, process } = await scenarioWith(inside);
   const api = scene.leader.running?.api ?? expect.unreachable();
   await scene.asked(operations.cancelTask(api, { params: { guid: run()?.task as TaskGuid } }, call));
   await scene.advance(1_000);
@@ -85,7 +85,7 @@ test('a cancelled command is ended, and is no failure', async () => {
 test.each([0, 30_000])(
   'an agent that was away for %i ms ends the command, and does not repeat it',
   async (ms) => {
-    const { scene, host, run, execs } = await sceneWith(inside);
+    const { scene, host, run, execs } = await scenarioWith(inside);
     const ends = () => host.engine.calls.filter((one) => one.startsWith('endExecs')).length;
     host.killAgent();
     await scene.advance(ms);
@@ -98,7 +98,7 @@ test.each([0, 30_000])(
 );
 
 test('a command whose instance ends says so', async () => {
-  const { scene, host, run, process } = await sceneWith(inside);
+  const { scene, host, run, process } = await scenarioWith(inside);
   host.engine.exit(host.engine.running()[0]?.id ?? '', 1);
   await process?.kill('SIGKILL');
   await scene.until(() => run()?.state === 'failed', 10_000);
@@ -107,7 +107,7 @@ test('a command whose instance ends says so', async () => {
 
 test('the time limit stops the container of a job', async () => {
   const like = { kind: 'like', service: 'lrp1', change: {} };
-  const { scene, host, run } = await sceneWith(like, { timeLimitMs: 30_000 });
+  const { scene, host, run } = await scenarioWith(like, { timeLimitMs: 30_000 });
   const jobs = () => host.engine.running().filter(({ spec }) => spec.identity.kind === 'task');
   expect(jobs()).toHaveLength(1);
   await scene.advance(45_000);
@@ -118,7 +118,7 @@ test.each([
   [30_000, 'running', 1],
   [120_000, 'failed', 0],
 ])('after an agent was away for %i ms, a run in a container of its own is %s', async (ms, state, count) => {
-  const { scene, host, run } = await sceneWith({ kind: 'like', service: 'lrp1', change: {} });
+  const { scene, host, run } = await scenarioWith({ kind: 'like', service: 'lrp1', change: {} });
   host.killAgent();
   await scene.advance(ms);
   host.startAgent();
@@ -128,24 +128,24 @@ test.each([
 });
 
 test('a task that somebody started outlives a restart of its agent too', async () => {
-  const scene = await Scene.open({ cells: 2 });
-  const api = scene.leader.running?.api ?? expect.unreachable();
-  await scene.run(1);
+  const scenario = await Scenario.open({ cells: 2 });
+  const api = scenario.leader.running?.api ?? expect.unreachable();
+  await scenario.run(1);
   const like = { params: { guid: 'lrp1' as ProcessGuid }, body: { guid: 'once' as TaskGuid } };
-  await scene.asked(operations.desireTaskLike(api, like, call));
+  await scenario.asked(operations.desireTaskLike(api, like, call));
   const task = () => api.replica.state.tasks.get('once' as TaskGuid)?.value;
-  await scene.until(() => task()?.state === 'RUNNING', 10_000);
-  await scene.advance(1_000);
-  const host = scene.host(task()?.cellId);
+  await scenario.until(() => task()?.state === 'RUNNING', 10_000);
+  await scenario.advance(1_000);
+  const host = scenario.host(task()?.cellId);
   host.killAgent();
-  await scene.advance(30_000);
+  await scenario.advance(30_000);
   host.startAgent();
-  await scene.advance(120_000);
+  await scenario.advance(120_000);
   expect(task()).toMatchObject({ state: 'RUNNING', failed: false });
 });
 
 test('the container of a good run stays for its log, until the schedule is removed', async () => {
-  const { scene, host, run } = await sceneWith({ kind: 'image', task: { image: 'job' } });
+  const { scene, host, run } = await scenarioWith({ kind: 'image', task: { image: 'job' } });
   const jobs = () => [...host.engine.containers.values()].filter(({ spec }) => spec.identity.kind === 'task');
   await scene.advance(5 * 60_000);
   expect([run(), jobs().length]).toMatchObject([{ state: 'succeeded', hasLog: true }, 1]);

@@ -10,9 +10,9 @@ import type { AlertSender } from '../../src/server/alerts/channels/sender.ts';
 import { watchMajority } from '../../src/server/alerts/majority.ts';
 import type { ApiContext } from '../../src/server/context.ts';
 import { createDispatcher } from '../../src/server/dispatcher/dispatcher.ts';
-import { Figures } from '../../src/server/figures.ts';
-import { AskingDesk } from '../../src/server/images/images.ts';
+import { CellImageLookup } from '../../src/server/images/images.ts';
 import { leaderLoops } from '../../src/server/leader-loops.ts';
+import { LiveMetrics } from '../../src/server/live-metrics.ts';
 import type { Fence } from '../../src/store/bbs.ts';
 import { createReplica } from '../../src/store/follow-replica.ts';
 import { type MemoryElection, memoryElection } from '../../src/store/memory/memory-election.ts';
@@ -114,7 +114,7 @@ export class SimServer {
     const view = viewOf(name, connection);
     const replica = createReplica({ bbs: view, clock, log });
     const following = replica.run(stop.signal);
-    const figures = hasApplications ? new Figures(clock) : undefined;
+    const figures = hasApplications ? new LiveMetrics(clock) : undefined;
     const tools = { clock, rng, log, figures, vault: testVault() };
     const common = { replica, bbs: view, clusterId, server: name, ...tools };
     const dispatcher = createDispatcher(common);
@@ -144,7 +144,7 @@ export class SimServer {
       git: siteRepository(clock),
       alertSender: this.#options.senderOf(process),
     };
-    const api = { ...parts, images: hasApplications ? new AskingDesk(parts) : undefined };
+    const api = { ...parts, images: hasApplications ? new CellImageLookup(parts) : undefined };
     for (const { name: loop, run } of leaderLoops) {
       const bbs = new StoreView({
         ...connection,

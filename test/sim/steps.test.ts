@@ -1,5 +1,5 @@
 /**
- * One tree runs again and again. Each time its agent or its whole cell dies after another change: a write of the journal,
+ * One tree runs again and again. Each time its agent or its whole cell dies after another change: a write of its progress,
  * the start of a step, a signal, a transfer, a line of the log.
  */
 import { expect, test } from 'vitest';
@@ -10,7 +10,7 @@ import { taskSpecSchema } from '../../src/model/task.ts';
 import { operations } from '../../src/server/http/operations.ts';
 import { longTest } from '../kit/long-run.ts';
 import { codependent, parallel, serial, timeout, tried } from '../kit/steps/steps.ts';
-import { call, Scene } from './scene.ts';
+import { call, Scenario } from './scenario.ts';
 
 const run = (path: string, ms = 100, status = 0): Step => ({
   kind: 'run',
@@ -43,21 +43,21 @@ type Death = 'agent' | 'cell';
 
 /** Returns whether somebody died. What dies comes back after 3 s, or a cell after it counted as lost. */
 async function strike(
-  scene: Scene,
+  scenario: Scenario,
   death: Death,
   count: number,
   story: () => Promise<void>,
 ): Promise<boolean> {
   let [hasDied, isOver] = [false, false];
-  const { hosts } = scene.cluster;
+  const { hosts } = scenario.cluster;
   for (const host of hosts) host.dieAfterEngineCalls(count);
   const look = (): void => {
     const dead = hosts.find(({ agent }) => agent === undefined);
-    if (dead === undefined) return void (isOver || scene.after(20, look));
+    if (dead === undefined) return void (isOver || scenario.after(20, look));
     hasDied = true;
     for (const host of hosts) host.dieAfterEngineCalls(Number.POSITIVE_INFINITY);
     if (death === 'cell') dead.lose();
-    scene.after(death === 'cell' && count % 2 === 0 ? 20_000 : 3_000, () => dead.startAgent());
+    scenario.after(death === 'cell' && count % 2 === 0 ? 20_000 : 3_000, () => dead.startAgent());
   };
   look();
   await story();
@@ -65,27 +65,27 @@ async function strike(
   return hasDied;
 }
 
-function apiOf({ leader }: Scene) {
+function apiOf({ leader }: Scenario) {
   if (leader.running === undefined) throw new Error('no server to ask');
   return leader.running.api;
 }
 
-const doneIn = (scene: Scene) => scene.cluster.hosts.flatMap(({ steps }) => steps.done);
+const doneIn = (scenario: Scenario) => scenario.cluster.hosts.flatMap(({ steps }) => steps.done);
 
 async function killAtEachPointOfATask(death: Death): Promise<void> {
   let [count, successes] = [0, 0];
   for (let hasDied = true; hasDied; ) {
-    const scene = await Scene.open({ servers: 1, cells: 2 });
-    const api = apiOf(scene);
+    const scenario = await Scenario.open({ servers: 1, cells: 2 });
+    const api = apiOf(scenario);
     const task = () => api.replica.state.tasks.get('job' as TaskGuid)?.value;
-    hasDied = await strike(scene, death, ++count, async () => {
+    hasDied = await strike(scenario, death, ++count, async () => {
       const body = taskSpecSchema.parse({ ...small, guid: 'job', setup, main });
-      await scene.asked(operations.desireTask(api, { body }, call));
-      await scene.until(() => task()?.state === 'COMPLETED', 300_000);
+      await scenario.asked(operations.desireTask(api, { body }, call));
+      await scenario.until(() => task()?.state === 'COMPLETED', 300_000);
     });
     const { failed, failureReason } = task() ?? {};
-    await scene.advance(death === 'cell' ? 22_000 : 4_000);
-    const all = doneIn(scene).map(({ what }) => what);
+    await scenario.advance(death === 'cell' ? 22_000 : 4_000);
+    const all = doneIn(scenario).map(({ what }) => what);
     // A download that was cut off is done again before anything follows it.
     const done = all.filter((what, at) => !(what.startsWith('download') && all[at + 1] === what));
     expect(done, `${death} dies at ${count}`).toEqual([...new Set(done)]);
@@ -112,15 +112,15 @@ longTest(
   async () => {
     for (const death of ['agent', 'cell'] as const) {
       for (let [count, hasDied] = [1, true]; hasDied; count++) {
-        const scene = await Scene.open({ servers: 1, cells: 2 });
-        hasDied = await strike(scene, death, count, async () => {
+        const scenario = await Scenario.open({ servers: 1, cells: 2 });
+        hasDied = await strike(scenario, death, count, async () => {
           const body = desiredLrpSpecSchema.parse({ ...small, guid: 'web', setup });
-          await scene.asked(operations.desireLrp(apiOf(scene), { body }, call));
-          await scene.advance(40_000);
+          await scenario.asked(operations.desireLrp(apiOf(scenario), { body }, call));
+          await scenario.advance(40_000);
         });
-        expect(scene.running).toHaveLength(1);
-        const [{ cellId, containerId, crashCount } = {}] = scene.running;
-        const own = scene.host(cellId).steps.done.filter((one) => one.containerId === containerId);
+        expect(scenario.running).toHaveLength(1);
+        const [{ cellId, containerId, crashCount } = {}] = scenario.running;
+        const own = scenario.host(cellId).steps.done.filter((one) => one.containerId === containerId);
         expect(own.map(({ what }) => what).join()).toMatch(/^(download \/app,){1,2}run prepare,end command$/);
         if (death === 'agent') expect(crashCount).toBe(0);
         if (count === 1) expect(hasDied).toBe(true);
@@ -130,7 +130,7 @@ longTest(
 );
 
 async function runningTask(more: object) {
-  const scene = await Scene.open({ servers: 1, cells: 1 });
+  const scene = await Scenario.open({ servers: 1, cells: 1 });
   const body = taskSpecSchema.parse({ ...small, guid: 'job', ...more });
   await scene.asked(operations.desireTask(apiOf(scene), { body }, call));
   await scene.until(() => doneIn(scene).length > 0, 60_000);

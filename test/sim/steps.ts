@@ -1,5 +1,5 @@
 /**
- * The steps of a simulated host. Processes and the marks of steps live as long as their container, and the journal as
+ * The steps of a simulated host. Processes and the marks of steps live as long as their container, and the event log as
  * long as the disk. A step `run NAME MS STATUS` exits with that status after so many milliseconds.
  */
 import { treeCode } from '../../src/agent/steps/cell-steps.ts';
@@ -39,7 +39,7 @@ export class SimSteps {
     const change = <T>(signal: AbortSignal, work: () => T): Promise<T> =>
       ask(signal, () => new Promise<T>((resolve) => resolve(work())).finally(gate.done));
     const tools: StepTools = {
-      journal: {
+      progress: {
         read: (id) => ask(never, async () => this.#journal.get(id)),
         write: (id, text) => change(never, () => void this.#journal.set(id, text)),
         containers: async () => [...this.#journal.keys()],

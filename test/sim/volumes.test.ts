@@ -9,7 +9,7 @@ import type { ApiContext, Call } from '../../src/server/context.ts';
 import { operations } from '../../src/server/http/operations.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { volumeKey } from '../../src/store/core/keys.ts';
-import type { FakeSet } from '../kit/volumes/fake-volume-folders.ts';
+import type { FakeSet } from '../kit/volumes/fake-volume-directories.ts';
 import type { SimHost } from './host.ts';
 import type { Ledger } from './ledger.ts';
 import type { SimServer } from './server.ts';
@@ -34,7 +34,7 @@ const use =
     operations.useVolumeSet(context, { params, body: { set } }, call);
 
 /** Two servers and three cells. The volume `data` is new, and its home is c1. */
-async function volumeScene() {
+async function volumeScenario() {
   const stage = new Stage({
     rng: seededRng(1),
     servers: 2,
@@ -117,67 +117,70 @@ async function volumeScene() {
       ),
   };
 }
-type Scene = Awaited<ReturnType<typeof volumeScene>>;
+type Scenario = Awaited<ReturnType<typeof volumeScenario>>;
 
 describe('a server with an old copy of the state', () => {
-  const homeReturns = async (scene: Scene): Promise<void> => {
-    await scene.runWithCopy();
-    await scene.loseHome();
-    scene.lag();
-    scene.home.startAgent();
-    await scene.until(() => scene.home.engine.running().length);
+  const homeReturns = async (scenario: Scenario): Promise<void> => {
+    await scenario.runWithCopy();
+    await scenario.loseHome();
+    scenario.lag();
+    scenario.home.startAgent();
+    await scenario.until(() => scenario.home.engine.running().length);
   };
 
-  test.each<[string, (scene: Scene) => Promise<Work>]>([
+  test.each<[string, (scenario: Scenario) => Promise<Work>]>([
     [
       'removes no volume that has got a user',
-      async (scene) => {
-        scene.lag();
-        await scene.run();
+      async (scenario) => {
+        scenario.lag();
+        await scenario.run();
         return removal({});
       },
     ],
     [
       'gives up no volume whose home is back',
-      (scene) => homeReturns(scene).then(() => removal({ lost: true })),
+      (scenario) => homeReturns(scenario).then(() => removal({ lost: true })),
     ],
-    ['takes nothing from a home that is back', (scene) => homeReturns(scene).then(() => scene.takeOver)],
+    [
+      'takes nothing from a home that is back',
+      (scenario) => homeReturns(scenario).then(() => scenario.takeOver),
+    ],
     [
       'does not delete the copy of a home that was lost',
-      async (scene) => {
-        await scene.runWithCopy();
-        await scene.stage.advance(1_000);
-        scene.lag();
-        await scene.loseHome();
+      async (scenario) => {
+        await scenario.runWithCopy();
+        await scenario.stage.advance(1_000);
+        scenario.lag();
+        await scenario.loseHome();
         return standbyOff;
       },
     ],
   ])('%s', async (_name, prepare) => {
-    const scene = await volumeScene();
-    const work = await prepare(scene);
-    const before = scene.volume();
-    expect(await scene.ask(work, scene.follower)).toMatch(/^nothing was changed/);
-    expect(scene.volume()).toEqual(before);
+    const scenario = await volumeScenario();
+    const work = await prepare(scenario);
+    const before = scenario.volume();
+    expect(await scenario.ask(work, scenario.follower)).toMatch(/^nothing was changed/);
+    expect(scenario.volume()).toEqual(before);
   });
 });
 
 test('a set that another operator has just removed does not begin to count', async () => {
-  const scene = await volumeScene();
-  await scene.run();
-  const old = scene.volume().data;
-  await scene.move(scene.second.cellId);
-  await scene.stage.advance(1_000);
-  scene.ledger.unwanted.set(old, false);
+  const scenario = await volumeScenario();
+  await scenario.run();
+  const old = scenario.volume().data;
+  await scenario.move(scenario.second.cellId);
+  await scenario.stage.advance(1_000);
+  scenario.ledger.unwanted.set(old, false);
   // Its cell cannot delete it yet.
-  scene.home.engine.fault('down');
-  scene.lag();
-  await scene.must(removal({ set: old }));
-  expect(await scene.ask(use(old), scene.follower)).toContain('was removed');
-  expect(scene.volume().job).toBeUndefined();
+  scenario.home.engine.fault('down');
+  scenario.lag();
+  await scenario.must(removal({ set: old }));
+  expect(await scenario.ask(use(old), scenario.follower)).toContain('was removed');
+  expect(scenario.volume().job).toBeUndefined();
 });
 
 describe('the ledger notices', () => {
-  test.each<[string, (scene: Scene) => unknown, string]>([
+  test.each<[string, (scenario: Scenario) => unknown, string]>([
     ['a set that is deleted', ({ home }) => home.disk?.folders.sets.clear(), 'deleted without an operator'],
     [
       'a set that is emptied',
@@ -196,11 +199,11 @@ describe('the ledger notices', () => {
       'stays paused',
     ],
   ])('%s', async (_name, harm, words) => {
-    const scene = await volumeScene();
-    await scene.runWithCopy();
-    await scene.stage.advance(2_000);
-    harm(scene);
-    await expect(scene.stage.advance(100_000)).rejects.toThrow(words);
+    const scenario = await volumeScenario();
+    await scenario.runWithCopy();
+    await scenario.stage.advance(2_000);
+    harm(scenario);
+    await expect(scenario.stage.advance(100_000)).rejects.toThrow(words);
   });
 });
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { JournalEvent } from '../../src/model/event.ts';
+import type { ClusterEvent } from '../../src/model/event.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { eventKey } from '../../src/store/core/keys.ts';
 import { type ApiServer, startApiServer } from '../kit/api-server.ts';
@@ -14,7 +14,7 @@ import { openTerminal } from '../kit/tui/pty.ts';
 
 const at = (time: string): number => Date.parse(`2020-03-01T${time}Z`);
 const differences = [{ field: 'image', before: 'web:1', after: 'web:2\u001b[2J' }];
-const events: JournalEvent[] = [
+const events: ClusterEvent[] = [
   {
     v: 1,
     at: at('03:05:00'),

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { newFields } from '../../src/model/cell.ts';
 import type { ProcessGuid } from '../../src/model/ids.ts';
 import { endRollout, type Rollout } from '../../src/model/rollout.ts';
-import { encodeAt, type Noun } from '../../src/store/core/codec.ts';
+import { encodeAt, type RecordValue } from '../../src/store/core/codec.ts';
 import { actualKey, rolloutKey } from '../../src/store/core/keys.ts';
 import { type ApiServer, startApiServer } from '../kit/api-server.ts';
 import { buildActual, buildCell, buildDesired, clusterRecords } from '../kit/builders.ts';
@@ -42,7 +42,8 @@ afterEach(async () => {
   rmSync(home, { recursive: true, force: true });
 });
 
-const write = (key: string, noun: Noun) => server.seed({ puts: [{ key, value: encodeAt(key, noun) }] });
+const write = (key: string, noun: RecordValue) =>
+  server.seed({ puts: [{ key, value: encodeAt(key, noun) }] });
 
 /** The cell has started the replacement of this instance. */
 const replace = (index: number, { id }: Rollout) =>

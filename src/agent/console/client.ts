@@ -12,7 +12,7 @@ const highWaterBytes = 256 * 1024;
 export interface ConsoleClientOptions {
   readonly socket: Socket;
   readonly isWatching: boolean;
-  /** The name for the journal. */
+  /** The name for the event log. */
   readonly by: string;
   /** Undefined: the client did not say. */
   readonly size: TerminalSize | undefined;

@@ -10,7 +10,7 @@ import type { Socket } from '../../base/socket.ts';
 
 type OpenRequest = Extract<StreamRequest, { kind: 'console' }>;
 
-interface Scene {
+interface Fixture {
   readonly world: CellWorld;
   readonly instanceGuid: string;
   open(request?: Partial<OpenRequest>): Promise<TestConsole>;
@@ -19,7 +19,7 @@ interface Scene {
   events(): unknown[];
 }
 
-async function scene(options: CellWorldOptions = {}): Promise<Scene> {
+async function fixture(options: CellWorldOptions = {}): Promise<Fixture> {
   const world = await cellWorld(options);
   onTestFinished(() => world.stopAgent());
   world.servers.desire({ guid: 'web', image: 'app' });
@@ -70,12 +70,12 @@ async function scene(options: CellWorldOptions = {}): Promise<Scene> {
   };
 }
 
-async function settle({ world }: Scene): Promise<void> {
+async function settle({ world }: Fixture): Promise<void> {
   for (let i = 0; i < 10; i++) await world.clock.settle();
 }
 
 test('a console opens with its name, says who began it, and ends with the program’s status', async () => {
-  const all = await scene();
+  const all = await fixture();
   const console = await all.open({ by: 'uid 7', size: { columns: 90, rows: 30 } });
   expect(console.controls).toEqual([
     {
@@ -118,7 +118,7 @@ test('a console opens with its name, says who began it, and ends with the progra
 });
 
 test('a client that goes leaves it running; who comes sees its screen, and more', async () => {
-  const all = await scene();
+  const all = await fixture();
   const first = await all.open();
   first.leave();
   await settle(all);
@@ -144,7 +144,7 @@ test('a client that goes leaves it running; who comes sees its screen, and more'
 });
 
 test('who joins in the middle of a sequence gets its beginning after the screen', async () => {
-  const all = await scene();
+  const all = await fixture();
   const first = await all.open();
   all.process().say('text\u001b[3');
   await settle(all);
@@ -155,7 +155,7 @@ test('who joins in the middle of a sequence gets its beginning after the screen'
 });
 
 test('the client that typed last decides the size, and others are told', async () => {
-  const all = await scene();
+  const all = await fixture();
   const one = await all.open({ size: { columns: 80, rows: 24 } });
   const two = await all.open({ session: one.session, size: { columns: 60, rows: 20 } });
   expect(one.controls.at(-1)).toEqual({ kind: 'resize', size: { columns: 60, rows: 20 } });
@@ -172,7 +172,7 @@ test('the client that typed last decides the size, and others are told', async (
 });
 
 test('what is typed after a resize reaches the program after the new size', async () => {
-  const all = await scene();
+  const all = await fixture();
   const one = await all.open();
   const sized = Promise.withResolvers<void>();
   all.process().resize = () => sized.promise;
@@ -186,7 +186,7 @@ test('what is typed after a resize reaches the program after the new size', asyn
 });
 
 test('each question of the program is answered once', async () => {
-  const all = await scene();
+  const all = await fixture();
   const one = await all.open();
   const two = await all.open({ session: one.session });
   all.process().say('\u001b[c');
@@ -204,7 +204,7 @@ test('each question of the program is answered once', async () => {
 });
 
 test('who watches types nothing, sets no size and closes nothing', async () => {
-  const all = await scene();
+  const all = await fixture();
   const one = await all.open();
   const watcher = await all.open({ session: one.session, watch: true, size: { columns: 10, rows: 3 } });
   expect(watcher.controls[0]).toMatchObject({ kind: 'opened', size: { columns: 80, rows: 24 } });
@@ -219,7 +219,7 @@ test('who watches types nothing, sets no size and closes nothing', async () => {
 });
 
 test('closing ends it for everybody, and says who did', async () => {
-  const all = await scene();
+  const all = await fixture();
   const one = await all.open();
   const two = await all.open({ session: one.session, by: 'uid 8' });
   await two.control({ kind: 'close' });
@@ -234,7 +234,7 @@ test('closing ends it for everybody, and says who did', async () => {
 test('a shell that the container does not have is replaced by the next one', async () => {
   const execs = (args: readonly string[]) =>
     args[0] === 'bash' ? undefined : { code: 127, refusal: 'OCI runtime exec failed: not found' };
-  const all = await scene({ images: { app: { execs } } });
+  const all = await fixture({ images: { app: { execs } } });
   const console = await all.open();
   all.process(1).say('$ ');
   await settle(all);
@@ -243,7 +243,7 @@ test('a shell that the container does not have is replaced by the next one', asy
 
 test('a container without a shell is refused with what to do', async () => {
   const execs = () => ({ code: 127, refusal: 'OCI runtime exec failed: not found' });
-  const all = await scene({ images: { app: { execs } } });
+  const all = await fixture({ images: { app: { execs } } });
   const console = await all.open();
   expect(console.controls.at(-1)).toMatchObject({
     kind: 'error',
@@ -253,7 +253,7 @@ test('a container without a shell is refused with what to do', async () => {
 });
 
 test('more consoles than a cell keeps are refused with the oldest that nobody looks at', async () => {
-  const all = await scene();
+  const all = await fixture();
   const first = await all.open();
   first.leave();
   for (let i = 1; i < consoleSessionsMax; i++) await all.open();
@@ -265,7 +265,7 @@ test('more consoles than a cell keeps are refused with the oldest that nobody lo
 });
 
 test('a console that is not there is refused with how to find those that are', async () => {
-  const all = await scene();
+  const all = await fixture();
   const refused = await all.open({ session: 'cell-a.nosuch' });
   expect(refused.controls).toEqual([
     expect.objectContaining({
@@ -277,7 +277,7 @@ test('a console that is not there is refused with how to find those that are', a
 });
 
 test('the agent ends its consoles when it stops, and looks for those of an earlier one when it starts', async () => {
-  const all = await scene();
+  const all = await fixture();
   expect(all.world.runtime.calls.filter((call) => call.startsWith('endExecs'))).toEqual([]);
   const console = await all.open();
   await all.world.stopAgent();
@@ -289,7 +289,7 @@ test('the agent ends its consoles when it stops, and looks for those of an earli
 });
 
 test('what a console tells the journal waits until a server takes it', async () => {
-  const all = await scene();
+  const all = await fixture();
   all.world.servers.mode('no-quorum');
   const console = await all.open();
   await all.world.clock.advance(5_000);

@@ -1,5 +1,5 @@
 /**
- * All consoles of this cell: opens and lists them, and writes to the journal. Consoles end with the agent. If an agent
+ * All consoles of this cell: opens and lists them, and writes to the event log. Consoles end with the agent. If an agent
  * was killed, the next one ends the programs that it left.
  */
 
@@ -19,7 +19,7 @@ import { drain, sendControl, sendData } from '../links/send.ts';
 import type { ConsoleRequest, StreamService } from '../links/streams.ts';
 import type { Runtime } from '../runtime.ts';
 import { ConsoleClient } from './client.ts';
-import type { ConsoleJournal } from './journal.ts';
+import type { ConsoleEvents } from './events.ts';
 import { type ConsolePlace, containerPlace, hostPlace } from './place.ts';
 import { consoleVariable } from './program.ts';
 import { ConsoleSession } from './session.ts';
@@ -35,7 +35,7 @@ export interface ConsolesOptions {
   readonly createEmulator: CreateEmulator;
   /** Absent unless the settings of this cell allow shells on its host. */
   readonly hostShell?: OpenHostShell | undefined;
-  readonly journal: ConsoleJournal;
+  readonly events: ConsoleEvents;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly log: Log;
@@ -210,7 +210,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
     const { session, target } = info;
     const at = this.#options.clock.now();
     this.#options.log.info(type, { session, target, message: withoutExecArguments(type, message), by });
-    this.#options.journal.add({
+    this.#options.events.add({
       type,
       session,
       at,

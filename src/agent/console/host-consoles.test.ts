@@ -20,7 +20,7 @@ const asked = {
   via: 'server-a',
 } as const satisfies OpenRequest;
 
-interface Scene {
+interface Fixture {
   readonly world: CellWorld;
   readonly shells: (HostShellOptions & { readonly process: FakeProcess })[];
   /** Control frames so far, of a stream that the cell was asked for. */
@@ -29,8 +29,8 @@ interface Scene {
   events(): unknown[];
 }
 
-async function scene(isAllowed = true): Promise<Scene> {
-  const shells: Scene['shells'] = [];
+async function fixture(isAllowed = true): Promise<Fixture> {
+  const shells: Fixture['shells'] = [];
   const world = await cellWorld(
     isAllowed
       ? {
@@ -77,7 +77,7 @@ async function scene(isAllowed = true): Promise<Scene> {
 }
 
 test('without the setting it is refused, whoever asks, with what to set; the presence does not offer it', async () => {
-  const { open, world } = await scene(false);
+  const { open, world } = await fixture(false);
   const { controls } = await open();
   expect(controls).toEqual([
     expect.objectContaining({
@@ -91,7 +91,7 @@ test('without the setting it is refused, whoever asks, with what to set; the pre
 });
 
 test('with it the presence says so, the shell has its size at once, and the journal who began and ended it', async () => {
-  const { open, shells, settle, events, world } = await scene();
+  const { open, shells, settle, events, world } = await fixture();
   expect(world.servers.presence?.hostShell).toBe(true);
   const { controls } = await open({ size: { columns: 91, rows: 31 } });
   expect(controls).toEqual([expect.objectContaining({ kind: 'opened', size: { columns: 91, rows: 31 } })]);
@@ -114,7 +114,7 @@ test('with it the presence says so, the shell has its size at once, and the jour
 });
 
 test.each(['begun', 'joined', 'watched'])('a caller without the rights is refused: %s', async (how) => {
-  const { open, shells } = await scene();
+  const { open, shells } = await fixture();
   const { mayEnterHost: _, ...stranger } = asked;
   const opened = how === 'begun' ? undefined : await open();
   const [first] = opened?.controls ?? [];
@@ -130,7 +130,7 @@ test.each(['begun', 'joined', 'watched'])('a caller without the rights is refuse
 });
 
 test('it ends when the agent stops: hung up first, killed after', async () => {
-  const { open, shells, world } = await scene();
+  const { open, shells, world } = await fixture();
   await open();
   const [shell] = shells;
   await world.stopAgent();

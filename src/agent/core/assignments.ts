@@ -4,7 +4,7 @@
  */
 
 import type { AssignedLrp, Assignments } from '../../api/cells/cell-protocol.ts';
-import type { ToldVolumes } from '../../api/volumes/volume-protocol.ts';
+import type { AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import type { Task } from '../../model/task.ts';
 
 interface View {
@@ -16,7 +16,7 @@ interface View {
   readonly lrps: ReadonlyMap<string, AssignedLrp>;
   /** By the name of the task. */
   readonly tasks: ReadonlyMap<string, Task>;
-  readonly volumes: ToldVolumes;
+  readonly volumes: AssignedVolumes;
 }
 
 export interface Assigned extends View {

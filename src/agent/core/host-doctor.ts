@@ -1,10 +1,10 @@
 /** What the doctor says about a host, from the facts that host/host-probe.ts finds. */
 
 import { asked, atLeast, atMost, type Check, check, type Found } from '../../api/status/doctor-shapes.ts';
-import { troubleText } from '../../api/status/status-text.ts';
-import type { HostTrouble } from '../../model/host-trouble.ts';
+import { hostProblemText } from '../../api/status/status-text.ts';
+import type { HostProblem } from '../../model/host-problem.ts';
 import { lackedBy, needsText, type Rootless } from '../../model/rootless.ts';
-import { type VolumeFolderFacts, volumeFolderCheck } from '../volumes/core/volume-doctor.ts';
+import { type VolumeDirectoryFacts, volumeDirectoryCheck } from '../volumes/core/volume-doctor.ts';
 import { type Owner, ownerText } from './isolation.ts';
 
 export interface EngineFacts {
@@ -47,18 +47,18 @@ export interface HostProbe {
   /** Which of `volumePrograms` are not installed. Absent: this host runs no containers. */
   readonly lackingPrograms?: readonly string[] | undefined;
   /** Absent: this host runs no containers. */
-  readonly volumeFolder?: Found<VolumeFolderFacts> | undefined;
+  readonly volumeFolder?: Found<VolumeDirectoryFacts> | undefined;
   /** The path of the static busybox, or null without one. Absent: this host runs no containers. */
   readonly busybox?: string | null | undefined;
 }
 
 /**
  * One check for each question, in a useful order.
- * @param troubles what the agent itself reports
+ * @param problems what the agent itself reports
  */
-export function hostChecks(probe: HostProbe, troubles: readonly HostTrouble[] = []): Check[] {
+export function hostChecks(probe: HostProbe, problems: readonly HostProblem[] = []): Check[] {
   const checks = [
-    ...troubleChecks(troubles),
+    ...problemChecks(problems),
     ...engineChecks(probe.engine),
     diskSpace(probe),
     diskLatency(probe),
@@ -68,7 +68,7 @@ export function hostChecks(probe: HostProbe, troubles: readonly HostTrouble[] = 
     clockCheck(probe.clockSynchronised),
     unitCheck(probe.unit),
     ...(probe.lackingPrograms === undefined ? [] : [programsCheck(probe.lackingPrograms)]),
-    ...(probe.volumeFolder === undefined ? [] : [volumeFolderCheck(probe.volumeFolder)]),
+    ...(probe.volumeFolder === undefined ? [] : [volumeDirectoryCheck(probe.volumeFolder)]),
     ...(probe.busybox === undefined ? [] : [busyboxCheck(probe.busybox)]),
   ];
   const rootless = 'found' in probe.engine ? probe.engine.found.rootless : undefined;
@@ -112,12 +112,12 @@ const busyboxCheck = (path: string | null): Check =>
     'apt-get install busybox-static',
   );
 
-/** Space and memory have their own checks, with figures. */
-export function troubleChecks(troubles: readonly HostTrouble[]): Check[] {
-  const others = troubles.filter(({ code }) => code !== 'disk.full' && code !== 'memory.low');
-  return others.map((trouble) => {
-    const { what, remedy } = troubleText(trouble);
-    return check(trouble.code, 'bad', what, remedy);
+/** Space and memory have their own checks, with metrics. */
+export function problemChecks(problems: readonly HostProblem[]): Check[] {
+  const others = problems.filter(({ code }) => code !== 'disk.full' && code !== 'memory.low');
+  return others.map((problem) => {
+    const { what, remedy } = hostProblemText(problem);
+    return check(problem.code, 'bad', what, remedy);
   });
 }
 

@@ -8,7 +8,7 @@ import type { ActualLrp, NetInfo } from '../../model/actual-lrp.ts';
 import type { CrashCause } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import type { ImageFolders } from '../../model/image-data.ts';
+import type { ImageDirectories } from '../../model/image-data.ts';
 import { crashBackoffMs } from '../../model/restart-policy.ts';
 import type { Container } from './container.ts';
 import { exitReason } from './exit-reason.ts';
@@ -182,7 +182,7 @@ export function dueInstanceReport(
   seen: InstanceView,
   host: HostAddresses,
   exposed: Exposed = [],
-  imageFolders?: ImageFolders,
+  imageFolders?: ImageDirectories,
   endedSidecars: string[] = [],
 ): InstanceReport | undefined {
   const actual = seen.assigned?.actual;

@@ -1,4 +1,4 @@
-/** Reads the figures that the kernel gives in /proc; see proc(5). */
+/** Reads the metrics that the kernel gives in /proc; see proc(5). */
 
 /** Clock ticks since the host started. */
 export interface CpuTicks {

@@ -2,7 +2,7 @@
  * Decides the next step and the next report of an instance with sidecars. instance-step.ts decides for one container, and
  * this chooses the container. When one of them crashes, the instance has crashed.
  */
-import type { ImageFolders } from '../../model/image-data.ts';
+import type { ImageDirectories } from '../../model/image-data.ts';
 import type { Sidecar } from '../../model/sidecar.ts';
 import { clipReason } from '../../model/workload.ts';
 import type { Container } from './container.ts';
@@ -120,7 +120,7 @@ export function duePartsReport(
   seen: InstanceView,
   host: HostAddresses,
   exposed: Parameters<typeof dueInstanceReport>[2],
-  imageFolders: ImageFolders | undefined,
+  imageFolders: ImageDirectories | undefined,
 ): InstanceReport | undefined {
   if (!hasSidecars(seen)) return dueInstanceReport(seen, host, exposed, imageFolders);
   const last = lastContainer(seen);

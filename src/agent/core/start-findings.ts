@@ -15,7 +15,7 @@ export interface SeenProcess {
 }
 
 /** `gone`: the host has no such process. Undefined: the process cannot be seen from here. */
-export type Sight = SeenProcess | 'gone' | undefined;
+export type ProcessLookup = SeenProcess | 'gone' | undefined;
 
 const doing: Readonly<Record<string, string>> = {
   R: 'computes',
@@ -27,7 +27,7 @@ const doing: Readonly<Record<string, string>> = {
 };
 
 /** The reason with the findings, if there are any. */
-export function withFindings(verdict: string, container: Container, sight: Sight): string {
+export function withFindings(verdict: string, container: Container, sight: ProcessLookup): string {
   const { pid, ipAddress } = container;
   if (sight === undefined) return verdict;
   if (sight === 'gone') return `${verdict}; the engine says that it runs, but there is no process ${pid}`;

@@ -1,7 +1,7 @@
 /** Files as kernels write them, of control groups 1 and 2 and of hosts. */
 import { describe, expect, test } from 'vitest';
+import { cgroupDirectories, parseCgroupMounts, parseCgroupPaths } from './cgroup-directories.ts';
 import { parseIoStat, parseLimit, parseServiceBytes, parseStackedMajors, parseStat } from './cgroup-files.ts';
-import { cgroupFolders, parseCgroupMounts, parseCgroupPaths } from './cgroup-folders.ts';
 import {
   parseContainerNetwork,
   parseCpu,
@@ -23,7 +23,7 @@ const mountsV2 = `24 30 0:22 / /sys rw,nosuid shared:7 - sysfs sysfs rw
 35 24 0:30 / /sys/fs/cgroup rw,nosuid,nodev,noexec,relatime shared:9 - cgroup2 cgroup2 rw,nsdelegate,memory_recursiveprot`;
 
 const folders = (mounts: string, paths: string) =>
-  cgroupFolders(parseCgroupMounts(mounts), parseCgroupPaths(paths));
+  cgroupDirectories(parseCgroupMounts(mounts), parseCgroupPaths(paths));
 const id = '3f2a';
 
 describe('where control groups lie', () => {

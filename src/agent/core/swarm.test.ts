@@ -3,11 +3,11 @@ import { isInSwarm, steadyMb, takenBesideSwarm } from './swarm.ts';
 
 test('the figure is never too low, and stays while the use wavers', () => {
   let last = 0;
-  const figures = [1, 130, 120, 135, 125, 60, 2_000, 1_850, 1_000, 0].map((mb) => {
+  const metrics = [1, 130, 120, 135, 125, 60, 2_000, 1_850, 1_000, 0].map((mb) => {
     last = steadyMb(mb * 2 ** 20, last);
     return last;
   });
-  expect(figures).toEqual([64, 192, 192, 192, 192, 64, 2_048, 2_048, 1_024, 0]);
+  expect(metrics).toEqual([64, 192, 192, 192, 192, 64, 2_048, 2_048, 1_024, 0]);
 });
 
 test('a locked node is in a Swarm, and an engine that does not know Swarm is not', () => {

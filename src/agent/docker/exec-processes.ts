@@ -8,7 +8,7 @@ import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { statField } from '../../base/core/proc-stat.ts';
-import { cgroupFolders, parseCgroupMounts, parseCgroupPaths } from '../core/cgroup-folders.ts';
+import { cgroupDirectories, parseCgroupMounts, parseCgroupPaths } from '../core/cgroup-directories.ts';
 import type { Runtime } from '../runtime.ts';
 import type { Engine } from './engine.ts';
 
@@ -123,7 +123,7 @@ function isInContainer(pid: number, containerId: string): boolean {
  */
 function listFileOf(leader: number, containerId: string): string | undefined {
   const paths = parseCgroupPaths(readProc(`${leader}/cgroup`));
-  const folder = cgroupFolders(parseCgroupMounts(readProc('self/mountinfo')), paths)?.pids;
+  const folder = cgroupDirectories(parseCgroupMounts(readProc('self/mountinfo')), paths)?.pids;
   return folder?.includes(containerId) === true ? `${folder}/cgroup.procs` : undefined;
 }
 

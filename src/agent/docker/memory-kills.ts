@@ -49,7 +49,7 @@ export class MemoryKills {
 const names = (log: string, id: string): boolean =>
   [...log.matchAll(/^oom-kill:.*?,task_memcg=([^,]*),/gm)].some(([, group]) => group?.includes(id));
 
-/** The agent's service may not read /dev/kmsg. A host without a journal gives no lines, and the engine's word stands. */
+/** The agent's service may not read /dev/kmsg. A host without journald gives no lines, and the engine's word stands. */
 function readJournal(since: number): Promise<string> {
   const from = `--since=@${Math.floor(since / 1_000)}`;
   const words = ['--dmesg', '--quiet', '--output=cat', from, '--grep=^oom-kill:'];

@@ -5,6 +5,13 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { messageOf } from '../../base/core/errors.ts';
 import {
+  type CgroupDirectories,
+  type CgroupMounts,
+  cgroupDirectories,
+  parseCgroupMounts,
+  parseCgroupPaths,
+} from '../core/cgroup-directories.ts';
+import {
   parseIoStat,
   parseLimit,
   parseNumber,
@@ -13,13 +20,6 @@ import {
   parseStat,
   type StackedMajors,
 } from '../core/cgroup-files.ts';
-import {
-  type CgroupFolders,
-  type CgroupMounts,
-  cgroupFolders,
-  parseCgroupMounts,
-  parseCgroupPaths,
-} from '../core/cgroup-folders.ts';
 import { parseContainerNetwork } from '../core/proc-files.ts';
 import type { ContainerReading } from '../core/stats-rates.ts';
 import type { UsageReading } from '../core/usage-history.ts';
@@ -53,7 +53,7 @@ export function hasGone(error: unknown): boolean {
 
 /** What does not change while the container lives, and when it was read last. */
 interface Known {
-  readonly folders: CgroupFolders | undefined;
+  readonly folders: CgroupDirectories | undefined;
   readonly limitBytes: number | undefined;
   /** Whether this kernel counts disk traffic there. */
   readonly countsDisk: boolean;
@@ -125,7 +125,7 @@ export class ContainerMeter {
     // Read again for each new container, because a driver that is loaded later gets a new number.
     this.#stacked = parseStackedMajors(readOptional('/proc/devices'));
     const paths = parseCgroupPaths(readKernelFile(`/proc/${container.pid}/cgroup`));
-    const folders = cgroupFolders(this.#mounts, paths);
+    const folders = cgroupDirectories(this.#mounts, paths);
     const countsDisk = folders?.version === 2 || countsOfV1(this.#mounts, this.#stacked);
     known = { folders, limitBytes: limitOf(folders), countsDisk, readAt };
     this.#known.set(key, known);
@@ -192,7 +192,7 @@ const nothing = {
 const keyOf = ({ id, pid }: Running): string => `${id} ${pid}`;
 
 /** CPU time since the start. Undefined: this host does not count it. */
-function cpuMsOf({ version, cpu }: CgroupFolders, read: (path: string) => string): number | undefined {
+function cpuMsOf({ version, cpu }: CgroupDirectories, read: (path: string) => string): number | undefined {
   if (cpu === undefined) return undefined;
   const isNew = version === 2;
   const text = read(`${cpu}/${isNew ? 'cpu.stat' : 'cpuacct.usage'}`);
@@ -201,7 +201,7 @@ function cpuMsOf({ version, cpu }: CgroupFolders, read: (path: string) => string
 }
 
 /** Without the part of the page cache that nobody has used lately. Undefined: this host does not count it. */
-function memoryOf({ version, memory }: CgroupFolders): number | undefined {
+function memoryOf({ version, memory }: CgroupDirectories): number | undefined {
   if (memory === undefined) return undefined;
   const isNew = version === 2;
   const used = parseNumber(readOptional(`${memory}/${isNew ? 'memory.current' : 'memory.usage_in_bytes'}`));
@@ -210,7 +210,7 @@ function memoryOf({ version, memory }: CgroupFolders): number | undefined {
   return Math.max(0, used - (parseStat(stat, isNew ? 'inactive_file' : 'total_inactive_file') ?? 0));
 }
 
-function limitOf(folders: CgroupFolders | undefined): number | undefined {
+function limitOf(folders: CgroupDirectories | undefined): number | undefined {
   if (folders?.memory === undefined) return undefined;
   const name = folders.version === 2 ? 'memory.max' : 'memory.limit_in_bytes';
   return parseLimit(readOptional(`${folders.memory}/${name}`));

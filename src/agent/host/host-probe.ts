@@ -24,9 +24,9 @@ import {
   unlimitedOf,
 } from '../core/isolation.ts';
 import { isInSwarm } from '../core/swarm.ts';
-import type { VolumeFolderFacts } from '../volumes/core/volume-doctor.ts';
+import type { VolumeDirectoryFacts } from '../volumes/core/volume-doctor.ts';
 import { findBusybox } from './step-host.ts';
-import { volumeFolders } from './volume-folders.ts';
+import { volumeDirectories } from './volume-directories.ts';
 
 export interface HostProbeOptions {
   readonly dataDir: string;
@@ -71,8 +71,8 @@ export async function probeHost(options: HostProbeOptions): Promise<HostProbe> {
   };
 }
 
-async function askVolumeFolder(options: HostProbeOptions): Promise<VolumeFolderFacts> {
-  const folders = volumeFolders(options);
+async function askVolumeFolder(options: HostProbeOptions): Promise<VolumeDirectoryFacts> {
+  const folders = volumeDirectories(options);
   let existing = folders.root;
   while (!existsSync(existing)) existing = dirname(existing);
   const isReadOnly = await access(existing, constants.W_OK).then(

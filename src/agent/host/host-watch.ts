@@ -1,16 +1,16 @@
 /**
- * Watches what the agent needs from its host: disks, open files, memory and its log. core/host-troubles.ts decides what
+ * Watches what the agent needs from its host: disks, open files, memory and its log. core/host-problems.ts decides what
  * is missing. A cell reports it in its presence, a server in its status.
  */
 import { closeSync, openSync, readdirSync } from 'node:fs';
 import { access, constants, open, readlink, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Clock, nap, pause, toNextBeat } from '../../base/clock.ts';
+import { type Clock, pause, toNextBeat, wakeableSleep } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import type { Log } from '../../base/log.ts';
-import type { HostTrouble } from '../../model/host-trouble.ts';
-import { type DiskLook, type HostLook, slowDisk, troublesOf } from '../core/host-troubles.ts';
-import type { HostTroubles } from '../host.ts';
+import type { HostProblem } from '../../model/host-problem.ts';
+import { type DiskLook, findHostProblems, type HostLook, slowDisk } from '../core/host-problems.ts';
+import type { HostProblemSource } from '../host.ts';
 import { readKernelFile } from './container-meter.ts';
 import { usualContainersPath } from './host-facts.ts';
 
@@ -22,14 +22,14 @@ export interface HostWatchOptions {
   readonly log: Log;
 }
 
-export interface HostWatch extends HostTroubles {
+export interface HostWatch extends HostProblemSource {
   /** Watches until the signal aborts. Never throws. */
   run(signal: AbortSignal): Promise<void>;
 }
 
 const lookEveryMs = 6_000;
 /** While something is missing, it looks more often. */
-const troubledLookMs = 2_000;
+const unhealthyLookMs = 2_000;
 /** If a look takes longer, a disk is blocking it. */
 const lookDeadlineMs = 5_000;
 const bytesPerMb = 1_048_576;
@@ -43,7 +43,7 @@ export function watchHost(options: HostWatchOptions): HostWatch {
 class Watch implements HostWatch {
   readonly #options: HostWatchOptions;
   readonly #listeners: (() => void)[] = [];
-  #troubles: readonly HostTrouble[] = [];
+  #troubles: readonly HostProblem[] = [];
   #reserve: number[] = [];
   #openFilesMax = 0;
   /** The directory need not exist. */
@@ -54,7 +54,7 @@ class Watch implements HostWatch {
     this.#hold();
   }
 
-  get troubles(): readonly HostTrouble[] {
+  get troubles(): readonly HostProblem[] {
     return this.#troubles;
   }
 
@@ -68,28 +68,28 @@ class Watch implements HostWatch {
 
   async run(signal: AbortSignal): Promise<void> {
     const { clock, dataDir } = this.#options;
-    const patience = nap(clock, signal);
+    const patience = wakeableSleep(clock, signal);
     while (!signal.aborted) {
       const since = clock.monotonic();
       const looking = this.#look().finally(() => patience.end());
       // Only one look at a time. On a blocked disk each look would keep one more thread busy.
       while (await patience.take(lookDeadlineMs)) this.#heed([slowDisk(dataDir, clock.monotonic() - since)]);
       if (signal.aborted) break;
-      this.#heed(troublesOf(await looking));
-      const waitMs = this.#troubles.length === 0 ? toNextBeat(clock, lookEveryMs) : troubledLookMs;
+      this.#heed(findHostProblems(await looking));
+      const waitMs = this.#troubles.length === 0 ? toNextBeat(clock, lookEveryMs) : unhealthyLookMs;
       await pause(clock, waitMs, signal);
     }
     this.#free();
   }
 
-  #heed(troubles: readonly HostTrouble[]): void {
-    if (troubles.some(({ code }) => code === 'files.open')) this.#free();
+  #heed(problems: readonly HostProblem[]): void {
+    if (problems.some(({ code }) => code === 'files.open')) this.#free();
     else this.#hold();
-    if (JSON.stringify(troubles) === JSON.stringify(this.#troubles)) return;
-    this.#troubles = troubles;
+    if (JSON.stringify(problems) === JSON.stringify(this.#troubles)) return;
+    this.#troubles = problems;
     const { log } = this.#options;
-    if (troubles.length === 0) log.info('host.recovered');
-    for (const trouble of troubles) log.error('host.trouble', trouble);
+    if (problems.length === 0) log.info('host.recovered');
+    for (const problem of problems) log.error('host.trouble', problem);
     for (const listener of this.#listeners) listener();
   }
 

@@ -130,10 +130,10 @@ async function contentOf(folder: string, call: Call): Promise<string> {
 }
 
 async function run([program = '', ...args]: string[], options: Parameters<typeof runProgram>[2]) {
-  const { status, said } = await runProgram(program, args, options);
+  const { status, stderr } = await runProgram(program, args, options);
   if (status === 0) return;
   throw new SkepError(
     'Unavailable',
-    (said.split('\n')[0] || `${program} ended with ${status}`).slice(0, 500),
+    (stderr.split('\n')[0] || `${program} ended with ${status}`).slice(0, 500),
   );
 }

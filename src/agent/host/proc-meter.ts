@@ -5,7 +5,7 @@ import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { statField } from '../../base/core/proc-stat.ts';
 import { parseCpu, parseDisks, parseHostNetwork, parseLoad, parseMemory } from '../core/proc-files.ts';
-import { parseListening, type Sight } from '../core/start-findings.ts';
+import { type ProcessLookup, parseListening } from '../core/start-findings.ts';
 import type { HostReading } from '../core/stats-rates.ts';
 import type { Meter, Witness } from '../host.ts';
 import { ContainerMeter, hasGone, readKernelFile } from './container-meter.ts';
@@ -29,7 +29,7 @@ export function procWitness(): Witness {
  * The engine may run on another host, where process numbers differ. The control group shows whether this process
  * belongs to the container.
  */
-function look(folder: string, containerId: string): Sight {
+function look(folder: string, containerId: string): ProcessLookup {
   if (!readKernelFile(`${folder}/cgroup`).includes(containerId)) return undefined;
   return {
     name: readKernelFile(`${folder}/comm`).trim(),

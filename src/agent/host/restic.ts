@@ -11,7 +11,7 @@ import { inLines, type ProgramOptions, runProgram } from '../../base/run-program
 import { isLoopback } from '../../model/address.ts';
 import { type BackupTarget, parseTarget } from '../../model/backup-target.ts';
 import type { BackupKeys, Repository, Retention } from '../../model/volume-backup.ts';
-import type { SecretFolder } from '../secrets/folder.ts';
+import type { SecretDirectory } from '../secrets/directory.ts';
 import type { OpenRepository, Pass, PassOptions, Repositories } from '../volumes/backups/ports.ts';
 import { Contents, restoredFormat } from '../volumes/core/backup-contents.ts';
 import {
@@ -36,7 +36,7 @@ export interface ResticOptions {
   readonly backupFolders: readonly string[];
   readonly cacheFolder: string;
   /** In memory, and for nothing else. ssh reads its key only from a file. */
-  readonly keyFolder: SecretFolder;
+  readonly keyFolder: SecretDirectory;
   readonly clock: Clock;
   readonly rng: Rng;
   /** For tests. */
@@ -69,8 +69,8 @@ export function resticRepositories(options: ResticOptions): Repositories {
       const owner = randomName(rng);
       try {
         const flags = target.kind === 'sftp' ? sshFlags(keyFolder, owner, target, repository.keys) : [];
-        const sshSaid = (): string => `${keyFolder.read(owner, 'log') ?? ''}`;
-        return await use(new Restic(options, repository, target, { flags, sshSaid }, signal));
+        const sshStderr = (): string => `${keyFolder.read(owner, 'log') ?? ''}`;
+        return await use(new Restic(options, repository, target, { flags, sshStderr }, signal));
       } finally {
         keyFolder.remove(owner);
       }
@@ -108,7 +108,7 @@ async function allowedFolder(
 }
 
 function sshFlags(
-  folder: SecretFolder,
+  folder: SecretDirectory,
   owner: string,
   target: Extract<BackupTarget, { kind: 'sftp' }>,
   { ssh }: BackupKeys,
@@ -133,21 +133,21 @@ class Restic implements OpenRepository {
   readonly #repository: Repository;
   readonly #target: BackupTarget;
   readonly #flags: readonly string[];
-  readonly #sshSaid: () => string;
+  readonly #sshStderr: () => string;
   readonly #signal: AbortSignal;
 
   constructor(
     options: ResticOptions,
     repository: Repository,
     target: BackupTarget,
-    { flags, sshSaid }: { readonly flags: string[]; readonly sshSaid: () => string },
+    { flags, sshStderr }: { readonly flags: string[]; readonly sshStderr: () => string },
     signal: AbortSignal,
   ) {
     this.#options = options;
     this.#repository = repository;
     this.#target = target;
     this.#flags = [...flags, `--cache-dir=${options.cacheFolder}`, '--cleanup-cache'];
-    this.#sshSaid = sshSaid;
+    this.#sshStderr = sshStderr;
     this.#signal = signal;
   }
 
@@ -275,22 +275,22 @@ class Restic implements OpenRepository {
       `${target} has taken and sent nothing for ${silenceMs / 1_000} s`,
     );
     let last = '';
-    const onSaid = inLines((line) => {
+    const onStderr = inLines((line) => {
       if (line.includes('returned error')) last = line;
-      const failure = lastingFailure(target, line, this.#sshSaid);
+      const failure = lastingFailure(target, line, this.#sshStderr);
       if (failure !== undefined) throw failure;
     });
-    const { status, said } = await runProgram(program, [...this.#flags, ...args], {
+    const { status, stderr } = await runProgram(program, [...this.#flags, ...args], {
       ...running,
       clock,
       signal,
-      onSaid,
+      onStderr,
       env: { ...resticVariables(this.#target, keys), RESTIC_PROGRESS_FPS: '0.5' },
       silence: { ms: silenceMs, error: silent },
     }).catch((error: unknown) => {
       if (error !== silent || last === '') throw error;
       throw new SkepError('Timeout', `${silent.message}. restic said last: ${last.slice(0, 500)}`);
     });
-    if (status !== 0 && status !== alsoGood) throw resticFailure(target, said, this.#sshSaid());
+    if (status !== 0 && status !== alsoGood) throw resticFailure(target, stderr, this.#sshStderr());
   }
 }

@@ -11,12 +11,12 @@ import { freeing, gathered } from '../../base/buffers.ts';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { yieldToContainers } from '../../base/processor-share.ts';
+import { yieldToContainers } from '../../base/cpu-share.ts';
 import type { Copier, Line } from '../volumes/copier.ts';
 import { isWorthCompressing } from '../volumes/core/copy-content.ts';
 import { type CopyRun, coarseTickMs, entryFormat, Surveyor } from '../volumes/core/copy-survey.ts';
+import { directoryProver, mappedBy, onlyVanished } from './directory-prover.ts';
 import { compressedShare, forEachFile } from './file-digest.ts';
-import { folderProver, mappedBy, onlyVanished } from './folder-prover.ts';
 
 const [partial, vanished] = [23, 24];
 /** What rsync says about a file that shrinks, or a path that changes, while it reads. The next pass sends those again. */
@@ -81,7 +81,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
       if (!(options.isLive === true && haveVanished)) requireSuccess(end);
       return surveyor.survey;
     },
-    prover: folderProver(clock),
+    prover: directoryProver(clock),
     send: (path, run, line, signal) =>
       withFlags(run, async (flags) => {
         const args = [...flags, ...(await compression(path, run)), shell, `${path}/`, 'cell::set/'];

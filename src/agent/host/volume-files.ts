@@ -42,9 +42,9 @@ export function volumeFiles(clock: Clock): VolumeFiles {
       };
       const end = await runProgram('find', [...find, '-printf', '%i %p\\0'], { clock, signal, onOutput });
       // A directory may vanish while find is in it.
-      const said = end.said.replace(/^.*No such file or directory\n/gm, '');
-      if (end.status !== 0 && (said !== '' || end.status !== 1))
-        throw programFailure('find', { ...end, said });
+      const stderr = end.stderr.replace(/^.*No such file or directory\n/gm, '');
+      if (end.status !== 0 && (stderr !== '' || end.status !== 1))
+        throw programFailure('find', { ...end, stderr });
     },
     async hidesChanges(folder, since, signal) {
       const isHidden = hiddenChanges(since, clock.now());

@@ -85,15 +85,15 @@ export class Arrival {
 
   async #missing(layers: readonly Layer[]): Promise<LayerPart[]> {
     const { spool, content } = this.#options;
-    const wishes: LayerPart[] = [];
+    const options: LayerPart[] = [];
     for (const layer of distinctLayers(layers)) {
       const file = this.#files.get(layer.digest) ?? (await spool.open(layer));
       this.#files.set(layer.digest, file);
       const size = await file.size();
-      if (size < layer.bytes) wishes.push({ ...layer, from: size - (size % pieceBytes) });
+      if (size < layer.bytes) options.push({ ...layer, from: size - (size % pieceBytes) });
     }
-    if (wishes.length > 0) await spool.needRoom(bytesOf(wishes));
-    return partsFor(content, wishes);
+    if (options.length > 0) await spool.needRoom(bytesOf(options));
+    return partsFor(content, options);
   }
 
   async #fetch(parts: LayerPart[]): Promise<void> {

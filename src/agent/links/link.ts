@@ -22,7 +22,7 @@ export interface Link {
   takesFigures: boolean;
   knowsRequests: boolean;
   knowsSinks: boolean;
-  /** Figures are on their way. */
+  /** Metrics are on their way. */
   isTelling: boolean;
   /** The containers whose names the server knows, on this connection. */
   named: string | undefined;

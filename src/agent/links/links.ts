@@ -14,7 +14,7 @@ import {
   type MeasureOrder,
   type StreamRequest,
 } from '../../api/cells/cell-protocol.ts';
-import { type NamedFigures } from '../../api/cells/figures-message.ts';
+import { type NamedMetrics } from '../../api/cells/metrics-message.ts';
 import type { EdgeMessage, TrafficMessage } from '../../api/routes/edge-shapes.ts';
 import type { Routing, ServicesMessage } from '../../api/services/service-list.ts';
 import type { SinkList, SinkReport } from '../../api/sinks/sink-protocol.ts';
@@ -167,7 +167,7 @@ export class Links {
   }
 
   /** Older servers do not get it, because they would disconnect. A server that is too slow misses some. */
-  tellFigures(message: NamedFigures): void {
+  tellFigures(message: NamedMetrics): void {
     const { of, ...figures } = message;
     const names = message.isAll ? of.join(' ') : undefined;
     for (const link of this.#links.values()) {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { type ChannelName, type Control, packFrame, unpackFrame } from '../../api/cells/stream-frames.ts';
-import { type InstanceDoing, instanceDoingSchema } from '../../api/lrps/instance-doing.ts';
+import { type InstanceActivity, instanceActivitySchema } from '../../api/lrps/instance-activity.ts';
 import type { Socket } from '../../base/socket.ts';
 
 interface Seen {
@@ -197,9 +197,9 @@ test('what is being done with an instance is told while it is claimed', async ()
   const world = await cellWorld({ images });
   world.servers.desire({ guid: 'web', image: 'app', checks: [{ kind: 'tcp', port: 80 }], ports: [80] });
   const instanceGuid = world.servers.claim('web');
-  const ask = async (): Promise<InstanceDoing> => {
+  const ask = async (): Promise<InstanceActivity> => {
     const { seen } = await open(world, { kind: 'consoles', instanceGuid, doing: true });
-    return instanceDoingSchema.parse(JSON.parse(seen[0]?.text ?? ''));
+    return instanceActivitySchema.parse(JSON.parse(seen[0]?.text ?? ''));
   };
   const begunAt = world.clock.now();
   await world.clock.advance(3_000);

@@ -1,5 +1,5 @@
 /**
- * Serves the streams that a server asks for: logs, consoles, figures and more. For each one the cell opens another
+ * Serves the streams that a server asks for: logs, consoles, metrics and more. For each one the cell opens another
  * connection to that server.
  */
 
@@ -8,7 +8,7 @@ import { cellStreamPath, type StreamRequest } from '../../api/cells/cell-protoco
 import type { CopyForwardRequest } from '../../api/cells/copy-forward.ts';
 import type { LogEnd } from '../../api/cells/log-end.ts';
 import { controlSchema, packFrame, unpackFrame } from '../../api/cells/stream-frames.ts';
-import type { InstanceDoing } from '../../api/lrps/instance-doing.ts';
+import type { InstanceActivity } from '../../api/lrps/instance-activity.ts';
 import type { WantedPort } from '../../api/services/listener-shapes.ts';
 import type { CellDoctor, Check } from '../../api/status/doctor-shapes.ts';
 import type { VolumeAsk } from '../../api/volumes/volume-asks.ts';
@@ -75,7 +75,7 @@ export interface StreamsOptions extends RebootParts {
   /** What the cell knows about the end of a container beside what the engine says. */
   endOf(container: Container): LogEnd;
   /** What the cell is doing with an instance. Undefined: it does not know the instance. */
-  tell(instanceGuid: string, index: StreamTarget['index']): InstanceDoing | undefined;
+  tell(instanceGuid: string, index: StreamTarget['index']): InstanceActivity | undefined;
 }
 
 /** Serves streams of some kinds until the client leaves. Throws the refusal. */

@@ -5,7 +5,7 @@ import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
-import type { HostTrouble } from '../../model/host-trouble.ts';
+import type { HostProblem } from '../../model/host-problem.ts';
 import { limit } from '../limit.ts';
 import {
   type Budget,
@@ -50,7 +50,7 @@ export interface ArchivesOptions {
 
 export class Archives {
   readonly all = new Map<string, LogArchive>();
-  troubles: readonly HostTrouble[] = [];
+  troubles: readonly HostProblem[] = [];
   readonly marks: LossMarks;
   readonly #options: ArchivesOptions;
   /** Archives with entries in memory, and when they are written. */

@@ -1,8 +1,8 @@
 /** The logs of a cell: it has a collector for each container, and answers those who read. */
-import { type Clock, nap, pause, toNextBeat, within } from '../../base/clock.ts';
+import { type Clock, pause, toNextBeat, wakeableSleep, within } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
-import type { HostTrouble } from '../../model/host-trouble.ts';
+import type { HostProblem } from '../../model/host-problem.ts';
 import type { Container, ContainerIdentity } from '../core/container.ts';
 import { limit } from '../limit.ts';
 import type { Runtime, RuntimeEvent } from '../runtime.ts';
@@ -58,7 +58,7 @@ export class CellLogs implements LogStore {
   constructor(options: CellLogsOptions) {
     this.#options = options;
     this.directory = options.directory;
-    this.#rest = nap(options.clock, options.signal);
+    this.#rest = wakeableSleep(options.clock, options.signal);
     const isInUse = ({ containerId = '', key }: LogArchive) =>
       !this.#hasListed || this.#stored.has(containerId) || this.#collectors.has(key);
     this.#archives = new Archives({ ...options, isInUse });
@@ -72,7 +72,7 @@ export class CellLogs implements LogStore {
     this.done = this.#run();
   }
 
-  get troubles(): readonly HostTrouble[] {
+  get troubles(): readonly HostProblem[] {
     return this.#archives.troubles;
   }
 

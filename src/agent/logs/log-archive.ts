@@ -4,7 +4,7 @@
  */
 import { constants, mkdir, open, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import { renameDurably, syncFolder, writeDurably } from '../../base/durable.ts';
+import { renameDurably, syncDirectory, writeDurably } from '../../base/durable.ts';
 import { type EntryRun, gapOf, joinRuns, type LogEntry, parseEntries, runOf } from './core/log-entry.ts';
 import { noteName, segmentName, segmentsOf } from './core/segment.ts';
 import { type LogNote, type LogSource, logNoteSchema, type StoredLog } from './core/stored-log.ts';
@@ -220,7 +220,7 @@ export class LogArchive {
     const isNew = (await mkdir(this.#pathOf(''), { recursive: true, mode: 0o700 })) !== undefined;
     if (isNew) this.#notedEnd = undefined;
     if (this.#notedEnd !== false) await this.#note(false);
-    if (isNew) await syncFolder(this.#directory);
+    if (isNew) await syncDirectory(this.#directory);
     const file = await open(
       this.#pathOf(segmentName({ first })),
       constants.O_WRONLY | constants.O_CREAT,

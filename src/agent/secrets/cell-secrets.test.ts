@@ -6,15 +6,15 @@ import { cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import type { ImageScript } from '../../../test/kit/cells/fake-container.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
-import { secretFolder } from '../host/secret-folder.ts';
+import { secretDirectory } from '../host/secret-directory.ts';
 import { hiderOf, spelledIn } from './core/hide-secrets.ts';
 import { HeldSecrets } from './held.ts';
 
 const db = { name: 'db', version: 1 };
 
-async function scene(lrp: Partial<DesiredLrpInput> = {}, app: ImageScript = {}) {
+async function fixture(lrp: Partial<DesiredLrpInput> = {}, app: ImageScript = {}) {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
-  const folder = secretFolder({ socket: join(dataDir, 'skep.sock'), dataDir });
+  const folder = secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir });
   const world = await cellWorld({ secretFolder: folder, images: { app } });
   onTestFinished(async () => {
     await world.stopAgent();
@@ -45,7 +45,7 @@ const failing = (code: 'Unavailable' | 'ResourceNotFound', message: string) => (
 };
 
 test('a container gets files and variables, and they go when it goes', async () => {
-  const world = await scene({
+  const world = await fixture({
     secrets: [
       { ...db, mode: '0400' },
       { ...db, env: 'DB' },
@@ -62,7 +62,7 @@ test('a container gets files and variables, and they go when it goes', async () 
 });
 
 test('after a restart of the agent, a crashed instance restarts while no server answers', async () => {
-  const world = await scene();
+  const world = await fixture();
   await world.run();
   await world.restartAgent();
   await world.clock.advance(40_000);
@@ -74,7 +74,7 @@ test('after a restart of the agent, a crashed instance restarts while no server 
 });
 
 test('an agent removes the values of a container that went while it was away', async () => {
-  const world = await scene();
+  const world = await fixture();
   await world.run();
   await world.stopAgent();
   world.runtime.vanish('c1');
@@ -84,7 +84,7 @@ test('an agent removes the values of a container that went while it was away', a
 });
 
 test('an instance waits for a value that no server can give now, and says so', async () => {
-  const world = await scene();
+  const world = await fixture();
   world.servers.secret = failing('Unavailable', 'the key is missing');
   const instanceGuid = world.servers.claim('web');
   await world.clock.advance(30_000);
@@ -102,21 +102,21 @@ test.each([
   [() => 'a\0b', 'secret db is not text, so it cannot be the environment variable DB'],
   [() => 'x'.repeat(131_072), 'secret db is larger than 128 KiB'],
 ])('a value that will never work is a crash with its reason: %#', async (secret, reason) => {
-  const world = await scene({ secrets: [{ ...db, env: 'DB' }] });
+  const world = await fixture({ secrets: [{ ...db, env: 'DB' }] });
   world.servers.secret = secret;
   world.servers.claim('web');
   expect(await world.crashReason()).toContain(reason);
 });
 
 test('nothing is written to a folder that other users can enter', async () => {
-  const world = await scene();
+  const world = await fixture();
   await world.run();
   chmodSync(join(world.source(), '../..'), 0o755);
   expect(() => world.folder.write('other', '0', Buffer.from('x'))).toThrow('other users have access');
 });
 
 test('a new value goes into the same file, and its signal survives a dying agent', async () => {
-  const world = await scene({ secrets: [{ name: 'db', signal: 'SIGHUP' }] });
+  const world = await fixture({ secrets: [{ name: 'db', signal: 'SIGHUP' }] });
   const { servers, runtime } = world;
   servers.secretsStamp = '1';
   await world.run();
@@ -138,7 +138,7 @@ test('a new value goes into the same file, and its signal survives a dying agent
 });
 
 test.each([false, true])('last words hide the secret; the host has restarted: %s', async (isRestarted) => {
-  const world = await scene({}, { writes: ['login with value of db failed'] });
+  const world = await fixture({}, { writes: ['login with value of db failed'] });
   await world.run();
   await world.stopAgent();
   world.runtime.exit('c1', 1);
@@ -155,7 +155,7 @@ test.each([
   ['start', 'InvalidRequest'],
   ['start', 'Unavailable'],
 ] as const)('an engine that fails to %s with %s quotes no secret and no option', async (step, code) => {
-  const world = await scene(quoting);
+  const world = await fixture(quoting);
   const fail = () => world.runtime.failNext(step, new SkepError(code, 'bad: hunter1, value of db'));
   const told = () => JSON.stringify([world.servers.received, world.log]);
   fail();
@@ -171,13 +171,13 @@ test.each([
 
 test('the output of a check hides the secret', async () => {
   const checks = [{ kind: 'command' as const, args: ['login'] }];
-  const world = await scene({ checks }, { execs: () => ({ code: 1, output: 'value of db is wrong' }) });
+  const world = await fixture({ checks }, { execs: () => ({ code: 1, output: 'value of db is wrong' }) });
   world.servers.claim('web');
   expect(await world.crashReason()).toContain('[secret db] is wrong');
 });
 
 test('the result of a task hides the secret, also after a restart of the host', async () => {
-  const world = await scene({}, { files: { '/out': 'got value of db' } });
+  const world = await fixture({}, { files: { '/out': 'got value of db' } });
   world.servers.task({ guid: 'job', image: 'app', secrets: [db], resultFile: '/out' });
   await world.until(() => world.runtime.running().length === 1);
   await world.stopAgent();
@@ -203,7 +203,7 @@ test.each([
 });
 
 test('the passwords that a definition spells out are hidden, also by an agent that has no assignment for it', async () => {
-  const world = await scene({
+  const world = await fixture({
     secrets: [],
     env: [
       { name: 'DB_PASSWORD', value: 'hunter1' },

@@ -2,11 +2,11 @@
  * Gets the secrets and files of this cell's containers from the servers. They stay as long as their container, so a
  * crashed instance can restart while no server answers.
  */
-import type { InstanceDoing } from '../../api/lrps/instance-doing.ts';
+import type { InstanceActivity } from '../../api/lrps/instance-activity.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
-import { type FolderEntry, unpackFolder } from '../../base/folder-archive.ts';
+import { type DirectoryEntry, unpackDirectory } from '../../base/directory-archive.ts';
 import type { Log } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -22,7 +22,7 @@ import type { InstanceView } from '../core/instance-step.ts';
 import { isDefinite, type Links } from '../links/links.ts';
 import type { Runtime } from '../runtime.ts';
 import { type Hide, spelledIn, type Work } from './core/hide-secrets.ts';
-import type { SecretFolder } from './folder.ts';
+import type { SecretDirectory } from './directory.ts';
 import { type Fetched, HeldSecrets } from './held.ts';
 
 /** No server gives the value now. That is not the fault of the instance, so it waits. */
@@ -39,7 +39,7 @@ interface Instances extends Owners {
 }
 
 interface Options {
-  readonly secretFolder?: SecretFolder | undefined;
+  readonly secretFolder?: SecretDirectory | undefined;
   readonly links: Pick<Links, 'request'>;
   readonly runtime: Pick<Runtime, 'kill'>;
   readonly clock: Clock;
@@ -179,9 +179,9 @@ export class CellSecrets {
   }
 
   /** Why a running instance does not have the newest values. */
-  troubleOf(owner: string): Pick<InstanceDoing, 'trouble'> {
-    const trouble = this.#troubles.get(owner);
-    return trouble === undefined ? {} : { trouble: { ...trouble, againAt: this.#options.clock.now() } };
+  troubleOf(owner: string): Pick<InstanceActivity, 'trouble'> {
+    const problem = this.#troubles.get(owner);
+    return problem === undefined ? {} : { trouble: { ...problem, againAt: this.#options.clock.now() } };
   }
 
   /** Call it when assignments or containers have changed. */
@@ -264,9 +264,9 @@ export class CellSecrets {
   }
 }
 
-async function entriesOf({ use, value }: Fetched): Promise<FolderEntry[] | undefined> {
+async function entriesOf({ use, value }: Fetched): Promise<DirectoryEntry[] | undefined> {
   try {
-    return use.folder ? await unpackFolder(value) : undefined;
+    return use.folder ? await unpackDirectory(value) : undefined;
   } catch (cause) {
     const message = `${secretText(use)} is no directory packed with tar and gzip: ${messageOf(cause)}`;
     throw new SkepError('InvalidRequest', message, { cause });

@@ -3,14 +3,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { SecretUse } from '../../model/secret.ts';
-import { secretFolder } from '../host/secret-folder.ts';
+import { secretDirectory } from '../host/secret-directory.ts';
 import { type Fetched, HeldSecrets } from './held.ts';
 
 /** The next agent has only the files of this one. */
 function shown(text: string, use: Partial<SecretUse>, value: string, more: Partial<Fetched> = {}): string {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
-  const folder = secretFolder({ socket: join(dataDir, 'skep.sock'), dataDir });
+  const folder = secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir });
   const fetched = { at: 0, value: Buffer.from(value), names: ['shop', 'worker'], ...more };
   new HeldSecrets(folder, 'c').fill(
     [{ ...fetched, use: { kind: 'secret', name: 's', ...use } }],

@@ -5,12 +5,12 @@
 import { isUtf8 } from 'node:buffer';
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
-import type { FolderEntry } from '../../base/folder-archive.ts';
+import type { DirectoryEntry } from '../../base/directory-archive.ts';
 import { fillReferences } from '../../model/references.ts';
 import { type KnownUse, pathOf, secretText } from '../../model/secret-use.ts';
 import type { ContainerSpec } from '../core/container.ts';
 import { type Hidden, type Hide, hiderOf, isPasswordRef, valuesIn, type Work } from './core/hide-secrets.ts';
-import type { FileAccess, SecretFolder } from './folder.ts';
+import type { FileAccess, SecretDirectory } from './directory.ts';
 
 const noteSchema = z.object({
   /** What is hidden in the output of the container. */
@@ -43,11 +43,11 @@ export interface Fetched {
   /** For a secret of an application: the names of that and of its services. */
   readonly names?: readonly string[] | undefined;
   /** What is in it, if it is a directory. */
-  readonly entries?: readonly FolderEntry[] | undefined;
+  readonly entries?: readonly DirectoryEntry[] | undefined;
 }
 
 export class HeldSecrets {
-  readonly #folder: SecretFolder;
+  readonly #folder: SecretDirectory;
   readonly #owner: string;
   /** It is written last, so without it the files are not complete. */
   #note: Note | undefined;
@@ -56,7 +56,7 @@ export class HeldSecrets {
   readonly #replaced = new Map<string, string[]>();
   #hide: Hide | undefined;
 
-  constructor(folder: SecretFolder, owner: string) {
+  constructor(folder: SecretDirectory, owner: string) {
     this.#folder = folder;
     this.#owner = owner;
     try {

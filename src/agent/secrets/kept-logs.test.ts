@@ -7,16 +7,16 @@ import { cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
 import { identityOf, labelsOf } from '../docker/container-view.ts';
-import { secretFolder } from '../host/secret-folder.ts';
+import { secretDirectory } from '../host/secret-directory.ts';
 import { sourceOf } from '../logs/cell-logs.ts';
 
 const withSecret = { secrets: [{ name: 'db', version: 1 }] };
 const withPassword = { env: [{ name: 'PASSWORD', value: 'value of db' }] };
 const refusal = /forgot the secrets.*docker logs c1/;
 
-async function scene() {
+async function fixture() {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
-  const folder = secretFolder({ socket: join(dataDir, 'skep.sock'), dataDir });
+  const folder = secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir });
   const world = await cellWorld({ secretFolder: folder, images: { app: { writes: ['got value of db'] } } });
   onTestFinished(async () => {
     await world.stopAgent();
@@ -55,7 +55,7 @@ test.each([
   [withSecret, 'got [secret db]'],
   [withPassword, 'got [variable PASSWORD]'],
 ])('the cell learns again what to hide while it runs the same definition: %#', async (lrp, line) => {
-  const world = await scene();
+  const world = await fixture();
   await world.crash(lrp);
   world.servers.claim('web');
   await world.until(() => world.servers.actual('web').state === 'RUNNING');
@@ -68,7 +68,7 @@ test.each([
   [withPassword, refusal],
   [{}, /got value of db/],
 ])('without the definition it shows only a log that had nothing to hide: %#', async (lrp, answer) => {
-  const world = await scene();
+  const world = await fixture();
   await world.crash(lrp);
   world.servers.desire({ guid: 'other', image: 'app' });
   await world.restartHost();
@@ -76,7 +76,7 @@ test.each([
 });
 
 test('the log of a task that has ended is refused until a server gives its secret again', async () => {
-  const world = await scene();
+  const world = await fixture();
   const { servers } = world;
   servers.keepsFailures = true;
   servers.task({ guid: 'job', image: 'app', ...withSecret });
@@ -97,7 +97,7 @@ test.each([
   [withPassword, 'passwords'],
   [{}, undefined],
 ])('a label of the container says what its log must hide: %#', async (lrp, hides) => {
-  const world = await scene();
+  const world = await fixture();
   world.servers.task({ guid: 'job', image: 'app', ...lrp });
   await world.until(() => world.runtime.running().length === 1);
   const read = world.runtime.running().map(({ spec }) => identityOf(labelsOf(spec.identity))?.hides);
@@ -108,7 +108,7 @@ test.each([
   ['1', /got \[secret db\]/],
   ['2', /forgot the secrets.*a signal has replaced/],
 ])('a host that restarts cannot hide a value that a signal has replaced: stamp %s', async (stamp, answer) => {
-  const world = await scene();
+  const world = await fixture();
   const { servers } = world;
   servers.secretsStamp = '1';
   await world.crash({ secrets: [{ name: 'db', signal: 'SIGHUP' }] });
@@ -122,7 +122,7 @@ test.each([
 });
 
 test('a value stays hidden when several signals have replaced it', async () => {
-  const world = await scene();
+  const world = await fixture();
   const { servers } = world;
   servers.secretsStamp = '1';
   servers.desire({ guid: 'web', image: 'app', secrets: [{ name: 'db', signal: 'SIGHUP' }] });
@@ -138,7 +138,7 @@ test('a value stays hidden when several signals have replaced it', async () => {
 });
 
 test('a label names the application of a log, also without service addresses', async () => {
-  const world = await scene();
+  const world = await fixture();
   await world.crash({ domain: 'shop' });
   const read = [...world.runtime.containers.values()].map(({ spec }) => identityOf(labelsOf(spec.identity)));
   expect(read.map((identity) => identity && sourceOf(identity).application)).toEqual(['shop']);

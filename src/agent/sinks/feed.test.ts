@@ -8,7 +8,7 @@ import { Feed } from './feed.ts';
 import { type Refusal, type Sender, SinkError, type SinkLine } from './sender.ts';
 
 /** A cell with one sink. Its target keeps lines only when it confirms them, at most every `windowMs`. */
-class Scene implements Sender {
+class Fixture implements Sender {
   readonly clock = virtualClock();
   readonly logs = new FakeLogStore({ now: () => this.clock.now() });
   readonly kept: string[] = [];
@@ -87,136 +87,136 @@ const away = new SinkError('nothing listens');
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, at) => String(at));
 
 test('a sink gets the lines of its applications from the time at which it was added', async () => {
-  const scene = new Scene();
-  scene.logs.batchSize = 1;
-  scene.writes(['old', 'older'], { application: 'shop' }, scene.addedAt - 1);
-  await scene.start(['shop']).seconds(3);
-  scene.writes(['new'], { application: 'shop' });
-  scene.writes(['other'], { application: 'blog', instanceGuid: 'i2' });
-  await scene.seconds(3);
-  scene.writes(['after the clock went back'], { application: 'shop' }, scene.addedAt - 3_600_000);
-  await scene.seconds(3);
-  expect(scene.kept).toEqual(['new', 'after the clock went back']);
-  expect(scene.feed.progress).toEqual({ behindMs: 0 });
+  const fixture = new Fixture();
+  fixture.logs.batchSize = 1;
+  fixture.writes(['old', 'older'], { application: 'shop' }, fixture.addedAt - 1);
+  await fixture.start(['shop']).seconds(3);
+  fixture.writes(['new'], { application: 'shop' });
+  fixture.writes(['other'], { application: 'blog', instanceGuid: 'i2' });
+  await fixture.seconds(3);
+  fixture.writes(['after the clock went back'], { application: 'shop' }, fixture.addedAt - 3_600_000);
+  await fixture.seconds(3);
+  expect(fixture.kept).toEqual(['new', 'after the clock went back']);
+  expect(fixture.feed.progress).toEqual({ behindMs: 0 });
 });
 
 test('a cell whose clock is behind that of the server sends new lines', async () => {
-  const scene = new Scene();
-  scene.addedAt += 3_600_000;
-  await scene.start().seconds(3);
-  scene.writes(['new']);
-  await scene.seconds(3);
-  expect(scene.kept).toEqual(['new']);
+  const fixture = new Fixture();
+  fixture.addedAt += 3_600_000;
+  await fixture.start().seconds(3);
+  fixture.writes(['new']);
+  await fixture.seconds(3);
+  expect(fixture.kept).toEqual(['new']);
 });
 
 test.each([0, 30_000])(
   'a target that was away misses nothing across a restart (window %i ms)',
   async (windowMs) => {
-    const scene = Object.assign(new Scene(), { windowMs }).start();
-    scene.writes(['1']);
-    await scene.seconds(40);
-    scene.failure = away;
-    scene.writes(['2']);
-    await scene.seconds(40);
-    expect(scene.feed.progress).toMatchObject({ behindMs: 40_000, failure: { isLasting: false } });
-    await scene.seconds(80);
-    expect(scene.feed.progress?.failure).toMatchObject({ isLasting: true, reason: 'nothing listens' });
-    await scene.stop();
-    scene.logs.end(scene.writes(['3'], { instanceGuid: 'i2' }));
-    scene.failure = undefined;
-    await scene.start().seconds(40);
-    expect([scene.kept, scene.feed.progress]).toEqual([['1', '2', '3'], { behindMs: 0 }]);
+    const fixture = Object.assign(new Fixture(), { windowMs }).start();
+    fixture.writes(['1']);
+    await fixture.seconds(40);
+    fixture.failure = away;
+    fixture.writes(['2']);
+    await fixture.seconds(40);
+    expect(fixture.feed.progress).toMatchObject({ behindMs: 40_000, failure: { isLasting: false } });
+    await fixture.seconds(80);
+    expect(fixture.feed.progress?.failure).toMatchObject({ isLasting: true, reason: 'nothing listens' });
+    await fixture.stop();
+    fixture.logs.end(fixture.writes(['3'], { instanceGuid: 'i2' }));
+    fixture.failure = undefined;
+    await fixture.start().seconds(40);
+    expect([fixture.kept, fixture.feed.progress]).toEqual([['1', '2', '3'], { behindMs: 0 }]);
   },
 );
 
 test('a planned stop confirms what is on its way, so nothing comes twice', async () => {
-  const scene = Object.assign(new Scene(), { windowMs: 30_000 }).start();
-  scene.writes(['1']);
-  await scene.seconds(3);
-  await scene.stop();
-  await scene.start().seconds(40);
-  expect([scene.kept, scene.sends]).toEqual([['1'], [1]]);
+  const fixture = Object.assign(new Fixture(), { windowMs: 30_000 }).start();
+  fixture.writes(['1']);
+  await fixture.seconds(3);
+  await fixture.stop();
+  await fixture.start().seconds(40);
+  expect([fixture.kept, fixture.sends]).toEqual([['1'], [1]]);
 });
 
 test('a planned stop lets a confirmation end that has begun', async () => {
-  const scene = Object.assign(new Scene(), { confirmMs: 1_000 });
-  scene.writes(['1']);
-  await scene.start().seconds(0.5);
-  await scene.stop();
-  await scene.start().seconds(10);
-  expect([scene.kept, scene.sends]).toEqual([['1'], [1]]);
+  const fixture = Object.assign(new Fixture(), { confirmMs: 1_000 });
+  fixture.writes(['1']);
+  await fixture.start().seconds(0.5);
+  await fixture.stop();
+  await fixture.start().seconds(10);
+  expect([fixture.kept, fixture.sends]).toEqual([['1'], [1]]);
 });
 
 test('what the cell has deleted meanwhile is counted once, and the target hears of it', async () => {
-  const scene = Object.assign(new Scene(), { failure: away as Error | undefined }).start();
-  const cut = scene.writes(['1', '2', '3']);
-  const gone = scene.writes(['4'], { instanceGuid: 'i2' });
-  await scene.seconds(60);
-  await scene.stop();
-  scene.logs.delete(cut, 2);
-  scene.logs.delete(gone);
-  await scene.start().seconds(60);
-  scene.failure = undefined;
-  await scene.seconds(60);
-  scene.logs.delete(cut);
-  await scene.seconds(60);
-  expect(scene.kept).toEqual([
+  const fixture = Object.assign(new Fixture(), { failure: away as Error | undefined }).start();
+  const cut = fixture.writes(['1', '2', '3']);
+  const gone = fixture.writes(['4'], { instanceGuid: 'i2' });
+  await fixture.seconds(60);
+  await fixture.stop();
+  fixture.logs.delete(cut, 2);
+  fixture.logs.delete(gone);
+  await fixture.start().seconds(60);
+  fixture.failure = undefined;
+  await fixture.seconds(60);
+  fixture.logs.delete(cut);
+  await fixture.seconds(60);
+  expect(fixture.kept).toEqual([
     'lines are missing: the cell deleted the logs of 1 container before they were sent',
     expect.stringContaining('the cell deleted them'),
     '3',
   ]);
-  expect(scene.feed.progress?.deleted?.count).toBe(2);
-  expect(scene.file).not.toContain(cut);
+  expect(fixture.feed.progress?.deleted?.count).toBe(2);
+  expect(fixture.file).not.toContain(cut);
 });
 
 test('refused lines hold up no others, and their count survives a restart', async () => {
-  const scene = new Scene().start();
-  scene.refusal = { count: 2, reason: 'too old' };
+  const fixture = new Fixture().start();
+  fixture.refusal = { count: 2, reason: 'too old' };
   for (const text of ['1', '2']) {
-    scene.writes([text]);
-    await scene.seconds(3);
+    fixture.writes([text]);
+    await fixture.seconds(3);
   }
-  await scene.stop();
-  await scene.start().seconds(3);
-  expect([scene.sends, scene.feed.progress?.refused]).toMatchObject([
+  await fixture.stop();
+  await fixture.start().seconds(3);
+  expect([fixture.sends, fixture.feed.progress?.refused]).toMatchObject([
     [1, 1],
     { count: 4, reason: 'too old' },
   ]);
 });
 
 test('it waits as long as the target asks, but not for hours', async () => {
-  const scene = Object.assign(new Scene(), { failure: new SinkError('429', 86_400_000) }).start();
-  scene.writes(['1']);
-  await scene.seconds(590);
-  expect(scene.sends).toHaveLength(1);
-  await scene.seconds(20);
-  expect(scene.sends).toHaveLength(2);
+  const fixture = Object.assign(new Fixture(), { failure: new SinkError('429', 86_400_000) }).start();
+  fixture.writes(['1']);
+  await fixture.seconds(590);
+  expect(fixture.sends).toHaveLength(1);
+  await fixture.seconds(20);
+  expect(fixture.sends).toHaveLength(2);
 });
 
 test('a target that hangs costs one batch of memory, shows as behind, and holds up no stop', async () => {
-  const scene = Object.assign(new Scene(), { hangs: true }).start();
-  scene.writes(numbers(50_000));
-  await scene.seconds(20);
-  expect([scene.sends, scene.feed.progress?.behindMs]).toEqual([[3_000], 20_000]);
-  await scene.stop();
-  scene.hangs = false;
-  scene.writes(['quiet'], { instanceGuid: 'i2' });
-  await scene.start().seconds(3);
-  expect(scene.kept.filter((text) => text !== 'quiet').join()).toBe(numbers(50_000).join());
-  expect(scene.kept.indexOf('quiet')).toBe(8_000);
+  const fixture = Object.assign(new Fixture(), { hangs: true }).start();
+  fixture.writes(numbers(50_000));
+  await fixture.seconds(20);
+  expect([fixture.sends, fixture.feed.progress?.behindMs]).toEqual([[3_000], 20_000]);
+  await fixture.stop();
+  fixture.hangs = false;
+  fixture.writes(['quiet'], { instanceGuid: 'i2' });
+  await fixture.start().seconds(3);
+  expect(fixture.kept.filter((text) => text !== 'quiet').join()).toBe(numbers(50_000).join());
+  expect(fixture.kept.indexOf('quiet')).toBe(8_000);
 });
 
 test.each([(text: string) => text.slice(0, -9), () => '', () => '\0\0\0', () => '{"confirmed":[["a","x"]]}'])(
   'a torn position file loses no line, and the sink says why lines come twice (%#)',
   async (tear) => {
-    const scene = new Scene().start();
-    scene.writes(['1']);
-    await scene.seconds(3);
-    await scene.stop();
-    scene.file = tear(scene.file ?? '');
-    scene.writes(['2']);
-    await scene.start().seconds(3);
-    expect([scene.kept, scene.feed.progress?.note]).toEqual([
+    const fixture = new Fixture().start();
+    fixture.writes(['1']);
+    await fixture.seconds(3);
+    await fixture.stop();
+    fixture.file = tear(fixture.file ?? '');
+    fixture.writes(['2']);
+    await fixture.start().seconds(3);
+    expect([fixture.kept, fixture.feed.progress?.note]).toEqual([
       ['1', '1', '2'],
       expect.stringContaining('damaged'),
     ]);
@@ -224,44 +224,44 @@ test.each([(text: string) => text.slice(0, -9), () => '', () => '\0\0\0', () => 
 );
 
 test('lines keep flowing on a full disk, and the position is saved when there is room', async () => {
-  const scene = new Scene();
-  scene.diskError = Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' });
-  await scene.start().seconds(3);
-  scene.writes(['1']);
-  await scene.seconds(40);
-  expect([scene.kept, scene.feed.progress?.note]).toEqual([
+  const fixture = new Fixture();
+  fixture.diskError = Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' });
+  await fixture.start().seconds(3);
+  fixture.writes(['1']);
+  await fixture.seconds(40);
+  expect([fixture.kept, fixture.feed.progress?.note]).toEqual([
     ['1'],
     expect.stringContaining('the disk is full'),
   ]);
-  scene.diskError = undefined;
-  await scene.seconds(40);
-  expect([scene.file, scene.feed.progress?.note]).toEqual([
+  fixture.diskError = undefined;
+  await fixture.seconds(40);
+  expect([fixture.file, fixture.feed.progress?.note]).toEqual([
     expect.stringContaining('["instance-1",1]'),
     undefined,
   ]);
 });
 
 test('a log that cannot be read holds up no other', async () => {
-  const scene = new Scene();
-  const broken = scene.writes(['1']);
-  scene.writes(['2'], { instanceGuid: 'i2' });
-  const read = scene.logs.read.bind(scene.logs);
-  scene.logs.read = (key, options) => {
+  const fixture = new Fixture();
+  const broken = fixture.writes(['1']);
+  fixture.writes(['2'], { instanceGuid: 'i2' });
+  const read = fixture.logs.read.bind(fixture.logs);
+  fixture.logs.read = (key, options) => {
     if (key === broken) throw Object.assign(new Error('EIO'), { code: 'EIO' });
     return read(key, options);
   };
-  await scene.start().seconds(3);
-  expect([scene.kept, scene.feed.progress?.note]).toEqual([['2'], 'a log of web cannot be read: EIO']);
+  await fixture.start().seconds(3);
+  expect([fixture.kept, fixture.feed.progress?.note]).toEqual([['2'], 'a log of web cannot be read: EIO']);
 });
 
 test('the lines before a position are on the disk before that position is', async () => {
-  const scene = new Scene();
-  const key = scene.writes(['1']);
+  const fixture = new Fixture();
+  const key = fixture.writes(['1']);
   const flushes: unknown[] = [];
-  scene.logs.flush = async (keys) => {
-    flushes.push([keys, scene.file]);
+  fixture.logs.flush = async (keys) => {
+    flushes.push([keys, fixture.file]);
     return [];
   };
-  await scene.start().seconds(3);
-  expect([flushes, scene.file]).toEqual([[[[key], undefined]], expect.stringContaining(key)]);
+  await fixture.start().seconds(3);
+  expect([flushes, fixture.file]).toEqual([[[[key], undefined]], expect.stringContaining(key)]);
 });

@@ -3,7 +3,7 @@
  * a failure it reads again from the last confirmed positions.
  */
 import type { CellSink, SinkProgress } from '../../api/sinks/sink-protocol.ts';
-import { type Clock, nap, type Timer, toNextBeat, withDeadline } from '../../base/clock.ts';
+import { type Clock, type Timer, toNextBeat, wakeableSleep, withDeadline } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -90,7 +90,7 @@ export class Feed {
   /** Runs until `stop` aborts. It never throws. */
   async run(stop: AbortSignal): Promise<void> {
     const { clock } = this.#options;
-    const rest = nap(clock, stop);
+    const rest = wakeableSleep(clock, stop);
     // What is on its way gets time to be confirmed, so that a planned restart sends no line twice.
     const work = new AbortController();
     const { signal } = work;

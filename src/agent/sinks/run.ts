@@ -1,6 +1,6 @@
 /** Keeps one feed running for each sink, and reports how far each has got. */
 import type { CellSink, SinkList } from '../../api/sinks/sink-protocol.ts';
-import { nap, toNextBeat } from '../../base/clock.ts';
+import { toNextBeat, wakeableSleep } from '../../base/clock.ts';
 import type { LogStore } from '../logs/log-store.ts';
 import { beatMs, Feed } from './feed.ts';
 import type { SinkHost } from './follow.ts';
@@ -24,7 +24,7 @@ export async function runSinks(
   wanted: () => SinkList | undefined,
 ): Promise<void> {
   const { clock, links, signal } = host;
-  const rest = nap(clock, signal);
+  const rest = wakeableSleep(clock, signal);
   let running: Running[] = [];
   do {
     const { epoch = 0, list = [] } = wanted() ?? {};

@@ -157,18 +157,18 @@ export class CellSteps {
     } while (await pause(cell.clock, retryMs, signal));
   }
 
-  /** Removes the journals of containers that are gone. */
-  async #prune({ journal }: StepTools): Promise<void> {
+  /** Removes the saved progress of containers that are gone. */
+  async #prune({ progress }: StepTools): Promise<void> {
     const cell = this.#cell();
     if (cell.clock.monotonic() - this.#prunedAt < pruneEveryMs) return;
     this.#prunedAt = cell.clock.monotonic();
     try {
-      // A journal that is there before the list was made belongs to a container in it, or to none.
-      const known = await journal.containers();
+      // A saved progress that is there before the list was made belongs to a container in it, or to none.
+      const known = await progress.containers();
       const ids = new Set(
         (await cell.runtime.list({ ...cell.owner(), signal: cell.signal })).map(({ id }) => id),
       );
-      for (const id of known) if (!ids.has(id)) await journal.remove(id);
+      for (const id of known) if (!ids.has(id)) await progress.remove(id);
     } catch (error) {
       cell.log.debug('steps.not_pruned', { reason: messageOf(error) });
     }

@@ -49,7 +49,7 @@ export interface RunOptions {
 }
 
 /** One text for each container, which outlives the agent. */
-interface Journal {
+interface ProgressStore {
   read(containerId: string): Promise<string | undefined>;
   write(containerId: string, text: string): Promise<void>;
   containers(): Promise<readonly string[]>;
@@ -58,7 +58,7 @@ interface Journal {
 
 /** A step that fails throws `StepError`. After any other error the same call may be made again. */
 export interface StepTools {
-  readonly journal: Journal;
+  readonly progress: ProgressStore;
   /** The container with a first process that waits for steps. */
   withRunner(spec: ContainerSpec, signal: AbortSignal): Promise<ContainerSpec>;
   /** The container with a first process that only sleeps, for `http`. */

@@ -12,7 +12,7 @@ export interface Call extends InContainer {
   readonly input?: AsyncIterable<Uint8Array>;
 }
 
-const saidMaxChars = 400;
+const stderrMaxChars = 400;
 
 export class Runner {
   readonly #runtime: Pick<Runtime, 'exec'>;
@@ -46,8 +46,8 @@ export class Runner {
     feeding?.catch(() => undefined);
     let [said, printed] = ['', ''];
     for await (const { stream, data } of process.output) {
-      const text = Buffer.from(data.subarray(0, saidMaxChars)).toString();
-      if (stream === 'stderr') said = (said + text).slice(0, saidMaxChars);
+      const text = Buffer.from(data.subarray(0, stderrMaxChars)).toString();
+      if (stream === 'stderr') said = (said + text).slice(0, stderrMaxChars);
       else {
         printed ||= text;
         yield data;
@@ -66,7 +66,7 @@ export class Runner {
   async call(call: Call, ...words: readonly string[]): Promise<string> {
     let text = '';
     for await (const data of this.output(call, ...words))
-      text = (text + Buffer.from(data).toString()).slice(0, saidMaxChars);
+      text = (text + Buffer.from(data).toString()).slice(0, stderrMaxChars);
     return text.trim();
   }
 }

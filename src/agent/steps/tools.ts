@@ -30,13 +30,13 @@ const unanswered = () => new SkepError('Timeout', "Skep's own process in the con
 
 export async function stepTools(options: ToolsOptions): Promise<StepTools> {
   const { directory, commands, clock } = options;
-  const [work, cache, journal] = [
+  const [work, cache, progress] = [
     join(directory, 'work'),
     join(directory, 'cache'),
     join(directory, 'journal'),
   ];
   await rm(work, { recursive: true, force: true });
-  for (const path of [work, cache, journal]) await mkdir(path, { recursive: true, mode: 0o700 });
+  for (const path of [work, cache, progress]) await mkdir(path, { recursive: true, mode: 0o700 });
   const mount = { source: await installed(options), target: toolsPath };
   const runner = new Runner(options.runtime);
   const http = (containerId: string) => containerHttp(runner, clock, containerId);
@@ -53,7 +53,7 @@ export async function stepTools(options: ToolsOptions): Promise<StepTools> {
       await runner.call({ ...place, signal }, ...words);
     });
   return {
-    journal: journalIn(journal),
+    progress: progressIn(progress),
     http,
     emptyImage: commands.emptyImage,
     async withRunner(spec, signal) {
@@ -122,7 +122,7 @@ async function installed({ directory, busybox }: ToolsOptions): Promise<string> 
   return path;
 }
 
-function journalIn(directory: string): StepTools['journal'] {
+function progressIn(directory: string): StepTools['progress'] {
   return {
     read: (id) =>
       readFile(join(directory, id), 'utf8').catch((error: unknown) => {

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { cellRequests } from '../../api/cells/cell-protocol.ts';
-import { nap, pause } from '../../base/clock.ts';
+import { pause, wakeableSleep } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -35,14 +35,14 @@ import {
 } from './core/tree.ts';
 import type { StepPlace, StepTools } from './ports.ts';
 
-const journalSchema = z.object({
+const savedProgressSchema = z.object({
   progress: progressSchema,
   /** The first process has got its last order. */
   isOver: z.boolean().optional(),
   /** Of the container. A restart ends its steps, and deletes the marks that keep them from running twice. */
   startedAt: z.number().optional(),
 });
-type Journal = z.infer<typeof journalSchema>;
+type SavedProgress = z.infer<typeof savedProgressSchema>;
 
 export type Work = DesiredLrp | Task;
 type Cell = Pick<CellParts, 'runtime' | 'clock' | 'log' | 'secrets' | 'engine' | 'links'>;
@@ -53,9 +53,9 @@ const triesMax = 3;
 const catchUpMs = 5_000;
 const idleMs = 3_600_000;
 
-async function readJournal({ journal }: StepTools, containerId: string): Promise<Journal> {
-  const text = await journal.read(containerId);
-  return text === undefined ? { progress: {} } : journalSchema.parse(JSON.parse(text));
+async function readProgress({ progress }: StepTools, containerId: string): Promise<SavedProgress> {
+  const text = await progress.read(containerId);
+  return text === undefined ? { progress: {} } : savedProgressSchema.parse(JSON.parse(text));
 }
 
 export interface StepsFailure {
@@ -70,10 +70,10 @@ export async function failureOf(
   work: Work,
   cause: KnownCause,
 ): Promise<StepsFailure | undefined> {
-  const journal = await readJournal(tools, container.id);
-  if (wasRestarted(journal, container))
+  const saved = await readProgress(tools, container.id);
+  if (wasRestarted(saved, container))
     return { reason: restartedText, cause: { code: 'step-failed', line: restartedText } };
-  const { outcome, open } = nextSteps(work, journal.progress, 0, 0);
+  const { outcome, open } = nextSteps(work, saved.progress, 0, 0);
   if (outcome?.isFailed === false) return undefined;
   // Without an outcome, something ended the container during a step.
   const running = open.map(({ name }) => name).join(', ');
@@ -156,7 +156,7 @@ export class TreeRun {
   constructor(options: Options) {
     this.#options = options;
     this.#signal = AbortSignal.any([options.signal, this.#over.signal]);
-    this.#rest = nap(options.cell.clock, this.#signal);
+    this.#rest = wakeableSleep(options.cell.clock, this.#signal);
   }
 
   /** Resolves when the tree or the container has ended. After an error, a new run continues. */
@@ -173,11 +173,11 @@ export class TreeRun {
   async #loop(): Promise<void> {
     const { cell, tools, container, work, onNext } = this.#options;
     const graceMs = 'stopGraceMs' in work ? work.stopGraceMs : defaults.stopGraceMs;
-    const journal = await readJournal(tools, container.id);
-    let { progress } = journal;
+    const saved = await readProgress(tools, container.id);
+    let { progress } = saved;
     const { startedAt } = container;
-    if (wasRestarted(journal, container)) return await this.#stop();
-    if (journal.isOver) return onNext(nextSteps(work, progress, cell.clock.now(), graceMs));
+    if (wasRestarted(saved, container)) return await this.#stop();
+    if (saved.isOver) return onNext(nextSteps(work, progress, cell.clock.now(), graceMs));
     this.#fill = await cell.secrets.filler(container.identity.instanceGuid, work, this.#signal);
     await this.#catchUp(progress, graceMs);
     for (let stored = JSON.stringify({ progress, startedAt }); !this.#signal.aborted; ) {
@@ -185,13 +185,16 @@ export class TreeRun {
       const next = nextSteps(work, progress, cell.clock.now(), graceMs);
       progress = next.progress;
       const text = JSON.stringify({ progress, startedAt });
-      if (text !== stored) await tools.journal.write(container.id, text);
+      if (text !== stored) await tools.progress.write(container.id, text);
       stored = text;
       for (const line of next.lines) await this.#say(line);
       if (next.outcome !== undefined) {
         await this.#end(next.outcome);
         onNext(next);
-        return await tools.journal.write(container.id, JSON.stringify({ progress, startedAt, isOver: true }));
+        return await tools.progress.write(
+          container.id,
+          JSON.stringify({ progress, startedAt, isOver: true }),
+        );
       }
       for (const open of next.open) this.#drive(open);
       onNext(next);
@@ -201,7 +204,7 @@ export class TreeRun {
   }
 
   /** A step may have ended in time while no agent ran. So it gets a moment to say so before its timeout counts. */
-  async #catchUp(progress: Journal['progress'], graceMs: number): Promise<void> {
+  async #catchUp(progress: SavedProgress['progress'], graceMs: number): Promise<void> {
     const { cell, work } = this.#options;
     const { open, dueAt = Infinity } = nextSteps(work, progress, 0, graceMs);
     if (Object.keys(progress).length === 0 || dueAt > cell.clock.now()) return;

@@ -1,9 +1,9 @@
 /** Gives new containers their volumes and host directories. A container waits until it can have all of them. */
 
-import type { ToldVolume, ToldVolumes } from '../../api/volumes/volume-protocol.ts';
+import type { AssignedVolume, AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import { pause } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { boundFolder, type HostPath, hostMountRefusal, isWithin } from '../../model/host-mounts.ts';
+import { boundDirectory, type HostPath, hostMountRefusal, isWithin } from '../../model/host-mounts.ts';
 import type { Mount } from '../../model/mount.ts';
 import { isSameVolume, type VolumeUse, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { Assigned } from '../core/assignments.ts';
@@ -28,7 +28,7 @@ interface Prepared {
   readonly watched: ResolvedPath[];
 }
 
-type Use = VolumeUse & { readonly record: ToldVolume };
+type Use = VolumeUse & { readonly record: AssignedVolume };
 
 interface Options {
   readonly hostPaths?: HostPaths | undefined;
@@ -82,7 +82,7 @@ export class CellMounts {
       this.#agreed.set(volumeId, Math.max(epoch, this.#agreed.get(volumeId) ?? 0));
   }
 
-  get #told(): ToldVolumes {
+  get #told(): AssignedVolumes {
     return this.#options.assigned().volumes;
   }
 
@@ -110,7 +110,7 @@ export class CellMounts {
     await ids.reduce((inner, id) => () => volumes.inTurn(id, signal, inner), inTurns)();
   }
 
-  #recordOf(use: VolumeUse): ToldVolume {
+  #recordOf(use: VolumeUse): AssignedVolume {
     const record = this.#told.records.find((one) => isSameVolume(one, use));
     if (record === undefined)
       throw new MountWait(`no server has told this cell about volume ${volumeText(use)}`);
@@ -176,7 +176,7 @@ export class CellMounts {
     return await fill(cell, mount, { image, set, root, signal });
   }
 
-  async #requireFree(starting: Starting, record: ToldVolume, set: MountedSet): Promise<void> {
+  async #requireFree(starting: Starting, record: AssignedVolume, set: MountedSet): Promise<void> {
     const { user, instanceGuid, signal } = starting;
     const running = await this.#options.cell().volumes.mounting(set.volumeId, signal);
     const { lrps, tasks } = this.#options.assigned();
@@ -230,7 +230,7 @@ export class CellMounts {
   }
 
   async #addDriver(prepared: Prepared, { record, mount }: Use): Promise<void> {
-    const bound = boundFolder(record);
+    const bound = boundDirectory(record);
     if (bound !== undefined) {
       const source = mount.subpath === undefined ? bound.source : `${bound.source}/${mount.subpath}`;
       const readOnly = bound.readOnly === true || mount.readOnly === true;

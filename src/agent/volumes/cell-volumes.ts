@@ -5,11 +5,11 @@ import type { Log } from '../../base/log.ts';
 import type { SpecOwner } from '../core/container-spec.ts';
 import { type Limit, limit } from '../limit.ts';
 import type { Container, Runtime } from '../runtime.ts';
-import type { VolumeFolders } from './folders.ts';
+import type { VolumeDirectories } from './directories.ts';
 import { type Paused, type PauseLimit, Pauses } from './pauses.ts';
 
 interface Options {
-  readonly volumeFolders?: VolumeFolders | undefined;
+  readonly volumeFolders?: VolumeDirectories | undefined;
   readonly runtime: Runtime;
   readonly clock: Clock;
   readonly log: Log;
@@ -31,7 +31,7 @@ export class CellVolumes {
     this.pauses = new Pauses({ ...options, folders: options.volumeFolders });
   }
 
-  get folders(): VolumeFolders {
+  get folders(): VolumeDirectories {
     const { volumeFolders } = this.#options;
     if (volumeFolders !== undefined) return volumeFolders;
     throw new SkepError('InvalidConfig', 'this cell has no place for volumes');

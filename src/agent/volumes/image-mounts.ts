@@ -3,7 +3,7 @@
 import type { DiskWriter, VolumeOpener } from '../../api/volumes/volume-protocol.ts';
 import { definitionOf } from '../../model/desired-lrp.ts';
 import type { Mounted } from '../../model/image-data.ts';
-import { plainFolder, volumeAbove } from '../../model/image-data.ts';
+import { plainDirectory, volumeAbove } from '../../model/image-data.ts';
 import type { Mounting } from '../../model/volume-use.ts';
 import { unmounted, type VolumeUse } from '../../model/volume-use.ts';
 import type { CellParts } from '../cell-parts.ts';
@@ -58,7 +58,7 @@ export async function addImageMounts(mounting: ImageMounting): Promise<void> {
   const { work, image, signal } = starting;
   const left = await leftFor(mounting);
   const held = homed.length > 0 ? await cell.runtime.heldImage(image, { signal }) : undefined;
-  const folders = new Set([...(held?.volumes ?? []).map(plainFolder), ...left.keys()]);
+  const folders = new Set([...(held?.volumes ?? []).map(plainDirectory), ...left.keys()]);
   for (const target of unmounted([...folders].sort(), work)) {
     if (await joinVolume(mounting, target, left.get(target))) continue;
     const name = left.get(target)?.name;

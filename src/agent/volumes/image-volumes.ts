@@ -9,7 +9,7 @@ import { type Loop, startLoop } from '../../base/loop.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import { isWithin } from '../../model/host-mounts.ts';
-import { type ImageFolders, imageFoldersMax, volumeAbove } from '../../model/image-data.ts';
+import { type ImageDirectories, imageDirectoriesMax, volumeAbove } from '../../model/image-data.ts';
 import { isSameVolume, unmounted, volumesOf } from '../../model/volume-use.ts';
 import type { CellOptions, CellParts } from '../cell-parts.ts';
 import type { Assigned } from '../core/assignments.ts';
@@ -108,14 +108,14 @@ export class ImageVolumes {
     const own = (container?.imageVolumes ?? []).filter(
       ({ target }) => unmounted([target], desired ?? {}).length > 0,
     );
-    const folders: ImageFolders = [
+    const folders: ImageDirectories = [
       ...own.map(({ name, target: path }) => ({
         path,
         place: this.#notes.get(name)?.joins ? ('joining' as const) : ('container' as const),
       })),
       ...(container?.identity.joined ?? []).map((path) => ({ path, place: 'volume' as const })),
     ];
-    return folders.length === 0 ? undefined : folders.slice(0, imageFoldersMax);
+    return folders.length === 0 ? undefined : folders.slice(0, imageDirectoriesMax);
   }
 
   /**

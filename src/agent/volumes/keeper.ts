@@ -3,7 +3,7 @@
  * counts, deletes what an operator has removed, and says what it finds.
  */
 
-import { hasDrifted, type ToldVolume, type ToldVolumes } from '../../api/volumes/volume-protocol.ts';
+import { type AssignedVolume, type AssignedVolumes, hasDrifted } from '../../api/volumes/volume-protocol.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { type KeyedQueue, keyedQueue } from '../../base/keyed-queue.ts';
@@ -18,8 +18,8 @@ import type { Assigned } from '../core/assignments.ts';
 import type { Container } from '../core/container.ts';
 import type { SetLabel } from './core/set-label.ts';
 import { isAbandoned, isCutOff, isDiscarded, notesOn, stampFor } from './core/set-state.ts';
+import type { VolumeDirectories } from './directories.ts';
 import { undoFill } from './fill.ts';
-import type { VolumeFolders } from './folders.ts';
 
 const abandonedMs = 3_600_000;
 /** A discarded set that is still in use is looked at again after this time. */
@@ -108,7 +108,7 @@ export class VolumeKeeper {
   }
 
   /** Undefined until a server has told the assignments. */
-  get #told(): ToldVolumes | undefined {
+  get #told(): AssignedVolumes | undefined {
     const { revision, volumes } = this.#options.assigned();
     return revision < 0 ? undefined : volumes;
   }
@@ -123,7 +123,7 @@ export class VolumeKeeper {
     this.#options.onChange();
   }
 
-  async #lookAtDisk(folders: VolumeFolders): Promise<VolumeDisk> {
+  async #lookAtDisk(folders: VolumeDirectories): Promise<VolumeDisk> {
     const folder = folders.root;
     try {
       const told = this.#told;
@@ -147,7 +147,7 @@ export class VolumeKeeper {
     }
   }
 
-  #tend(labels: readonly SetLabel[], told: ToldVolumes): void {
+  #tend(labels: readonly SetLabel[], told: AssignedVolumes): void {
     const { clock, config, volumes, signal } = this.#cell;
     const now = clock.monotonic();
     const records = new Map(told.records.map((record) => [record.volumeId, record]));
@@ -185,7 +185,7 @@ export class VolumeKeeper {
     if (stamp !== undefined) await volumes.folders.stamp(id, stamp);
   }
 
-  async #discard(id: string, volumeId: string, told: ToldVolumes): Promise<void> {
+  async #discard(id: string, volumeId: string, told: AssignedVolumes): Promise<void> {
     const { volumes, links, clock, log, signal } = this.#cell;
     const report = () => links.request('reportVolumes', { sizes: [], deleted: [id] }, { signal });
     if (!isDiscarded(told, (await volumes.folders.read(id)) ?? { id })) {
@@ -206,7 +206,7 @@ export class VolumeKeeper {
   }
 
   /** Only the active copy changes. The others are measured once. */
-  #measureIfDue(id: string, record: ToldVolume, now: number): void {
+  #measureIfDue(id: string, record: AssignedVolume, now: number): void {
     const { volumes, clock, links, log, signal } = this.#cell;
     const set = record.sets.find((one) => one.id === id);
     if (set === undefined || (id !== record.data && set.bytes !== undefined)) return;

@@ -1,7 +1,12 @@
 /** Gets a volume ready for a container that is about to start. The caller holds the volume's turn. */
 
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
-import type { DiskWriter, ToldVolume, ToldVolumes, VolumeOpener } from '../../api/volumes/volume-protocol.ts';
+import type {
+  AssignedVolume,
+  AssignedVolumes,
+  DiskWriter,
+  VolumeOpener,
+} from '../../api/volumes/volume-protocol.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -24,8 +29,8 @@ type Asked = CellRequestParams<'openVolume'>;
 
 export interface Opening {
   readonly cell: CellParts;
-  readonly record: ToldVolume;
-  readonly told: ToldVolumes;
+  readonly record: AssignedVolume;
+  readonly told: AssignedVolumes;
   readonly user: VolumeOpener;
   /** Undefined: it is a task, or only reads. */
   readonly writes?: DiskWriter | undefined;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { buildContainerSpec } from '../../../test/kit/cells/container-spec.ts';
 import { fakeRuntime } from '../../../test/kit/cells/fake-runtime.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
-import { fakeVolumeFolders } from '../../../test/kit/volumes/fake-volume-folders.ts';
+import { fakeVolumeDirectories } from '../../../test/kit/volumes/fake-volume-directories.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { silentLog } from '../../base/log.ts';
 import { checkSchema } from '../../model/check.ts';
@@ -12,11 +12,11 @@ import type { Container } from '../runtime.ts';
 import { healthChecks, monitorHealth } from '../workloads/health-monitor.ts';
 import { CellVolumes } from './cell-volumes.ts';
 
-async function scene() {
+async function fixture() {
   const clock = virtualClock();
   const { signal } = new AbortController();
   const runtime = fakeRuntime({ clock });
-  const volumeFolders = fakeVolumeFolders(clock);
+  const volumeFolders = fakeVolumeDirectories(clock);
   const owner = { clusterId: 'c', cellId: 'a' as CellId, address: '', arch: 'x64' };
   for (const [index, volumeId] of ['v1', 'v1', 'v2'].entries()) {
     const volumes = [{ volumeId, setId: 's', epoch: 1, isReadOnly: false }];
@@ -49,14 +49,14 @@ async function scene() {
 const never = () => new Promise(() => undefined);
 
 test('all containers of the volume pause, and continue also when the work fails', async () => {
-  const { paused, during } = await scene();
+  const { paused, during } = await fixture();
   expect(await during(async () => paused())).toEqual(['c1', 'c2']);
   expect(await during(() => Promise.reject(new Error('full')))).toBe('full');
   expect(paused()).toEqual([]);
 });
 
 test('at the limit they continue, although the work hangs and the engine fails once', async () => {
-  const { clock, runtime, paused, during } = await scene();
+  const { clock, runtime, paused, during } = await fixture();
   void during(never);
   runtime.failNext('unpause', new SkepError('Unavailable', 'away'));
   await clock.advance(4_000);
@@ -66,7 +66,7 @@ test('at the limit they continue, although the work hangs and the engine fails o
 });
 
 test('the next agent continues what a dead one paused, but not what an operator did', async () => {
-  const { clock, runtime, agent, paused, during } = await scene();
+  const { clock, runtime, agent, paused, during } = await fixture();
   runtime.setPaused('c2', true);
   void during(never, 3_600_000);
   await clock.advance(1);
@@ -77,13 +77,13 @@ test('the next agent continues what a dead one paused, but not what an operator 
 });
 
 test('work during which a container ran does not count', async () => {
-  const { runtime, during, volumes, signal } = await scene();
+  const { runtime, during, volumes, signal } = await fixture();
   expect(await during(async () => runtime.setPaused('c1', false))).toContain('continued during the pause');
   await expect(volumes.whileStopped('v1', signal, never)).rejects.toThrow('still uses');
 });
 
 test('neither a check nor the start timeout counts the pause', async () => {
-  const { clock, runtime, volumes, signal, paused, during } = await scene();
+  const { clock, runtime, volumes, signal, paused, during } = await fixture();
   const prober = {
     probe: async () => (paused().length > 0 ? { ok: false, output: 'silent' } : { ok: true }) as never,
   };

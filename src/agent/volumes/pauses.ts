@@ -3,7 +3,7 @@ import { type Clock, pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { Container, Runtime } from '../runtime.ts';
-import type { VolumeFolders } from './folders.ts';
+import type { VolumeDirectories } from './directories.ts';
 
 const retryMs = 1_000;
 /** An answer of the engine that is this old may still show a pause that is over. */
@@ -13,7 +13,7 @@ const always = new AbortController().signal;
 
 interface Options {
   readonly runtime: Pick<Runtime, 'pause' | 'unpause' | 'inspect'>;
-  readonly folders: Pick<VolumeFolders, 'notePause' | 'notedPauses'> | undefined;
+  readonly folders: Pick<VolumeDirectories, 'notePause' | 'notedPauses'> | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;

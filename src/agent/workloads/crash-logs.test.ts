@@ -1,7 +1,7 @@
 /** How long a cell keeps the log of a crash, on a virtual clock with an engine and servers in memory. */
 import { describe, expect, test } from 'vitest';
 import { type CellWorld, type CellWorldOptions, cellWorld } from '../../../test/kit/cells/cell-world.ts';
-import type { HostTrouble } from '../../model/host-trouble.ts';
+import type { HostProblem } from '../../model/host-problem.ts';
 
 describe('the log of a crash', () => {
   const crashed = async (options: CellWorldOptions = {}) => {
@@ -54,7 +54,7 @@ describe('the log of a crash', () => {
   });
 
   test('goes earlier when the disk of the containers is full', async () => {
-    const troubles: HostTrouble[] = [{ code: 'disk.full', path: '/data', figure: 0 }];
+    const troubles: HostProblem[] = [{ code: 'disk.full', path: '/data', figure: 0 }];
     const lacks = { troubles, onChange: () => undefined, containersAreIn: () => undefined };
     const world = await crashed({ lacks });
     await world.clock.advance(60_000);

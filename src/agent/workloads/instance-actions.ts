@@ -24,7 +24,7 @@ import { withDockerRights } from '../core/docker-rights.ts';
 import { withLastLines } from '../core/exit-reason.ts';
 import { type Health, lastOutput, startHealth } from '../core/health.ts';
 import { withHealthcheck } from '../core/healthcheck.ts';
-import type { Deed } from '../core/instance-doing.ts';
+import type { WorkerStep } from '../core/instance-activity.ts';
 import { refuseRemappedGvisor } from '../core/isolation.ts';
 import { type PartStep } from '../core/sidecar-step.ts';
 import { containersIn, lrpOfPart, networkOwner, startOrder, withSharedNetwork } from '../core/sidecars.ts';
@@ -303,7 +303,7 @@ export class InstanceActions {
   }
 
   /** For `skep why`, and to name the container whose launch fails. */
-  #at(instance: Instance, kind: Deed['kind'], sidecar?: string): void {
+  #at(instance: Instance, kind: WorkerStep['kind'], sidecar?: string): void {
     instance.deed = { kind, since: this.#cell.clock.monotonic(), sidecar };
   }
 

@@ -8,7 +8,7 @@ import { nextCrashCount } from '../../model/restart-policy.ts';
 import { hasSteps } from '../../model/step-tree.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { Container } from '../core/container.ts';
-import type { Deed } from '../core/instance-doing.ts';
+import type { WorkerStep } from '../core/instance-activity.ts';
 import type { InstanceView } from '../core/instance-step.ts';
 import { byTurn, type PartView } from '../core/sidecars.ts';
 import type { HealthMonitor } from './health-monitor.ts';
@@ -35,7 +35,7 @@ export interface Instance extends Changeable<InstanceView>, Unit {
   /** Stops a launch that nobody wants any more. */
   launch: AbortController | undefined;
   /** What its worker is doing, for `skep why`. */
-  deed: Deed | undefined;
+  deed: WorkerStep | undefined;
 }
 
 export function newInstance(names: Pick<InstanceView, 'instanceGuid' | 'guid' | 'index'>): Instance {

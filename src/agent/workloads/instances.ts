@@ -5,7 +5,7 @@
 
 import type { AssignedLrp } from '../../api/cells/cell-protocol.ts';
 import type { LogEnd } from '../../api/cells/log-end.ts';
-import type { InstanceDoing } from '../../api/lrps/instance-doing.ts';
+import type { InstanceActivity } from '../../api/lrps/instance-activity.ts';
 import { type SkepError, unreachable } from '../../base/core/errors.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import type { CellContext } from '../cell-context.ts';
@@ -13,7 +13,7 @@ import type { CellContext } from '../cell-context.ts';
 import type { CellNetwork, HeldContainer } from '../cell-network.ts';
 import type { Assigned } from '../core/assignments.ts';
 import type { Container } from '../core/container.ts';
-import { doingOf } from '../core/instance-doing.ts';
+import { activityOf } from '../core/instance-activity.ts';
 import type { InstanceReport } from '../core/instance-step.ts';
 import {
   awaitedSidecar,
@@ -217,7 +217,7 @@ export class Instances {
    *
    * @param index of an instance that has no container now, because it crashed
    */
-  tell(instanceGuid: string, index?: StreamTarget['index']): InstanceDoing | undefined {
+  tell(instanceGuid: string, index?: StreamTarget['index']): InstanceActivity | undefined {
     const { clock, config, engine, images } = this.#cell;
     if (index !== undefined) {
       const hasPrevious = this.find({ instanceGuid, index }, true) !== undefined;
@@ -236,7 +236,7 @@ export class Instances {
       pull: image === undefined ? undefined : images.pulling(image),
     };
     const now = clock.now();
-    const doing = doingOf(view, around, now, now - clock.monotonic());
+    const doing = activityOf(view, around, now, now - clock.monotonic());
     return { ...this.#cell.secrets.troubleOf(instanceGuid), ...doing, ...(sidecar && { sidecar }) };
   }
 

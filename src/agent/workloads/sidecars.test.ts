@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type CellWorldOptions, cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
-import { secretFolder } from '../host/secret-folder.ts';
+import { secretDirectory } from '../host/secret-directory.ts';
 
 const vpn = { name: 'vpn', image: 'vpn' };
 const proxy = { name: 'proxy', image: 'proxy', after: 'started' } as const;
@@ -14,7 +14,7 @@ const listens = (own: number, fromMs = 0, untilMs = Infinity) => ({
     port === own && sinceMs >= fromMs && sinceMs < untilMs ? 200 : undefined,
 });
 
-async function scene(lrp: Partial<DesiredLrpInput>, options: CellWorldOptions = {}) {
+async function fixture(lrp: Partial<DesiredLrpInput>, options: CellWorldOptions = {}) {
   const world = await cellWorld(options);
   onTestFinished(() => world.stopAgent());
   const { servers, runtime } = world;
@@ -53,7 +53,7 @@ async function scene(lrp: Partial<DesiredLrpInput>, options: CellWorldOptions = 
 }
 
 test('the first container has the network, and they stop in the reverse order of their starts', async () => {
-  const world = await scene({ ports: [8080], hostname: 'shop' });
+  const world = await fixture({ ports: [8080], hostname: 'shop' });
   await world.run();
   expect(world.did('start')).toEqual(['vpn', 'main', 'proxy']);
   const owner = world.named('vpn');
@@ -75,7 +75,7 @@ test('the first container has the network, and they stop in the reverse order of
 });
 
 test('the main container waits for the check of a VPN, and clients wait for that of a proxy', async () => {
-  const world = await scene(
+  const world = await fixture(
     {
       checks: tcp(8080),
       sidecars: [
@@ -94,7 +94,7 @@ test('the main container waits for the check of a VPN, and clients wait for that
 
 test('a sidecar may wait until the main container is healthy, or until another one has completed', async () => {
   const setup = { name: 'setup', image: 'setup', after: 'healthy', completes: 'must' } as const;
-  const world = await scene(
+  const world = await fixture(
     { checks: tcp(8080), sidecars: [setup, { ...proxy, waitsFor: ['setup'] }] },
     { images: { app: listens(8080, 3_000), setup: { exits: { afterMs: 2_000, code: 0 } } } },
   );
@@ -112,7 +112,7 @@ test('a sidecar may wait until the main container is healthy, or until another o
 });
 
 test('a readiness check of a sidecar that fails takes the instance out of service', async () => {
-  const world = await scene(
+  const world = await fixture(
     { sidecars: [{ ...proxy, readinessChecks: tcp(80) }] },
     { images: { proxy: listens(80, 0, 10_000) } },
   );
@@ -125,7 +125,7 @@ test('a readiness check of a sidecar that fails takes the instance out of servic
 test.each(['vpn', 'proxy'])(
   '[diego 136] when the sidecar %s exits, clients turn away, the rest stops, and the instance has crashed',
   async (name) => {
-    const world = await scene({ completes: 'may' }, { images: { app: { ignoresSigterm: true } } });
+    const world = await fixture({ completes: 'may' }, { images: { app: { ignoresSigterm: true } } });
     await world.run();
     world.runtime.exit(world.named(name).id, 0);
     await world.until(() => !world.actual().routable);
@@ -147,7 +147,7 @@ test('a sidecar that ends before the main container can join it has the blame', 
     vpn: { exits: { afterMs: 5, code: 3 }, writes: ['no such country'] },
     app: { startMs: 50 },
   };
-  const world = await scene({}, { images });
+  const world = await fixture({}, { images });
   world.servers.claim('web');
   expect((await world.crash()).crashReason).toBe(
     'Sidecar vpn: Exited with status 3; last output: no such country',
@@ -155,14 +155,14 @@ test('a sidecar that ends before the main container can join it has the blame', 
 });
 
 test('a failed check and a removed container of a sidecar are crashes too', async () => {
-  const checked = await scene(
+  const checked = await fixture(
     { sidecars: [{ ...vpn, checks: tcp(9) }] },
     { images: { vpn: listens(9, 0, 9_000) } },
   );
   await checked.run();
   expect((await checked.crash()).crashCause).toMatchObject({ code: 'check-failed', sidecar: 'vpn' });
   expect(checked.did('stop')).toEqual(['main', 'vpn']);
-  const removed = await scene({});
+  const removed = await fixture({});
   await removed.run();
   await removed.stopAgent();
   removed.runtime.vanish(removed.named('proxy').id);
@@ -171,10 +171,10 @@ test('a failed check and a removed container of a sidecar are crashes too', asyn
 });
 
 test('nothing starts when the image of a sidecar is missing, or the cell does not allow its rights', async () => {
-  const missing = await scene({}, { images: { vpn: {}, app: {} }, onlyKnownImages: true });
+  const missing = await fixture({}, { images: { vpn: {}, app: {} }, onlyKnownImages: true });
   missing.servers.claim('web');
   expect(await missing.crash()).toMatchObject({ crashCause: { sidecar: 'proxy' } });
-  const denied = await scene({ sidecars: [{ ...proxy, capAdd: ['NET_ADMIN'] }] });
+  const denied = await fixture({ sidecars: [{ ...proxy, capAdd: ['NET_ADMIN'] }] });
   denied.servers.claim('web');
   expect((await denied.crash()).crashReason).toContain('does not allow capability NET_ADMIN');
   expect([...missing.did('create'), ...denied.did('create')]).toEqual([]);
@@ -183,7 +183,7 @@ test('nothing starts when the image of a sidecar is missing, or the cell does no
 test('an agent that restarts at any moment of the start creates no container twice, and adopts them all', async () => {
   const slow = { createMs: 100, startMs: 100 };
   for (let afterMs = 50; afterMs < 900; afterMs += 100) {
-    const world = await scene({}, { images: { vpn: slow, app: slow, proxy: slow } });
+    const world = await fixture({}, { images: { vpn: slow, app: slow, proxy: slow } });
     world.servers.claim('web');
     await world.clock.advance(afterMs);
     await world.restartAgent();
@@ -197,7 +197,7 @@ test('an agent that restarts at any moment of the start creates no container twi
 });
 
 test('containers that no server knows stop in their order, also under a new agent', async () => {
-  const world = await scene({});
+  const world = await fixture({});
   await world.run();
   await world.stopAgent();
   world.servers.forget('web');
@@ -207,7 +207,7 @@ test('containers that no server knows stop in their order, also under a new agen
 });
 
 test('without servers the cell restarts all containers by itself', async () => {
-  const world = await scene({});
+  const world = await fixture({});
   await world.run();
   world.servers.mode('down');
   world.runtime.exit(world.named('main').id, 1);
@@ -217,7 +217,7 @@ test('without servers the cell restarts all containers by itself', async () => {
 });
 
 test('of a crash loop only the last containers stay for their logs, until the LRP is removed', async () => {
-  const world = await scene({}, { images: { proxy: { exits: { afterMs: 1_000, code: 1 } } } });
+  const world = await fixture({}, { images: { proxy: { exits: { afterMs: 1_000, code: 1 } } } });
   for (let count = 1; count <= 3; count++) {
     world.servers.claim('web');
     await world.until(() => world.actual().crashCount === count);
@@ -237,10 +237,10 @@ test('each container gets only its own secrets and signals, and no output shows 
     { name: 'key', version: 1, env: 'KEY' },
     { name: 'cert', signal: 'SIGHUP' as const },
   ];
-  const world = await scene(
+  const world = await fixture(
     { secrets: [{ name: 'db', version: 1 }], sidecars: [{ ...vpn, secrets: own }] },
     {
-      secretFolder: secretFolder({ socket: join(dataDir, 'skep.sock'), dataDir }),
+      secretFolder: secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir }),
       images: { vpn: { writes: ['value of db, value of key'] } },
     },
   );
@@ -265,7 +265,7 @@ test('each container gets only its own secrets and signals, and no output shows 
 });
 
 test('the servers learn that a sidecar has exited with status 0, and the instance continues', async () => {
-  const world = await scene({ sidecars: [{ ...proxy, completes: 'may' }] });
+  const world = await fixture({ sidecars: [{ ...proxy, completes: 'may' }] });
   await world.run();
   expect(world.actual().endedSidecars).toBeUndefined();
   world.runtime.exit(world.named('proxy').id, 0);

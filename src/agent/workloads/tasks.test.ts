@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import { taskFailureText } from '../../api/lrps/crash-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { HostTrouble } from '../../model/host-trouble.ts';
-import type { HostTroubles } from '../host.ts';
+import type { HostProblem } from '../../model/host-problem.ts';
+import type { HostProblemSource } from '../host.ts';
 
 const job = { exits: { afterMs: 3_000, code: 0 }, files: { '/out': 'forty-two\n' } };
 
@@ -214,8 +214,8 @@ test('the log of a failed task stays as long as the servers keep its record, als
 });
 
 test('a full disk is worse than a missing log', async () => {
-  const troubles: HostTrouble[] = [];
-  const lacks: HostTroubles = { troubles, onChange: () => undefined, containersAreIn: () => undefined };
+  const troubles: HostProblem[] = [];
+  const lacks: HostProblemSource = { troubles, onChange: () => undefined, containersAreIn: () => undefined };
   const world = await cellWorld({ images: { job: { exits: { afterMs: 10, code: 3 } } }, lacks });
   world.servers.keepsFailures = true;
   world.servers.task({ guid: 'job', image: 'job' });

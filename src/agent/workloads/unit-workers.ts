@@ -10,7 +10,7 @@ import { backoffMs } from '../../base/core/backoff.ts';
 import { messageOf, type SkepError } from '../../base/core/errors.ts';
 import { type KeyedQueue, keyedQueue } from '../../base/keyed-queue.ts';
 import type { CellContext } from '../cell-context.ts';
-import type { Trouble } from '../core/instance-doing.ts';
+import type { FailureStreak } from '../core/instance-activity.ts';
 import { isDefinite } from '../links/links.ts';
 
 /** More than a cell has container slots, so a slow unit does not delay the others. */
@@ -36,7 +36,7 @@ export interface Unit {
   workTimer: Timer | undefined;
   reportTimer: Timer | undefined;
   /** The last failure, and when the step is tried again. */
-  trouble: Trouble | undefined;
+  trouble: FailureStreak | undefined;
 }
 
 export type Report<N extends CellRequestName> = {

@@ -9,13 +9,13 @@ import { secretNameSchema } from '../../model/secret.ts';
 import { volumeNameSchema } from '../../model/volume.ts';
 import { paths } from '../paths.ts';
 import { applicationPlanSchema, applicationRowSchema, applicationViewSchema } from './application-shapes.ts';
-import { surveySchema, surveyWishShape, swarmSecretShape } from './foreign-shapes.ts';
+import { surveyRequestShape, surveySchema, swarmSecretShape } from './foreign-shapes.ts';
 
 const params = z.object({ name: applicationNameSchema });
 
 const serviceNames = z.array(z.string().max(63)).max(applicationLimits.services);
 
-const wishShape = {
+const requestShape = {
   /** What is to run. */
   spec: applicationSpecSchema.optional(),
   /** The number of an earlier revision, instead of `spec`. */
@@ -56,7 +56,7 @@ export const applicationRoutes = {
   planApplication: {
     ...paths.planApplication,
     params,
-    body: z.strictObject(wishShape),
+    body: z.strictObject(requestShape),
     response: applicationPlanSchema,
   },
   /**
@@ -67,7 +67,7 @@ export const applicationRoutes = {
     ...paths.applyApplication,
     params,
     body: z.strictObject({
-      ...wishShape,
+      ...requestShape,
       /** From the plan. */
       basis: z.string().max(64),
       /** A note for the history. */
@@ -83,7 +83,7 @@ export const applicationRoutes = {
     response: begun,
   },
   /** Asks every cell for its Swarm node, for these Docker volumes, and for the containers that run on them. */
-  surveyEngines: { ...paths.surveyEngines, body: z.strictObject(surveyWishShape), response: surveySchema },
+  surveyEngines: { ...paths.surveyEngines, body: z.strictObject(surveyRequestShape), response: surveySchema },
   /** Makes a new secret from one that Swarm has given to a running container. The value stays in the cluster. */
   importSecret: {
     ...paths.importSecret,

@@ -55,7 +55,7 @@ export const surveySchema = z.object({
 });
 export type Survey = z.infer<typeof surveySchema>;
 
-export const surveyWishShape = {
+export const surveyRequestShape = {
   /** Names of Docker volumes. They may hold templates, such as `{{.Task.Slot}}`. */
   volumes: z.array(dockerVolumePatternSchema).max(applicationLimits.volumes),
 };
@@ -68,7 +68,7 @@ export const swarmSecretShape = {
 };
 
 export const foreignAskSchema = z.discriminatedUnion('action', [
-  z.object({ action: z.literal('survey'), ...surveyWishShape, isMeasured: z.boolean() }),
+  z.object({ action: z.literal('survey'), ...surveyRequestShape, isMeasured: z.boolean() }),
   /** Answers with the set that the Docker volume is afterwards. */
   z.object({ action: z.literal('adopt'), volume: volumeNameSchema, set: adoptedSetSchema }),
   z.object({ action: z.literal('secret'), ...swarmSecretShape }),

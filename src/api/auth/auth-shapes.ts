@@ -5,7 +5,7 @@ import { applicationNameSchema } from '../../model/application.ts';
 import { certificateSchema, tokenRoles, tokenSchema, trustPhases, userSchema } from '../../model/auth.ts';
 import { roleSchema, userRoles } from '../../model/identity.ts';
 import { cellIdSchema } from '../../model/ids.ts';
-import { meshWishSchema } from '../mesh/mesh-joining.ts';
+import { meshJoinRequestSchema } from '../mesh/mesh-joining.ts';
 import { meshListSchema } from '../mesh/mesh-list.ts';
 
 const dayMs = 24 * 60 * 60 * 1_000;
@@ -27,7 +27,7 @@ export const joinRequestSchema = z.strictObject({
   /** The request for etcd. Only servers send it. */
   storeRequest: pem.optional(),
   /** Only a host that is set up for a mesh sends it. */
-  mesh: meshWishSchema.optional(),
+  mesh: meshJoinRequestSchema.optional(),
 });
 export type JoinRequest = z.infer<typeof joinRequestSchema>;
 

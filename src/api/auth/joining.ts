@@ -20,7 +20,7 @@ import {
   type CertificateRecord,
   type JoinToken,
   type Revocation,
-  standingOf,
+  remainingAccess,
   type TokenRole,
 } from '../../model/auth.ts';
 import type { Role } from '../../model/identity.ts';
@@ -249,7 +249,7 @@ export function checkRenewal(
   now: number,
 ): void {
   if (revocation === undefined) return;
-  if (standingOf(revocation, now) === 'nothing') {
+  if (remainingAccess(revocation, now) === 'nothing') {
     throw new SkepError('Unauthorized', `the certificates of ${name} were revoked`, {
       hint: 'join again with a new token',
     });

@@ -12,7 +12,7 @@ import { reportedCauseSchema } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import { desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { cellIdSchema, instanceGuidSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
-import { imageFoldersSchema } from '../../model/image-data.ts';
+import { imageDirectoriesSchema } from '../../model/image-data.ts';
 import { certificateRequest } from '../../model/route-certificate.ts';
 import { secretRequest } from '../../model/secret.ts';
 import { taskSchema } from '../../model/task.ts';
@@ -26,7 +26,7 @@ import { useQuestions } from '../services/listener-shapes.ts';
 import { servicesMessageSchema } from '../services/service-list.ts';
 import { sinkListSchema, sinkRequest, sinkTestRequest } from '../sinks/sink-protocol.ts';
 import { volumeAskSchema } from '../volumes/volume-asks.ts';
-import { toldVolumesSchema, volumeRequests } from '../volumes/volume-protocol.ts';
+import { assignedVolumesSchema, volumeRequests } from '../volumes/volume-protocol.ts';
 import { callbackRequestSchema } from './callback-shapes.ts';
 import { consoleSessionSchema, sizeSchema } from './console-shapes.ts';
 import { copyForwardRequests } from './copy-forward.ts';
@@ -90,7 +90,7 @@ export const cellRequests = {
       crashCount: z.number().int().optional(),
       crashReason: z.string().optional(),
       crashCause,
-      imageFolders: imageFoldersSchema.optional(),
+      imageFolders: imageDirectoriesSchema.optional(),
       endedSidecars: z.array(z.string().max(63)).max(16).optional(),
     }),
     result: z.object({}),
@@ -182,7 +182,7 @@ export const cellRequests = {
   sources: sourcesRequest,
   sink: sinkRequest,
   ...volumeRequests,
-  /** A console began, was joined again or ended. The journal gets one line, however often this is sent. */
+  /** A console began, was joined again or ended. The event log gets one line, however often this is sent. */
   consoleEvent: {
     params: z.object({
       type: z.enum(['console.opened', 'console.resumed', 'console.closed']),
@@ -245,7 +245,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   }),
   z.object({ kind: z.literal('attach'), instanceGuid: z.string(), stdin: z.boolean() }),
   /**
-   * Frames with figures until the client leaves. Without `instanceGuid`: of the host and all its containers. With
+   * Frames with metrics until the client leaves. Without `instanceGuid`: of the host and all its containers. With
    * `kept`: one frame with the last minutes of the containers in `of`, or else of the heaviest ones. This has no kind of
    * its own, because old cells disconnect when they get an unknown kind. They ignore `kept` and send the first frame.
    */
@@ -270,7 +270,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
     host: z.boolean().optional(),
     /** Whether the caller may open such a shell. Without it no host shell is begun, joined or listed. */
     mayEnterHost: z.boolean().optional(),
-    /** Who asks, and through which server, for the journal. */
+    /** Who asks, and through which server, for the event log. */
     by: z.string(),
     via: z.string(),
   }),
@@ -285,7 +285,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
     doing: z.boolean().optional(),
     instance: z.object({ guid: z.string(), index: z.number().int().min(0) }).optional(),
   }),
-  /** An upgrade of this host. `action` is what the journal recorded, and `by` who asked for it. */
+  /** An upgrade of this host. `action` is what the event log recorded, and `by` who asked for it. */
   z.object({ kind: z.literal('upgrade'), action: upgradeActionSchema, by: z.string() }),
   /**
    * Asks the host to become a server. It gets a server's certificates with `token` (absent without TLS) and joins
@@ -373,7 +373,7 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
     tasks: z.array(taskSchema),
     gone: z.array(z.string()),
     /** Absent: as before, or none with `full`. */
-    volumes: toldVolumesSchema.optional(),
+    volumes: assignedVolumesSchema.optional(),
     /** The requests that have changed these LRPs and tasks lately. Older cells ignore it. */
     requests: z
       .array(z.object({ kind: z.enum(['lrp', 'task']), name: z.string(), id: z.string() }))

@@ -9,7 +9,7 @@ import { rebootAnswerSchema } from '../hosts/reboot-question.ts';
 import { copiesSchema } from '../images/image-copies.ts';
 import { storedImageSchema } from '../images/image-list-routes.ts';
 import { heldAnswerSchema, imageNewsSchema, registryImageSchema } from '../images/image-shapes.ts';
-import { instanceDoingSchema } from '../lrps/instance-doing.ts';
+import { instanceActivitySchema } from '../lrps/instance-activity.ts';
 import { cellHistorySchema, type HistoryAsk } from '../metrics/history-shapes.ts';
 import {
   connectionsAnswerSchema,
@@ -47,7 +47,7 @@ export const cellQuestions = {
   /** What the cell is doing with an instance. An older cell answers with its consoles. */
   doing: {
     request: (about: Omit<Fields<'consoles'>, 'doing'>) => ({ kind: 'consoles', ...about, doing: true }),
-    answer: z.union([instanceDoingSchema, consoleListSchema]),
+    answer: z.union([instanceActivitySchema, consoleListSchema]),
   },
   /** What containers used in the last minutes. An older cell keeps nothing, and answers with what it measures now. */
   usage: {

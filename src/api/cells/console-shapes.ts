@@ -33,7 +33,7 @@ export const consoleInfoSchema = z.object({
   /** `true`: a shell on the host, and `target` is the cell. */
   host: z.boolean().optional(),
   args: z.array(z.string()),
-  /** Who began it, as in the journal. */
+  /** Who began it, as in the event log. */
   by: z.string(),
   openedAt: z.number(),
   /** How many clients are attached. */

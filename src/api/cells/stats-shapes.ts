@@ -1,5 +1,5 @@
 /**
- * Figures about a host and its containers. A cell measures them only while somebody looks, and sends one sample in each
+ * Metrics about a host and its containers. A cell measures them only while somebody looks, and sends one sample in each
  * frame of a `stats` stream. Rates are since the last sample.
  */
 import { z } from 'zod';

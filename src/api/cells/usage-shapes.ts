@@ -54,7 +54,7 @@ export const usageRowSchema = containerUsageSchema.extend({
 export type UsageRow = Readonly<z.infer<typeof usageRowSchema>>;
 
 /** What a container uses now, or all containers of an LRP together. */
-export const containerFiguresSchema = z.object({
+export const containerMetricsSchema = z.object({
   /** 100 is one core. Null: not measured yet. */
   cpuPercent: z.number().nullable(),
   /** Without the page cache. */
@@ -62,21 +62,21 @@ export const containerFiguresSchema = z.object({
   /** Of its own limit. Of several containers, the fullest one. Null: there is no limit. */
   memoryLimitPercent: z.number().nullable(),
 });
-export type ContainerFigures = Readonly<z.infer<typeof containerFiguresSchema>>;
+export type ContainerMetrics = Readonly<z.infer<typeof containerMetricsSchema>>;
 
 const share = z.number().nullable();
 /** What a whole host uses now, 0 to 100. Null: not measured yet. */
-export const hostFiguresSchema = z.object({
+export const hostMetricsSchema = z.object({
   /** Of all cores together. */
   cpuPercent: share,
   memoryPercent: share,
   /** Of the file system with the data of the container engine. */
   diskPercent: share,
 });
-export type HostFigures = Readonly<z.infer<typeof hostFiguresSchema>>;
+export type HostMetrics = Readonly<z.infer<typeof hostMetricsSchema>>;
 
 /** Undefined when nothing is known of any part. */
-export function sumOf(parts: Iterable<ContainerFigures | undefined>): ContainerFigures | undefined {
+export function sumOf(parts: Iterable<ContainerMetrics | undefined>): ContainerMetrics | undefined {
   let [cpu, memory, fullest] = [-1, -1, -1];
   for (const part of parts) {
     if (part === undefined) continue;

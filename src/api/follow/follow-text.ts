@@ -4,7 +4,7 @@ import { type Follow, type PauseCause, shortCommit } from '../../model/follow.ts
 import { personOf } from '../status/event-text.ts';
 import type { FollowView } from './follow-shapes.ts';
 
-type Standing = Pick<FollowView, 'name' | 'paused' | 'failure' | 'head'>;
+type FollowStatus = Pick<FollowView, 'name' | 'paused' | 'failure' | 'head'>;
 
 export interface FollowNews {
   /** For a column. */
@@ -30,10 +30,10 @@ export function pauseText({ cause, by }: { readonly cause: PauseCause; readonly 
 }
 
 /** The rehearsal of the commit cannot begin yet. */
-export const awaitsRehearsal = (head: Standing['head']): boolean =>
+export const awaitsRehearsal = (head: FollowStatus['head']): boolean =>
   head?.state === 'rehearsing' && head.rehearsal === undefined;
 
-export function headNews({ name, head }: Pick<Standing, 'name' | 'head'>): FollowNews {
+export function headNews({ name, head }: Pick<FollowStatus, 'name' | 'head'>): FollowNews {
   if (head === undefined) return { word: 'new', text: 'Skep has not read a commit yet' };
   const { state, text } = head;
   const words = {
@@ -56,19 +56,19 @@ export function headNews({ name, head }: Pick<Standing, 'name' | 'head'>): Follo
 }
 
 /** What matters most comes first. */
-export function followNews(view: Standing): FollowNews[] {
+export function followNews(view: FollowStatus): FollowNews[] {
   const { name, paused, failure } = view;
   const pause = paused && {
     word: 'paused',
     text: `the following is paused, because ${pauseText(paused)}`,
     hint: `skep app resume ${name}`,
   };
-  const trouble = failure && {
+  const problem = failure && {
     word: 'failing',
     text: failure.text,
     hint: `Skep tries again by itself. To try now: skep app sync ${name}`,
   };
-  const first = pause ?? trouble;
+  const first = pause ?? problem;
   if (first === undefined) return [headNews(view)];
   if (view.head === undefined) return [first];
   const { word, text } = headNews(view);
@@ -77,7 +77,7 @@ export function followNews(view: Standing): FollowNews[] {
 }
 
 /** It stands beside the commit in force, so it names the commit that it is about. */
-function troubleOf({ paused, failure, head }: Standing): string[] {
+function problemOf({ paused, failure, head }: FollowStatus): string[] {
   if (paused !== undefined) return ['paused'];
   if (failure !== undefined) return ['git fails'];
   if (head === undefined) return ['new'];
@@ -86,7 +86,7 @@ function troubleOf({ paused, failure, head }: Standing): string[] {
 
 /** `a1b2c3d`, with what keeps it from being the whole truth. */
 export function commitCell(view: FollowView): string {
-  const notes = [...troubleOf(view), ...(view.byHand.length > 0 ? ['edited'] : [])];
+  const notes = [...problemOf(view), ...(view.byHand.length > 0 ? ['edited'] : [])];
   const commit = view.current === undefined ? '-' : shortCommit(view.current.commit);
   return notes.length === 0 ? commit : `${commit} (${notes.join(', ')})`;
 }

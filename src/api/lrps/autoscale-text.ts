@@ -40,6 +40,6 @@ export function autoscaleDifferences(before: DesiredLrp, next: DesiredLrp): Diff
   ];
 }
 
-/** The same for the journal. */
+/** The same for the event log. */
 export const autoscaleChanges = (before: DesiredLrp, next: DesiredLrp): string[] =>
   autoscaleDifferences(before, next).map(({ field, after }) => `${field} ${after}`);

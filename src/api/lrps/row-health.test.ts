@@ -9,8 +9,8 @@ import {
 import type { Refusal } from '../../model/actual-lrp.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
+import { type IndexRecords, instanceProblemOf, serves } from '../../model/instance-problem.ts';
 import type { RefusalCause } from '../../model/refusal-cause.ts';
-import { type IndexRecords, serves, troubleOf } from '../../model/trouble.ts';
 import { instanceHealth, lrpHealth, type RowFacts, taskHealth, timedWhy } from './row-health.ts';
 
 const now = builtAt + 1_000;
@@ -52,8 +52,8 @@ const recordsOf = (slots: Slots, index = 0): IndexRecords =>
 /** An LRP that wants as many instances as it is given indexes. */
 function lrp(indexes: readonly Slots[], at = now, memoryPercent: number | null = null) {
   const all = indexes.map(recordsOf);
-  const found = all.map((records) => troubleOf(records));
-  const first = found.findIndex((trouble) => trouble !== undefined);
+  const found = all.map((records) => instanceProblemOf(records));
+  const first = found.findIndex((problem) => problem !== undefined);
   const trouble = found[first];
   const count = found.filter((each) => each === trouble).length;
   const records = all[first];

@@ -8,18 +8,18 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import { imagesToRun } from '../../model/image-name.ts';
-import { lastCrash } from '../../model/old-reason.ts';
-import { nextStartOf } from '../../model/restart-policy.ts';
-import { hasFailedLately, type Task } from '../../model/task.ts';
 import {
   type IndexRecords,
+  type InstanceProblem,
+  instanceProblemOf,
   isBound,
   isOnItsWay,
   isPast,
   isTurn,
-  type Trouble,
-  troubleOf,
-} from '../../model/trouble.ts';
+} from '../../model/instance-problem.ts';
+import { lastCrash } from '../../model/old-reason.ts';
+import { nextStartOf } from '../../model/restart-policy.ts';
+import { hasFailedLately, type Task } from '../../model/task.ts';
 import type { Severity } from '../views/view-columns.ts';
 import type { Scalar } from '../views/view-shapes.ts';
 import { asleepWords, isAsleep } from './autoscale-text.ts';
@@ -63,7 +63,7 @@ export interface RowFacts {
 /** How the reason of a lost cell begins. */
 export const noAnswer = 'no answer';
 
-const severities: Readonly<Record<Trouble, Severity>> = {
+const severities: Readonly<Record<InstanceProblem, Severity>> = {
   crashed: 'bad',
   unplaced: 'bad',
   lost: 'bad',
@@ -103,17 +103,17 @@ export function instanceHealth(
   if (presence === 'EVACUATING') return { health: 'warn', why: `leaves ${cellId}; ${then}`, retryAt: null };
   if (retire !== undefined && retire.overdueAt === undefined)
     return { health: 'idle', why: `stops: ${retire.reason}`, retryAt: null };
-  const trouble = troubleOf(records);
-  if (trouble === undefined || isPast(trouble, since, facts.now)) {
+  const problem = instanceProblemOf(records);
+  if (problem === undefined || isPast(problem, since, facts.now)) {
     const row = full(facts.memoryOf(lrp), '');
     return row === fine && lrp.endedSidecars ? { ...fine, why: endedSidecarsText(lrp) } : row;
   }
   const old = (records.suspect ?? records.evacuating)?.cellId;
   const why =
-    trouble === 'moving' && lrp.state === 'CLAIMED' && old !== undefined
+    problem === 'moving' && lrp.state === 'CLAIMED' && old !== undefined
       ? `replaces the one on ${old}${pullingText(lrp, desired, facts)}`
-      : troubleText(trouble, records, desired, facts);
-  const health = isOnItsWay(trouble, since, facts.now) ? 'ok' : severities[trouble];
+      : problemText(problem, records, desired, facts);
+  const health = isOnItsWay(problem, since, facts.now) ? 'ok' : severities[problem];
   return { health, why, retryAt: retryOf(lrp) };
 }
 
@@ -144,15 +144,15 @@ function pullingText(
   return progress === undefined ? '' : `: ${pullingWords(progress)}`;
 }
 
-function troubleText(
-  trouble: Trouble,
+function problemText(
+  problem: InstanceProblem,
   { ordinary, suspect, evacuating }: IndexRecords,
   desired: DesiredLrp | undefined,
   facts: RowFacts,
 ): string {
   const old = suspect ?? evacuating;
   if (ordinary === undefined) {
-    if (trouble !== 'lost') return `leaves ${old?.cellId}`;
+    if (problem !== 'lost') return `leaves ${old?.cellId}`;
     if (desired?.completes === 'must') return `${old?.cellId} is lost; ${notRepeated}`;
     return suspect !== undefined && isBound(suspect)
       ? awayText(suspect.cellId)
@@ -160,7 +160,7 @@ function troubleText(
   }
   const { cellId, crashCount, checkOutput = '', placementError } = ordinary;
   const pulling = pullingText(ordinary, desired, facts);
-  switch (trouble) {
+  switch (problem) {
     case 'crashed': {
       if (ordinary.isFinal === true) return `${crashText(lastCrash(ordinary))}; ${notRepeated}`;
       const hasGivenUp = ordinary.state === 'CRASHED' && retryOf(ordinary) === null;
@@ -203,7 +203,7 @@ export interface LrpSituation {
   /** The index that needs somebody most. `count`: how many have the same trouble. */
   readonly worst:
     | {
-        readonly trouble: Trouble;
+        readonly trouble: InstanceProblem;
         readonly index: number;
         readonly count: number;
         readonly records: IndexRecords;
@@ -220,14 +220,14 @@ export function lrpHealth(lrp: LrpSituation, facts: RowFacts): RowHealth {
   if (lrp.completed === wanted) return completed;
   const since = worst?.records.ordinary?.since ?? desired.updatedAt;
   // Without a record, the brain has not looked yet.
-  const trouble = worst?.trouble ?? (serving < wanted ? 'starting' : undefined);
-  if (trouble === undefined || isPast(trouble, since, facts.now))
+  const problem = worst?.trouble ?? (serving < wanted ? 'starting' : undefined);
+  if (problem === undefined || isPast(problem, since, facts.now))
     return full(memoryPercent, wanted === 1 ? '' : 'one ');
   const isOne = wanted > 1 && worst?.count === 1;
   const text =
-    worst === undefined ? 'waits for a place' : troubleText(trouble, worst.records, desired, facts);
+    worst === undefined ? 'waits for a place' : problemText(problem, worst.records, desired, facts);
   return {
-    health: isOnItsWay(trouble, since, facts.now) ? 'ok' : serving === 0 ? 'bad' : 'warn',
+    health: isOnItsWay(problem, since, facts.now) ? 'ok' : serving === 0 ? 'bad' : 'warn',
     why: isOne ? `/${worst.index} ${text}` : text,
     retryAt: worst?.records.ordinary === undefined ? null : retryOf(worst.records.ordinary),
   };

@@ -5,7 +5,7 @@ import { cellPresenceSchema, resourcesSchema } from '../../model/cell.ts';
 import { cellSpecSchema } from '../../model/cell-spec.ts';
 import { desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { taskSchema } from '../../model/task.ts';
-import { containerFiguresSchema, hostFiguresSchema } from '../cells/usage-shapes.ts';
+import { containerMetricsSchema, hostMetricsSchema } from '../cells/usage-shapes.ts';
 import { rolloutViewSchema } from '../updates/rollout-routes.ts';
 
 /** How far its cell is with its image, for people. Absent: the cell does not pull it. */
@@ -39,7 +39,7 @@ export const lrpViewSchema = z.object({
   /** The steps that run in one of its starting instances. */
   step,
   /** What its instances use now, all together. Absent: nobody knows. */
-  usage: containerFiguresSchema.optional(),
+  usage: containerMetricsSchema.optional(),
 });
 export type LrpView = z.infer<typeof lrpViewSchema>;
 
@@ -56,7 +56,7 @@ export const cellViewSchema = z.object({
   /** What operators set for the cell. */
   spec: cellSpecSchema.optional(),
   /** What the whole host uses now. Absent: nobody knows. */
-  usage: hostFiguresSchema.optional(),
+  usage: hostMetricsSchema.optional(),
 });
 export type CellView = z.infer<typeof cellViewSchema>;
 
@@ -64,7 +64,7 @@ export const instanceViewSchema = actualLrpSchema.extend({
   pulling,
   step,
   /** What its container uses now. Absent: nobody knows. */
-  usage: containerFiguresSchema.optional(),
+  usage: containerMetricsSchema.optional(),
 });
 export type InstanceView = z.infer<typeof instanceViewSchema>;
 

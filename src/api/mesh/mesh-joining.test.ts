@@ -2,14 +2,23 @@ import { expect, test } from 'vitest';
 import type { CellId } from '../../model/ids.ts';
 import { meshEndpointSchema } from '../../model/mesh.ts';
 import { endpointOf, nextAddress, twinAddress } from '../../model/mesh-range.ts';
-import { admitToMesh, type MeshWish } from './mesh-joining.ts';
+import { admitToMesh, type MeshJoinRequest } from './mesh-joining.ts';
 import { isOlderList } from './mesh-list.ts';
 
 const range = '10.9.0.0/24';
-const wish = (more: Partial<MeshWish> = {}): MeshWish => ({ publicKey: 'new', routes: [], ...more });
-const first = admitToMesh('a' as CellId, wish({ publicKey: 'old', endpoint: '192.0.2.1:7403' }), range, []);
-const admit = (more: Partial<MeshWish>, name = 'b') =>
-  admitToMesh(name as CellId, wish(more), range, [first]);
+const request = (more: Partial<MeshJoinRequest> = {}): MeshJoinRequest => ({
+  publicKey: 'new',
+  routes: [],
+  ...more,
+});
+const first = admitToMesh(
+  'a' as CellId,
+  request({ publicKey: 'old', endpoint: '192.0.2.1:7403' }),
+  range,
+  [],
+);
+const admit = (more: Partial<MeshJoinRequest>, name = 'b') =>
+  admitToMesh(name as CellId, request(more), range, [first]);
 
 test('a new host gets the next address, and one that asks again keeps its own', () => {
   expect([first.address, admit({}).address, admit({}, 'a').address]).toEqual([
@@ -27,7 +36,7 @@ test('the address of a removed host is given again only when no other is left', 
   expect(nextAddress(range, all)).toBeUndefined();
 });
 
-test.each<[Partial<MeshWish>, string]>([
+test.each<[Partial<MeshJoinRequest>, string]>([
   [{ publicKey: 'old' }, 'b has the same WireGuard key as a'],
   [{ endpoint: '192.0.2.1:7403' }, 'b has the same endpoint 192.0.2.1:7403 as a'],
   [{ endpoint: '10.9.0.9:7403' }, 'the endpoint 10.9.0.9 of b is inside the mesh'],

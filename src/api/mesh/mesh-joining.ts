@@ -9,13 +9,13 @@ import { meshHostsMax } from './mesh-report.ts';
 
 export const routesMax = 2_000;
 
-export const meshWishSchema = z.strictObject({
+export const meshJoinRequestSchema = z.strictObject({
   publicKey: meshKeySchema,
   endpoint: meshEndpointSchema.optional(),
   /** The ranges that the host routes already. */
   routes: z.array(z.string().max(18)).max(routesMax),
 });
-export type MeshWish = z.infer<typeof meshWishSchema>;
+export type MeshJoinRequest = z.infer<typeof meshJoinRequestSchema>;
 
 export const wayToMove =
   'found a new cluster with `install.sh --mesh`, and move the applications there: docs/mesh.md';
@@ -69,8 +69,13 @@ export function checkClaim(host: MeshHost, all: readonly MeshHost[]): void {
 }
 
 /** The record of a host that joins. It keeps its address when it asks again. Throws the refusal. */
-export function admitToMesh(name: CellId, wish: MeshWish, range: string, all: readonly MeshHost[]): MeshHost {
-  checkRange(name, range, wish.routes);
+export function admitToMesh(
+  name: CellId,
+  request: MeshJoinRequest,
+  range: string,
+  all: readonly MeshHost[],
+): MeshHost {
+  checkRange(name, range, request.routes);
   const taken = all.map(({ address }) => address);
   const free = all.length < meshHostsMax ? nextAddress(range, taken) : undefined;
   const address = all.find((one) => one.name === name)?.address ?? free;
@@ -79,7 +84,7 @@ export function admitToMesh(name: CellId, wish: MeshWish, range: string, all: re
       hint: 'revoke hosts that are gone: skep cert revoke NAME',
     });
   }
-  const { publicKey, endpoint } = wish;
+  const { publicKey, endpoint } = request;
   const host: MeshHost = { v: 1, name, publicKey, address, range, ...(endpoint && { endpoint }) };
   checkClaim(host, all);
   return host;

@@ -21,7 +21,7 @@ export const isOlderList = (list: MeshList, than: MeshList): boolean =>
   list.epoch < than.epoch || (list.epoch === than.epoch && list.revision < than.revision);
 
 /** What the reports say about one host, as far as the host that asks needs it. */
-export const sightSchema = z.object({
+export const peerViewSchema = z.object({
   name: cellIdSchema,
   /** `false`: its agent is silent, so it cannot change its paths. */
   isFresh: z.boolean(),
@@ -36,4 +36,4 @@ export const sightSchema = z.object({
   /** Only when it is behind the same NAT as you. */
   local: z.array(meshEndpointSchema),
 });
-export type Sight = z.infer<typeof sightSchema>;
+export type PeerView = z.infer<typeof peerViewSchema>;

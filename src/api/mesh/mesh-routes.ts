@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 import { meshEndpointSchema, meshHostSchema, meshKeySchema } from '../../model/mesh.ts';
 import { paths } from '../paths.ts';
-import { meshListSchema, sightSchema } from './mesh-list.ts';
+import { meshListSchema, peerViewSchema } from './mesh-list.ts';
 import { meshReportSchema } from './mesh-report.ts';
 
 export const meshRoutes = {
@@ -34,7 +34,7 @@ export const meshRoutes = {
     body: z.strictObject({ report: meshReportSchema, known: z.string().max(64).optional() }),
     response: z.object({
       version: z.string(),
-      news: z.object({ list: meshListSchema, sights: z.array(sightSchema) }).optional(),
+      news: z.object({ list: meshListSchema, sights: z.array(peerViewSchema) }).optional(),
     }),
   },
 } as const;

@@ -40,7 +40,7 @@ export type RehearsalPlan = z.infer<typeof rehearsalPlanSchema>;
 export const rehearsalRoutes = {
   /** What `startRehearsal` would copy, run and pause. `InsufficientResources` when the copy does not fit. */
   planRehearsal: { ...paths.planRehearsal, params, body, response: rehearsalPlanSchema },
-  /** Begins to run the wish under another name, on copies of the volumes. The leader ends it, and removes the copy. */
+  /** Begins to run the request under another name, on copies of the volumes. The leader ends it, and removes the copy. */
   startRehearsal: { ...paths.startRehearsal, params, body, response: rehearsalSchema },
   /** Rehearsals and drills, the newest first. */
   listRehearsals: {

@@ -2,7 +2,7 @@
 
 import type { Rehearsal } from '../../model/rehearsal.ts';
 
-export const rehearsalNoun = ({ purpose }: Pick<Rehearsal, 'purpose'>): string =>
+export const rehearsalLabel = ({ purpose }: Pick<Rehearsal, 'purpose'>): string =>
   purpose === 'drill' ? 'drill' : 'rehearsal';
 
 export const outcomeWords = {

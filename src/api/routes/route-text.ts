@@ -1,4 +1,4 @@
-/** Routes in words, for commands, the terminal UI and the journal. */
+/** Routes in words, for commands, the terminal UI and the event log. */
 import { withPort } from '../../model/address.ts';
 import { barePath, type ForwardAuth, imagePort, type RouteSpec, routeName } from '../../model/route.ts';
 import type { EdgeView, RouteView, Traffic } from './edge-routes.ts';
@@ -136,7 +136,7 @@ export function certificateCell({ certificate }: RouteView): string {
 }
 
 /** What keeps clients out. */
-export function routeTrouble({ problem, certificate }: RouteView): string | undefined {
+export function routeProblemText({ problem, certificate }: RouteView): string | undefined {
   if (problem !== undefined) return problem;
   if (certificate?.state === 'expired') return 'its certificate has expired';
   return certificate?.state === 'failed'

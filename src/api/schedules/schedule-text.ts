@@ -69,7 +69,7 @@ export const resultText = ({ state, by, reason }: RunView): string =>
   `${state}${by === undefined ? '' : ' (by hand)'}${reason === undefined ? '' : `: ${reason}`}`;
 
 /** What somebody should know at a glance. */
-export function troubleText(schedule: ScheduleView): string | undefined {
+export function scheduleProblemText(schedule: ScheduleView): string | undefined {
   const bad = lastBadRun(schedule);
   const earlier =
     bad?.reason && `an earlier run ${bad.result === 'missed' ? 'was missed' : 'failed'}: ${bad.reason}`;

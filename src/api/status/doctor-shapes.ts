@@ -1,7 +1,7 @@
-/** The results of the doctor, the figures of the store, and the list of backups. */
+/** The results of the doctor, the metrics of the store, and the list of backups. */
 import { z } from 'zod';
 
-export const storeFiguresSchema = z.object({
+export const storeMetricsSchema = z.object({
   /** The server that answers. `own` is about its own member. */
   server: z.string(),
   /** Absent with an etcd of your own, and when the member does not answer. `problem` says why. */
@@ -23,7 +23,7 @@ export const storeFiguresSchema = z.object({
   /** Every member that answers. */
   members: z.array(z.object({ server: z.string(), dbBytes: z.number() })),
 });
-export type StoreFigures = z.infer<typeof storeFiguresSchema>;
+export type StoreMetrics = z.infer<typeof storeMetricsSchema>;
 
 export const backupViewSchema = z.object({
   name: z.string(),
@@ -54,7 +54,7 @@ const checkSchema = z.object({
   remedy: z.string().optional(),
 });
 export type Check = Readonly<z.infer<typeof checkSchema>>;
-export type Verdict = Check['verdict'];
+export type CheckLevel = Check['verdict'];
 
 /** What a server finds about its host, its etcd, its backups and its connections to the other servers. */
 export const doctorSchema = z.object({
@@ -71,17 +71,17 @@ export const cellDoctorSchema = z.object({ cellId: z.string(), checks: z.array(c
 export type CellDoctor = z.infer<typeof cellDoctorSchema>;
 
 /** A check. The remedy is left out when nothing is wrong. */
-export function check(id: string, verdict: Verdict, value: string, remedy?: string): Check {
+export function check(id: string, verdict: CheckLevel, value: string, remedy?: string): Check {
   return { id, verdict, value, ...(verdict === 'ok' || remedy === undefined ? {} : { remedy }) };
 }
 
 /** Compares a figure with two limits. Above the first it is a warning, above the second it is bad. */
-export function atMost(figure: number, limits: { readonly warn: number; readonly bad: number }): Verdict {
+export function atMost(figure: number, limits: { readonly warn: number; readonly bad: number }): CheckLevel {
   if (figure > limits.bad) return 'bad';
   return figure > limits.warn ? 'warn' : 'ok';
 }
 
-export function atLeast(figure: number, limits: { readonly warn: number; readonly bad: number }): Verdict {
+export function atLeast(figure: number, limits: { readonly warn: number; readonly bad: number }): CheckLevel {
   if (figure < limits.bad) return 'bad';
   return figure < limits.warn ? 'warn' : 'ok';
 }

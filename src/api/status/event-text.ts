@@ -1,6 +1,6 @@
 /** What an event says, for one line: the cause first, and of the last output the line that says why. */
 import { crashCauseSchema, saysOutput } from '../../model/crash-cause.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import { lastWords } from '../../model/last-words.ts';
 import { crashText } from '../lrps/crash-text.ts';
 
@@ -11,10 +11,10 @@ export function eventText({
   type,
   message,
   cause,
-}: Pick<JournalEvent, 'type' | 'message' | 'cause'>): string {
+}: Pick<ClusterEvent, 'type' | 'message' | 'cause'>): string {
   const read = type === 'instance.crashed' ? crashCauseSchema.safeParse(cause) : undefined;
   if (read?.success !== true) return briefly(message);
-  // The journal keeps the output only once, in the message.
+  // The event log keeps the output only once, in the message.
   const [, output] = lastOutput.exec(message) ?? [];
   return crashText({
     ...(output === undefined || !saysOutput(read.data) ? {} : { said: output.replaceAll(' | ', '\n') }),

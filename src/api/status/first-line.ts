@@ -3,9 +3,9 @@
 import { plural } from '../../base/core/text.ts';
 import { countOf } from './problem.ts';
 import { kindOfCode, problemKinds } from './problem-codes.ts';
-import type { Problem, Status, Verdict } from './status-shapes.ts';
+import type { Headline, Problem, Status } from './status-shapes.ts';
 
-type Item = Verdict['items'][number];
+type Item = Headline['items'][number];
 
 const ranks = new Map(Object.keys(problemKinds).map((code, at) => [code, at]));
 
@@ -23,7 +23,7 @@ function isCovered(one: Problem, all: readonly Problem[]): boolean {
 }
 
 /** @param calm what the line says while there is no problem */
-export function firstLine(problems: readonly Problem[], calm: readonly string[]): Verdict {
+export function firstLine(problems: readonly Problem[], calm: readonly string[]): Headline {
   const shown = problems
     .filter((one) => !isCovered(one, problems))
     .sort(
@@ -62,7 +62,7 @@ function itemOf(words: string, group: readonly Problem[]): Item[] {
   ];
 }
 
-const levelOf = (items: readonly Item[]): Verdict['level'] =>
+const levelOf = (items: readonly Item[]): Headline['level'] =>
   items.some(({ level }) => level === 'bad')
     ? 'bad'
     : items.some(({ level }) => level === 'warn')
@@ -70,7 +70,7 @@ const levelOf = (items: readonly Item[]): Verdict['level'] =>
       : 'ok';
 
 /** The first line of an answer. An older server may send a green one together with problems. */
-export function sentLine({ verdict, problems }: Pick<Status, 'verdict' | 'problems'>): Verdict | undefined {
+export function sentLine({ verdict, problems }: Pick<Status, 'verdict' | 'problems'>): Headline | undefined {
   if (verdict?.level !== 'ok' || problems.length === 0) return verdict;
   const text = `${plural(problems.length, 'problem')}: skep status`;
   return { ...verdict, level: 'warn', items: [{ level: 'warn', text }] };

@@ -2,7 +2,7 @@
  * Every kind of problem. Programs rely on the codes, so a code never changes. The first line shows errors before
  * warnings, and each in the order of this table. docs/reference/problems.md is generated from it.
  */
-import type { HostTroubleCode } from '../../model/host-trouble.ts';
+import type { HostProblemCode } from '../../model/host-problem.ts';
 
 export type Severity = 'error' | 'warning';
 
@@ -371,7 +371,7 @@ const kinds = {
     warning: 'LRPs have instances that do not stop',
     means: 'it did not stop in time',
   },
-} as const satisfies Record<string, ProblemKind> & Record<HostTroubleCode, ProblemKind>;
+} as const satisfies Record<string, ProblemKind> & Record<HostProblemCode, ProblemKind>;
 
 export type ProblemCode = keyof typeof kinds;
 export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = kinds;

@@ -27,7 +27,7 @@ const problemSchema = z.object({
 export type Problem = Readonly<z.infer<typeof problemSchema>>;
 
 /** What an operator must know first: the first line of the terminal UI and of `skep status`. */
-export const verdictSchema = z.object({
+export const headlineSchema = z.object({
   level: levelSchema,
   /** The worst first. At least one: `all 15 LRPs run`. */
   items: z
@@ -46,7 +46,7 @@ export const verdictSchema = z.object({
   /** The worst state in each list, for the signs of the tabs. */
   lists: z.object({ lrps: levelSchema, cells: levelSchema, tasks: levelSchema }),
 });
-export type Verdict = z.infer<typeof verdictSchema>;
+export type Headline = z.infer<typeof headlineSchema>;
 
 /** A change that the server carries out: it continues when the terminal that asked for it is closed. */
 export const runningChangeSchema = z.object({
@@ -121,7 +121,7 @@ export const statusSchema = z.object({
   /** Which losses the cluster would survive. Absent for some seconds after the server started. */
   survives: survivesSchema.optional(),
   /** Absent: the server is older. */
-  verdict: verdictSchema.optional(),
+  verdict: headlineSchema.optional(),
   /** Changes in progress now, the oldest first. Absent: the server is older. */
   changes: z.array(runningChangeSchema).optional(),
   /** What an operator should know now, the most urgent first. */

@@ -6,11 +6,11 @@
 import { plural } from '../../base/core/text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import {
-  type HostTrouble,
-  type HostTroubleCode,
+  type HostProblem,
+  type HostProblemCode,
   isOfCell,
   outgoingConnection,
-} from '../../model/host-trouble.ts';
+} from '../../model/host-problem.ts';
 import { majorityOf } from '../../model/quorum.ts';
 import type { QuorumView } from '../auth/server-shapes.ts';
 import type { Survives } from './plan-shapes.ts';
@@ -72,7 +72,7 @@ function lossText(kind: string, losses: Survives['worstCells']): string {
   return `${head}: ${plural(worst.unplaced, 'instance')} would not fit (${worst.reason})`;
 }
 
-type Say = (trouble: { readonly path: string; readonly reason: string; readonly figure: number }) => {
+type Say = (problem: { readonly path: string; readonly reason: string; readonly figure: number }) => {
   readonly what: string;
   readonly remedy: string;
 };
@@ -80,7 +80,7 @@ type Say = (trouble: { readonly path: string; readonly reason: string; readonly 
 /** The directory is seldom what fills its disk. */
 const mountOf = (path: string): string => `$(findmnt -nT ${path} -o TARGET)`;
 
-const says: Readonly<Record<HostTroubleCode, Say>> = {
+const says: Readonly<Record<HostProblemCode, Say>> = {
   'disk.full': ({ path, figure }) => ({
     what: figure === 0 ? `the disk of ${path} is full` : `only ${figure} MiB are free on the disk of ${path}`,
     remedy: `see what fills it: du -xh --max-depth=3 ${mountOf(path)} | sort -h | tail`,
@@ -150,8 +150,8 @@ const says: Readonly<Record<HostTroubleCode, Say>> = {
 };
 
 /** @returns what is wrong, and what to do */
-export function troubleText({ code, path = '', reason = '', figure = 0 }: HostTrouble): ReturnType<Say> {
-  const say = Object.hasOwn(says, code) ? says[code as HostTroubleCode] : undefined;
+export function hostProblemText({ code, path = '', reason = '', figure = 0 }: HostProblem): ReturnType<Say> {
+  const say = Object.hasOwn(says, code) ? says[code as HostProblemCode] : undefined;
   if (say !== undefined) return say({ path, reason, figure });
   return { what: [code, path, reason].filter(Boolean).join(' '), remedy: 'see what its agent logs' };
 }
@@ -163,16 +163,16 @@ export const loopbackText = (host: string, address: string): ReturnType<Say> => 
     'give it an IPv4 address of its network, there: /opt/skep/current/install.sh --advertise-addr ADDRESS',
 });
 
-export interface TroubledHost {
+export interface UnhealthyHost {
   readonly host: string;
-  readonly troubles: readonly HostTrouble[];
+  readonly troubles: readonly HostProblem[];
 }
 
 /** The first thing that a host lacks. Undefined: it lacks nothing. */
 export function lackOf(
   host: string,
-  hosts: readonly TroubledHost[] = [],
+  hosts: readonly UnhealthyHost[] = [],
 ): { readonly what: string; readonly remedy: string } | undefined {
   const first = hosts.find((one) => one.host === host)?.troubles.find((one) => !isOfCell(one));
-  return first && troubleText(first);
+  return first && hostProblemText(first);
 }

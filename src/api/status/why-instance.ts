@@ -14,7 +14,12 @@ import { nextStartOf } from '../../model/restart-policy.ts';
 import { type Roster, type Storm, stormsOf } from '../../model/roster.ts';
 import { shownLine, shownPath } from '../../model/shown-command.ts';
 import { lastCrashText } from '../lrps/crash-text.ts';
-import { doingText, type InstanceDoing, isNoteworthy, type Told } from '../lrps/instance-doing.ts';
+import {
+  type ActivityAnswer,
+  activityText,
+  type InstanceActivity,
+  isNoteworthy,
+} from '../lrps/instance-activity.ts';
 import { endedSidecarsText } from '../lrps/sidecar-text.ts';
 import { atText, sinceText } from '../moments.ts';
 
@@ -28,7 +33,7 @@ export type Definitions = ReadonlyMap<ProcessGuid, ReadonlyMap<number, { readonl
 
 interface Surroundings {
   /** What cells said about their instances just now, by instance guid. */
-  readonly told?: ReadonlyMap<string, Told> | undefined;
+  readonly told?: ReadonlyMap<string, ActivityAnswer> | undefined;
   readonly cells: ReadonlyMap<CellId, { readonly value: CellPresence }>;
   readonly leader: unknown;
   /** The LRPs and their definitions, with the checks that a new instance must pass. */
@@ -144,7 +149,10 @@ function explainClaimed(state: Surroundings, lrp: ActualLrp, now: Millis): Expla
     return { summary: `${where}, and is at ${step}${crashesOf(lrp)}`, hint: logsHint(lrp) };
   const { doing, silence } = toldOf(state, lrp) ?? {};
   if (doing !== undefined) {
-    return { summary: `${where}: ${doingText(doing, now)}${crashesOf(lrp)}`, hint: startingHint(lrp, doing) };
+    return {
+      summary: `${where}: ${activityText(doing, now)}${crashesOf(lrp)}`,
+      hint: startingHint(lrp, doing),
+    };
   }
   const unsaid = silence === undefined ? '' : `; ${silence}`;
   return {
@@ -163,7 +171,7 @@ function definedOf({ desired, definitions }: Surroundings, lrp: ActualLrp): Defi
 const logsHint = (lrp: ActualLrp): string =>
   `see its output so far: skep logs -f ${instanceName(lrp.guid, lrp.index)}`;
 
-function startingHint(lrp: ActualLrp, { phase, engineAway, trouble }: InstanceDoing): string {
+function startingHint(lrp: ActualLrp, { phase, engineAway, trouble }: InstanceActivity): string {
   if (engineAway !== undefined) return `look at the container engine of ${lrp.cellId}: skep doctor`;
   if (phase === 'waiting' && trouble !== undefined) return 'look for what is broken: skep doctor';
   if (phase === 'looking' || phase === 'pulling') {
@@ -172,13 +180,13 @@ function startingHint(lrp: ActualLrp, { phase, engineAway, trouble }: InstanceDo
   return logsHint(lrp);
 }
 
-const toldOf = (state: Surroundings, lrp: ActualLrp): Told | undefined =>
+const toldOf = (state: Surroundings, lrp: ActualLrp): ActivityAnswer | undefined =>
   lrp.instanceGuid === undefined ? undefined : state.told?.get(lrp.instanceGuid);
 
 /** What the cell says beyond the record. */
 function toldText(state: Surroundings, lrp: ActualLrp, now: Millis): string {
   const { doing, silence } = toldOf(state, lrp) ?? {};
-  if (doing !== undefined) return isNoteworthy(doing) ? `; its cell says: ${doingText(doing, now)}` : '';
+  if (doing !== undefined) return isNoteworthy(doing) ? `; its cell says: ${activityText(doing, now)}` : '';
   return silence === undefined ? '' : `; ${silence}`;
 }
 
@@ -312,7 +320,7 @@ function crashHint(lrp: ActualLrp, isReadable: boolean): string {
   // A process that never started has no output.
   if (neverRan(cause))
     return `fix what the reason names; Skep then tries again. To try at once: skep stop ${name}`;
-  // Without a journal, a cell cannot know every kill for memory.
+  // Without an event log, a cell cannot know every kill for memory.
   if (cause?.code === 'exited' && cause.signal === 'SIGKILL')
     return `something killed it, perhaps the kernel for using too much memory. To raise the limit: ${update} -m SIZE${output}`;
   if (endedByItself(cause))

@@ -1,11 +1,11 @@
 /** The answer behind `skep why`. */
 import { z } from 'zod';
 import { actualLrpSchema } from '../../model/actual-lrp.ts';
-import { journalEventSchema } from '../../model/event.ts';
+import { clusterEventSchema } from '../../model/event.ts';
 import { taskSchema } from '../../model/task.ts';
-import { instanceDoingSchema } from '../lrps/instance-doing.ts';
+import { instanceActivitySchema } from '../lrps/instance-activity.ts';
+import { placementScoresSchema } from './placement-scores.ts';
 import { shortfallSchema } from './shortfall.ts';
-import { standingSchema } from './standing.ts';
 
 /** The answer to "why does it not run?", or "why is it there?". */
 export const whySchema = z.object({
@@ -20,16 +20,16 @@ export const whySchema = z.object({
       summary: z.string(),
       hint: z.string().optional(),
       /** What its cell is doing with it now. Only a few cells are asked. */
-      doing: instanceDoingSchema.optional(),
+      doing: instanceActivitySchema.optional(),
       /** Why the cell did not answer. */
       silence: z.string().optional(),
     }),
   ),
   task: z.object({ task: taskSchema, summary: z.string(), hint: z.string().optional() }).optional(),
   /** Why the instance is on its cell. Only for a question about one instance. */
-  standing: standingSchema.optional(),
+  standing: placementScoresSchema.optional(),
   /** For an instance or a task without a place: what each cell lacks, and what would help. Older servers do not tell. */
   shortfall: shortfallSchema.optional(),
-  events: z.array(journalEventSchema),
+  events: z.array(clusterEventSchema),
 });
 export type Why = z.infer<typeof whySchema>;

@@ -6,7 +6,7 @@ import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import type { Task } from '../../model/task.ts';
-import { awaitsCallback, callbackTrouble } from '../../model/task-callback.ts';
+import { awaitsCallback, callbackProblem } from '../../model/task-callback.ts';
 import { lastCrashText } from '../lrps/crash-text.ts';
 import { atText, sinceText } from '../moments.ts';
 import { type Explanation, explainRefusal } from './why-instance.ts';
@@ -34,7 +34,7 @@ export function explainTask(state: Surroundings, task: Task): Explanation {
     case 'RESOLVING': {
       const ended = explainEnded(task);
       const callback =
-        callbackTrouble(task) ?? (awaitsCallback(task) ? 'its callback is being sent' : undefined);
+        callbackProblem(task) ?? (awaitsCallback(task) ? 'its callback is being sent' : undefined);
       return callback === undefined ? ended : { ...ended, summary: `${ended.summary}; ${callback}` };
     }
   }

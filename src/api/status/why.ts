@@ -8,7 +8,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { faultyCells } from '../../model/crash-history.ts';
 import { type DesiredLrp, indexesText, isWanted, wantedInstances } from '../../model/desired-lrp.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import { type CellId, instanceName, type Millis, type ProcessGuid, type TaskGuid } from '../../model/ids.ts';
 import { needsOf } from '../../model/needs.ts';
 import { keepsCrashing } from '../../model/restart-policy.ts';
@@ -18,7 +18,7 @@ import type { Task } from '../../model/task.ts';
 import { allMounts, mountText } from '../../model/volume-use.ts';
 import { isAsleep } from '../lrps/autoscale-text.ts';
 import { lastCrashText } from '../lrps/crash-text.ts';
-import type { Told } from '../lrps/instance-doing.ts';
+import type { ActivityAnswer } from '../lrps/instance-activity.ts';
 import { endedSidecarsText, sidecarsText } from '../lrps/sidecar-text.ts';
 import { atText } from '../moments.ts';
 import type { RolloutView } from '../updates/rollout-routes.ts';
@@ -51,7 +51,7 @@ export interface WhyState {
   readonly leader: unknown;
   readonly roster?: Held<Roster> | undefined;
   readonly services?: ReadonlyMap<ProcessGuid, Held<Service>> | undefined;
-  readonly events: ReadonlyMap<string, JournalEvent>;
+  readonly events: ReadonlyMap<string, ClusterEvent>;
 }
 
 export interface WhyQuestion {
@@ -65,14 +65,14 @@ export interface WhyQuestion {
   /** Which volumes decide where it runs. */
   readonly homes?: string | undefined;
   /** What cells said about their instances just now, by instance guid. */
-  readonly told?: ReadonlyMap<string, Told> | undefined;
+  readonly told?: ReadonlyMap<string, ActivityAnswer> | undefined;
 }
 
 const eventsMax = 50;
 /** A longer list helps nobody. Instances that do not run come first. */
 const instancesMax = 200;
 
-/** Undefined when nobody knows the name, not even the journal. Throws `ResourceNotFound` for an unknown index. */
+/** Undefined when nobody knows the name, not even the event log. Throws `ResourceNotFound` for an unknown index. */
 export function explain(state: WhyState, question: WhyQuestion): Why | undefined {
   const { guid, index } = question;
   const subject = index === undefined ? guid : instanceName(guid, index);
@@ -245,8 +245,8 @@ function noSuchIndex(desired: DesiredLrp | undefined, guid: string, index: numbe
 }
 
 /** The newest events, oldest first. `web` also covers `web/2`. */
-function eventsAbout(state: WhyState, subject: string): JournalEvent[] {
-  const found: JournalEvent[] = [];
+function eventsAbout(state: WhyState, subject: string): ClusterEvent[] {
+  const found: ClusterEvent[] = [];
   for (const event of state.events.values()) {
     if (event.subject === subject || event.subject.startsWith(`${subject}/`)) found.push(event);
   }

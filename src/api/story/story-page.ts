@@ -1,6 +1,6 @@
 /** The page of `skep why --at`. The command and the terminal UI both show these lines, and escape them. */
 import { clipped, formatBytes, plural } from '../../base/core/text.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import { eventFacts } from '../../model/event-facts.ts';
 import { hidden } from '../../model/shown-command.ts';
 import { minuteMs, type Point, type Series } from '../metrics/history-shapes.ts';
@@ -146,7 +146,7 @@ function hostLines(
   ];
 }
 
-function eventLines(events: readonly JournalEvent[], more: number, clock: Clock, of?: string): PageLine[] {
+function eventLines(events: readonly ClusterEvent[], more: number, clock: Clock, of?: string): PageLine[] {
   return [
     ...events.map((event) => ({
       text: `${clock.time(event.at)}  ${withTimes(eventWords(event, of), clock.time)}`,
@@ -156,11 +156,11 @@ function eventLines(events: readonly JournalEvent[], more: number, clock: Clock,
 }
 
 /** @param of the subject of the page. Its changes need no name */
-function eventWords(event: JournalEvent, of: string | undefined): string {
+function eventWords(event: ClusterEvent, of: string | undefined): string {
   const { type, subject, actor, cellId, count } = event;
   const text = clipped(eventText(event), 240);
   const { volume } = eventFacts(event);
-  const plain: Partial<Record<JournalEvent['type'], string>> = {
+  const plain: Partial<Record<ClusterEvent['type'], string>> = {
     'alert.sent': `alert to ${subject} ${text}`,
     'instance.running': `${subject} started on ${cellId}`,
     'instance.ready': `${subject} is ready`,
@@ -175,7 +175,7 @@ function eventWords(event: JournalEvent, of: string | undefined): string {
 }
 
 /** The message of an update has the names of fields in the API. */
-function changeWords(event: JournalEvent, text: string): string {
+function changeWords(event: ClusterEvent, text: string): string {
   const { definition, differences = [], moreDifferences = 0 } = eventFacts(event);
   if (differences.length === 0) return text;
   const shown = differences.slice(0, 3).map(changedText);

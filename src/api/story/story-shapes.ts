@@ -1,6 +1,6 @@
 /** The answer behind `skep why --at`. Its sentences have moments: pass them through `withTimes`. */
 import { z } from 'zod';
-import { journalEventSchema } from '../../model/event.ts';
+import { clusterEventSchema } from '../../model/event.ts';
 import { seriesSchema } from '../metrics/history-shapes.ts';
 import { differenceSchema } from '../status/plan-shapes.ts';
 import { storyKinds } from './story-command.ts';
@@ -14,14 +14,14 @@ export const storyQuerySchema = z.object({
   kind: z.enum(storyKinds).optional(),
 });
 
-const standingSchema = z.object({
+const pastStateSchema = z.object({
   name: z.string(),
   /** `running`, `unready`, `starting`, `waiting`, `crashed`, `stopped`, `lost`, `completed`, `failed` or `cancelled`; a cell is `present` or `lost`. */
   state: z.string(),
   since: z.number(),
   cellId: z.string().optional(),
 });
-export type Standing = Readonly<z.infer<typeof standingSchema>>;
+export type PastState = Readonly<z.infer<typeof pastStateSchema>>;
 
 const changeSchema = z.object({
   at: z.number(),
@@ -32,7 +32,7 @@ const changeSchema = z.object({
   differences: z.array(differenceSchema),
   moreDifferences: z.number(),
   /** The last smaller changes after it, a bad end of it, and commands that people ran in the instances. */
-  later: z.array(journalEventSchema),
+  later: z.array(clusterEventSchema),
 });
 export type Change = Readonly<z.infer<typeof changeSchema>>;
 
@@ -45,9 +45,9 @@ export const storySchema = z.object({
   /** The conclusion, in a few sentences. */
   summary: z.array(z.string()),
   /** Each instance, the task or the cell at `at`, as far as events and records show it. At most 100. */
-  states: z.array(standingSchema),
+  states: z.array(pastStateSchema),
   /** The crash, loss or failure that is nearest to `at`. What follows is about its time, or else about `at`. */
-  incident: journalEventSchema.optional(),
+  incident: clusterEventSchema.optional(),
   change: changeSchema.optional(),
   /** As the workload wrote them, without secrets. Escape them before they reach a terminal. */
   lines: z.array(z.object({ at: z.number(), name: z.string(), stream: z.string(), text: z.string() })),
@@ -62,12 +62,12 @@ export const storySchema = z.object({
       usage: seriesSchema.optional(),
       /** Those that used the most memory or CPU in the same minutes. */
       neighbours: z.array(seriesSchema),
-      events: z.array(journalEventSchema),
+      events: z.array(clusterEventSchema),
       moreEvents: z.number(),
     })
     .optional(),
   /** What Skep did, and what else followed. */
-  events: z.array(journalEventSchema),
+  events: z.array(clusterEventSchema),
   moreEvents: z.number(),
   /** What the answer lacks, and why. */
   missing: z.array(z.string()),

@@ -48,5 +48,5 @@ export const updateShape = {
    */
   before: z.array(z.string().max(131_072)).min(1).max(1_024).optional(),
 };
-export const updateWishSchema = z.strictObject(updateShape);
-export type UpdateWish = z.output<typeof updateWishSchema>;
+export const updateRequestSchema = z.strictObject(updateShape);
+export type UpdateRequest = z.output<typeof updateRequestSchema>;

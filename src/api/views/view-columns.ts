@@ -24,7 +24,7 @@ export interface ViewColumn {
   readonly bar?: true;
   /** Left out below this width of the list. */
   readonly from?: number;
-  /** The reason why a row is broken covers it, as it covers figures. */
+  /** The reason why a row is broken covers it, as it covers metrics. */
   readonly givesWay?: true;
   /** When something happened: shown as the time of the day. */
   readonly isMoment?: true;
@@ -51,7 +51,7 @@ const used = [
 export const usedColumns: ReadonlySet<string> = new Set(used.map(({ id }) => id));
 
 /** These change all the time, even when no record does. */
-export const figureColumns: ReadonlySet<string> = new Set([
+export const metricColumns: ReadonlySet<string> = new Set([
   ...usedColumns,
   'hostCpuPercent',
   'hostMemoryPercent',
@@ -191,8 +191,8 @@ export const viewColumns: Readonly<Record<ViewKind, readonly ViewColumn[]>> = {
 
 type Shown = readonly [id: string, priority: number, change?: Partial<ViewColumn>];
 
-/** Name, figures, reason: the same in every list. On a narrow screen the largest priorities disappear first. */
-const figuresAndReason: readonly Shown[] = [
+/** Name, metrics, reason: the same in every list. On a narrow screen the largest priorities disappear first. */
+const metricsAndReason: readonly Shown[] = [
   ['cpu', 4],
   ['memoryUsedMb', 6],
   ['memoryLimitPercent', 5],
@@ -216,7 +216,7 @@ const shown: Readonly<Record<ViewKind, readonly Shown[]>> = {
     ['lrp', 1, { width: [12, 48] }],
     ['ready', 1],
     ['crashes', 3],
-    ...figuresAndReason,
+    ...metricsAndReason,
     ['image', 7, roomy],
     ['since', 8, roomy],
   ],
@@ -224,14 +224,14 @@ const shown: Readonly<Record<ViewKind, readonly Shown[]>> = {
     ['instance', 1],
     ['cell', 2],
     ['crashes', 3, { title: 'CRASH', width: [5, 5] }],
-    ...figuresAndReason,
+    ...metricsAndReason,
     ['ports', 7, roomy],
     ['since', 8, roomy],
   ],
   tasks: [
     ['task', 1],
     ['cell', 3],
-    ...figuresAndReason,
+    ...metricsAndReason,
     ['result', 6, { from: 100 }],
     ['image', 7, roomy],
     ['since', 2],

@@ -118,7 +118,7 @@ export const imageWarnings = (backup: Backup, now: readonly Writer[]): string[] 
  * What a restore or an import turns into an old copy. `withTimes` writes its moments.
  * @param volume absent: it does not exist
  */
-export function asideText(
+export function oldCopyText(
   volume: (Volume & { homeState?: string | undefined }) | undefined,
   backup?: Backup,
 ): string {

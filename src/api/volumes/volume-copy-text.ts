@@ -3,7 +3,7 @@
 import { formatMb } from '../../base/core/text.ts';
 import { calmSpan, roughSpan, spanOf } from '../../base/core/words.ts';
 import type { Millis } from '../../model/ids.ts';
-import { jobNouns, type VolumeJob } from '../../model/volume-job.ts';
+import { jobLabels, type VolumeJob } from '../../model/volume-job.ts';
 import { refreshAt, secondsText, standbyCopyOf } from './standby.ts';
 import type { VolumeView } from './volume-routes.ts';
 
@@ -16,7 +16,7 @@ export function progressText({ progress, tries, cancelledBy }: VolumeJob): strin
 
 export function jobText({ job }: VolumeView): string {
   if (job === undefined) return '';
-  return job.kind === 'move' ? `move to ${job.to}` : jobNouns[job.kind];
+  return job.kind === 'move' ? `move to ${job.to}` : jobLabels[job.kind];
 }
 
 /** The job that runs, or else the last move. Copies and backups have lines of their own. */

@@ -1,7 +1,7 @@
 /** How a job on a volume begins and ends. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Discard, Volume } from '../../model/volume.ts';
-import { type JobEnd, jobNouns, type VolumeJob } from '../../model/volume-job.ts';
+import { type JobEnd, jobLabels, type VolumeJob } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 
@@ -13,22 +13,22 @@ export function withoutJob(volume: Volume): Volume {
   const { job, ...idle } = volume;
   if (job === undefined || job.kind === 'copy' || (job.kind === 'move' && job.switched)) return idle;
   const text = volumeText(volume);
-  throw new SkepError('ResourceConflict', `volume ${text} is busy with a ${jobNouns[job.kind]}`, {
+  throw new SkepError('ResourceConflict', `volume ${text} is busy with a ${jobLabels[job.kind]}`, {
     hint: `wait for it: skep volume show ${text}; or end it: skep volume cancel ${text}`,
   });
 }
 
 /** The record names each set, and it must stay small. */
-export const asideMax = 100;
+export const oldCopiesMax = 100;
 
 /** Throws when the volume may keep no more old copies. A takeover does not ask, because a service waits for it. */
-export function refuseMoreAside(volume: Volume): void {
+export function refuseMoreOldCopies(volume: Volume): void {
   const { length } = volume.sets.filter(({ kind }) => kind === 'aside');
-  if (length < asideMax) return;
+  if (length < oldCopiesMax) return;
   const text = volumeText(volume);
   throw new SkepError(
     'InvalidRequest',
-    `volume ${text} keeps ${length} old copies, and the limit is ${asideMax}`,
+    `volume ${text} keeps ${length} old copies, and the limit is ${oldCopiesMax}`,
     {
       hint: `find those that you no longer need with \`skep volume show ${text}\`, and remove them: skep volume rm ${text}@EPOCH`,
     },
@@ -42,7 +42,7 @@ function addsAside({ sets }: Volume, job: VolumeJob): boolean {
 
 /** Throws while the volume is busy. */
 export function withJob(volume: Volume, job: VolumeJob): Volume {
-  if (addsAside(volume, job)) refuseMoreAside(volume);
+  if (addsAside(volume, job)) refuseMoreOldCopies(volume);
   return { ...withoutJob(volume), job };
 }
 

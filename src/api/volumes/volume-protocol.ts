@@ -24,15 +24,15 @@ const toldVolumeSchema = z.object({
   spares: z.array(drawnIdSchema),
   hasJob: z.boolean(),
 });
-export type ToldVolume = Readonly<z.infer<typeof toldVolumeSchema>>;
+export type AssignedVolume = Readonly<z.infer<typeof toldVolumeSchema>>;
 
 /** Always the whole list. It travels with the assignments, so both are of one revision. */
-export const toldVolumesSchema = z.object({
+export const assignedVolumesSchema = z.object({
   records: z.array(toldVolumeSchema),
   /** The sets to delete. `isCopy`: unless it has counted. */
   discards: z.array(z.object({ id: drawnIdSchema, volumeId: drawnIdSchema, isCopy: z.boolean().optional() })),
 });
-export type ToldVolumes = Readonly<z.infer<typeof toldVolumesSchema>>;
+export type AssignedVolumes = Readonly<z.infer<typeof assignedVolumesSchema>>;
 
 const volumeUserSchema = z.discriminatedUnion('kind', [
   z.object({

@@ -29,7 +29,7 @@ type Write = (
   done: (error: NodeJS.ErrnoException | null, written: number) => void,
 ) => void;
 
-export interface LineTrouble {
+export interface OutputFailure {
   /** `ENOSPC` and the like. */
   readonly reason: string;
   readonly since: Millis;
@@ -59,7 +59,7 @@ export class LineOutput {
   }
 
   /** Why writing fails now; undefined when it works. */
-  get trouble(): LineTrouble | undefined {
+  get trouble(): OutputFailure | undefined {
     return this.#failed && { ...this.#failed, dropped: this.#dropped };
   }
 

@@ -2,19 +2,19 @@
 import { createHmac } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { httpReceiver, privateTls, smtpReceiver } from '../../../test/kit/alerts/receivers.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import type { CliOptions } from '../../../test/kit/cli/cli-run.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { nodeSender } from '../../server/alerts/channels/node/node-sender.ts';
 import { alertStateKey, channelKey } from '../../server/alerts/records.ts';
 import { put } from '../../server/write.ts';
 
-const scene = cliScene({ alertSender: nodeSender(systemClock) });
-const skep = (line: string, options?: CliOptions) => scene.skep(line.split(' '), options);
+const fixture = cliFixture({ alertSender: nodeSender(systemClock) });
+const skep = (line: string, options?: CliOptions) => fixture.skep(line.split(' '), options);
 const listed = async () => JSON.parse((await skep('alert ls -o json')).out);
 
 async function typed(line: string, input: string, options?: CliOptions) {
-  const run = scene.start(line.split(' '), options);
+  const run = fixture.start(line.split(' '), options);
   run.stdin.type(input);
   run.stdin.type(undefined);
   return { code: await run.code, out: run.out.text, err: run.err.text };
@@ -93,7 +93,7 @@ test('a silent channel does not hold up the test of another', async () => {
     response.end();
   });
   for (const name of ['a', 'b']) await skep(`alert add http://${host}/${name} --name ${name} --no-test`);
-  const run = scene.start(['alert', 'test']);
+  const run = fixture.start(['alert', 'test']);
   await vi.waitUntil(() => run.err.text !== '', 60_000);
   expect(run.err.text).toMatch(/^b accepted/);
   release();
@@ -140,7 +140,7 @@ test('ls shows what fires and what is muted, until it is unmuted', async () => {
   const gone = { ...web, key: 'db', subject: 'db', title: 'db is down', isEvent: false };
   const ended = { ...gone, key: 'old', isOver: true, channels: { ops: 'ending' } } as const;
   const ops = { name: 'ops', id: 'ops', shown: '', applications: [], addedAt: 0, addedBy: 'ann' };
-  await scene.api.seed({
+  await fixture.api.seed({
     puts: [
       put(alertStateKey, { v: 1, alerts: [web, gone, ended], health: {} }),
       put(channelKey('ops'), { v: 1, kind: 'ntfy', severity: 'warning', ...ops }),

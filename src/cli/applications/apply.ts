@@ -28,7 +28,7 @@ export interface ApplyFlags extends UntilFlag {
 /** The server asks registries, and stores each secret by itself. */
 const applyDeadlineMs = 120_000;
 
-export type Wish = NonNullable<RouteInput<'planApplication'>['body']>;
+export type ApplyRequest = NonNullable<RouteInput<'planApplication'>['body']>;
 
 /** What the client does besides the server. */
 export interface Besides {
@@ -39,7 +39,7 @@ export interface Besides {
   /** `true`: that changes the application, so the server must compare it again. */
   readonly isReplanned?: boolean;
   /** What is applied then, if that allows more than the plan had. */
-  readonly applied?: (plan: ApplicationPlan) => Wish;
+  readonly applied?: (plan: ApplicationPlan) => ApplyRequest;
   /** Printed after a plan that changes something. */
   readonly remarks?: readonly string[];
   /** Printed after the plan. */
@@ -50,7 +50,7 @@ export interface Besides {
 export async function planAndApply(
   cli: Cli,
   name: string,
-  wish: Wish,
+  request: ApplyRequest,
   flags: ApplyFlags,
   besides?: Besides,
 ): Promise<number> {
@@ -61,9 +61,9 @@ export async function planAndApply(
     // A take-over must know the end, because it brings the old services back after a failure.
     skipsWatch: flags.takeOver !== true && skipsWatch(cli, flags),
   };
-  const planned = (body: Wish) =>
+  const planned = (body: ApplyRequest) =>
     askPlan(cli, (limits) => cli.client.call('planApplication', { params, body }, limits));
-  const first = await planned(wish).catch((error: unknown) => refuseOlderServer(cli, error));
+  const first = await planned(request).catch((error: unknown) => refuseOlderServer(cli, error));
   const plan = (await besides?.amend(first)) ?? first;
   const lines = plan.hasChanges
     ? [...applicationPlanLines(plan, cli.paint), ...(besides?.remarks ?? []), ...(besides?.lines ?? [])]
@@ -86,13 +86,13 @@ export async function planAndApply(
     // The cluster still watches the last change, which may fail yet.
     if (apply && apply.endedAt === undefined)
       return await followApply(cli, name, apply.id, { ...waiting, inForce });
-    const code = await untilHealthy(cli, name, waiting, touchedBy(wish));
+    const code = await untilHealthy(cli, name, waiting, touchedBy(request));
     return code === exitCodes.done ? await inForce() : code;
   };
   if (!plan.hasChanges) return await unchanged();
   await askAboutPlan(cli, plan, flags);
   await besides?.agreed(plan);
-  const applied = besides?.applied?.(plan) ?? wish;
+  const applied = besides?.applied?.(plan) ?? request;
   const { basis } = besides?.isReplanned === true ? await planned(applied) : plan;
   const body = { ...applied, basis, message: flags.message };
   const { id } = await whileAnswering(cli, `Storing ${name}`, ({ signal }) =>
@@ -105,7 +105,7 @@ export async function planAndApply(
 }
 
 /** The services that the apply does not leave alone. `only` has all that the named ones depend on. */
-const touchedBy = ({ spec, only }: Wish) => only ?? spec?.services.map(({ name }) => name);
+const touchedBy = ({ spec, only }: ApplyRequest) => only ?? spec?.services.map(({ name }) => name);
 
 async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promise<never> {
   if (error instanceof SkepError && (error.field === 'only' || error.field === 'keep'))

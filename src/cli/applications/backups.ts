@@ -1,7 +1,7 @@
 /** Gives volumes the backup settings of the file. The client does this, because the password is shown only once. */
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import type { BackupWish } from '../../compose/translate/extension.ts';
+import type { BackupExtension } from '../../compose/translate/extension.ts';
 import { targetKey } from '../../model/backup-target.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
@@ -14,7 +14,7 @@ import { volumeIfAny } from '../volumes/new-data.ts';
 interface DueBackup {
   readonly volume: string;
   /** Only what differs from the settings that the volume has. */
-  readonly settings: Partial<BackupWish>;
+  readonly settings: Partial<BackupExtension>;
 }
 
 const textOf = (value: unknown): string =>
@@ -28,15 +28,15 @@ const textOf = (value: unknown): string =>
 export async function dueBackups(
   cli: Cli,
   domain: string,
-  wishes: readonly { volume: string; settings: BackupWish }[] = [],
+  options: readonly { volume: string; settings: BackupExtension }[] = [],
 ): Promise<DueBackup[]> {
   const due: DueBackup[] = [];
-  for (const { volume, settings: wished } of wishes) {
+  for (const { volume, settings: wished } of options) {
     const { backup } = (await volumeIfAny(cli, { domain, name: volume })) ?? {};
     const differing = Object.entries(wished).filter(([field, value]) => {
       if (value === undefined || backup === undefined) return value !== undefined;
       if (field === 'target') return targetKey(wished.target) !== targetKey(backup.target);
-      return textOf(value) !== textOf(backup[field as keyof BackupWish] ?? '');
+      return textOf(value) !== textOf(backup[field as keyof BackupExtension] ?? '');
     });
     if (differing.length > 0) due.push({ volume, settings: Object.fromEntries(differing) });
   }

@@ -11,7 +11,7 @@ import { volumeMounts } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { type RehearseFlags, rehearseWish } from '../rehearsals/rehearse.ts';
+import { type RehearseFlags, rehearseRequest } from '../rehearsals/rehearse.ts';
 import { type ApplyFlags, type Besides, planAndApply } from './apply.ts';
 import { dueBackups, setBackups, withBackups } from './backups.ts';
 import { buildImages } from './build.ts';
@@ -19,9 +19,9 @@ import { printFindings } from './check.ts';
 import { fillVolumes, refuseUnknownRefill } from './fill.ts';
 import { applicationIfAny } from './find.ts';
 import type { Loaded } from './load.ts';
-import { warnOfOld } from './old-scene.ts';
 import { defaultLines, missingSettings } from './plan-end.ts';
 import { takeOver } from './take-over.ts';
+import { warnOfOld } from './take-over-facts.ts';
 
 export interface UpFlags extends ApplyFlags, RehearseFlags {
   readonly rehearse?: boolean;
@@ -53,7 +53,7 @@ export async function bringUp(cli: Cli, whole: Loaded, flags: UpFlags): Promise<
   const wish = { spec, only, keep, pull: flags.pull, refill, adopt: choicesOf(flags.adopt), empty };
   if (flags.rehearse === true) {
     for (const warning of warnings) cli.warn(escapeText(`Warning: ${warning}`));
-    return await rehearseWish(cli, spec.name, wish, flags);
+    return await rehearseRequest(cli, spec.name, wish, flags);
   }
   const backups = await dueBackups(cli, spec.name, loaded.backups);
   const besides: Besides = {

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { isRemote } from '../../compose/read/paths.ts';
 import type { Build } from '../../compose/translate/builds.ts';
-import { outsideOf } from '../../compose/translate/dockerfile.ts';
+import { externalInputs } from '../../compose/translate/dockerfile.ts';
 import { fullImageName } from '../../model/image-name.ts';
 import { contextHash } from './build-context.ts';
 
@@ -18,7 +18,7 @@ export interface Inputs {
   readonly isAlwaysBuilt: boolean;
 }
 
-export interface Workshop {
+export interface BuildEnvironment {
   /** The project's directory. */
   readonly folder: string;
   readonly builds: readonly Build[];
@@ -32,7 +32,7 @@ export interface Workshop {
  * @param known so that a base which many builds share is read once
  */
 export async function inputsOf(
-  shop: Workshop,
+  shop: BuildEnvironment,
   build: Build,
   above: readonly Build[] = [],
   known = new Map<Build, Inputs>(),
@@ -42,7 +42,7 @@ export async function inputsOf(
   const path = dockerfile === undefined || isRemote(context) ? undefined : resolve(folder, dockerfile);
   // If it is missing, Docker says so.
   const text = build.input ?? (path && (await readFile(path, 'utf8').catch(() => ''))) ?? '';
-  const outside = outsideOf(text, args);
+  const outside = externalInputs(text, args);
   const images = outside.images.filter((image) => !Object.hasOwn(contexts, image));
   const facts: unknown[] = [text, settings, Object.keys(contexts)];
   const bases = new Set<Build>();

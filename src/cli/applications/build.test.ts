@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { sendData } from '../../agent/links/send.ts';
-import { type BuildCell, processorFor } from '../../compose/translate/build-platform.ts';
-import { outsideOf } from '../../compose/translate/dockerfile.ts';
+import { architectureFor, type BuildCell } from '../../compose/translate/build-platform.ts';
+import { externalInputs } from '../../compose/translate/dockerfile.ts';
 import { placementSchema } from '../../model/placement.ts';
 import { pushedImageKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 let top = '';
 const at = (path: string): string => join(top, 'shop', path);
 
@@ -49,12 +49,12 @@ beforeEach(async () => {
     'web/main.js': '1',
   });
   fs.symlinkSync('main.js', at('web/link'));
-  await scene.seed({ cells: [knowingCell('c-1')] });
+  await fixture.seed({ cells: [knowingCell('c-1')] });
 });
 afterEach(() => fs.rmSync(top, { recursive: true }));
 
 const up = (flag: string, env = {}, file = at('compose.yml')) =>
-  scene.skep(['up', flag, '-f', file, 'shop'], { env: { PATH: top, ...env } });
+  fixture.skep(['up', flag, '-f', file, 'shop'], { env: { PATH: top, ...env } });
 
 async function nameOfWeb(env = {}, file?: string): Promise<string> {
   const { out, err } = await up('--plan', env, file);
@@ -93,7 +93,7 @@ test.each<[string, () => void]>([
 });
 
 test('skep up SERVICE gives the name that the whole file gives', async () => {
-  const run = scene.start(['up', '--plan', '-f', at('compose.yml'), 'shop', 'web'], { env: { PATH: top } });
+  const run = fixture.start(['up', '--plan', '-f', at('compose.yml'), 'shop', 'web'], { env: { PATH: top } });
   await run.code;
   expect(run.out.text + run.err.text).not.toContain('builds base');
   expect(run.out.text + run.err.text).toContain(await nameOfWeb());
@@ -115,12 +115,12 @@ test('an image that no cell has any more is built again, after its base', async 
     platform: 'linux/x64',
     cells: ['gone'],
   });
-  await scene.api.bbs.commit(
+  await fixture.api.bbs.commit(
     [{ compare: [], puts: [{ key: pushedImageKey(image), value }], deletes: [] }],
-    scene.api,
+    fixture.api,
   );
-  const run = scene.start(['up', '--yes', '-f', at('compose.yml'), 'shop'], { env: { PATH: top } });
-  await sendData((await vi.waitUntil(() => scene.api.opened[0], 60_000)).cell, { store: 'a', copies: [] });
+  const run = fixture.start(['up', '--yes', '-f', at('compose.yml'), 'shop'], { env: { PATH: top } });
+  await sendData((await vi.waitUntil(() => fixture.api.opened[0], 60_000)).cell, { store: 'a', copies: [] });
   expect([await run.code, run.err.text]).toEqual([1, expect.stringMatching(/called: .*--tag=base /)]);
 });
 
@@ -153,7 +153,7 @@ test('a command of the file is in the plan, and runs only when somebody agrees',
   const warning =
     /runs a command of the file on this machine, as you, in .*\/web: \/bin\/sh -c .* shop-web:skep-build/;
   const args = ['up', '--plan', '-o', 'json', '-f', at('compose.yml'), 'shop'];
-  const { warnings } = JSON.parse((await scene.skep(args, { env: { PATH: top } })).out);
+  const { warnings } = JSON.parse((await fixture.skep(args, { env: { PATH: top } })).out);
   expect(warnings).toContainEqual(expect.stringMatching(warning));
   expect((await up('--plan')).out).toMatch(warning);
   expect((await up('--check')).err).toContain('runs this command on your machine');
@@ -193,7 +193,7 @@ test.each(['./nosuch.sh', './main.js'])(
 
 test('SIGTERM ends the children of the build command too', async () => {
   write(withBuilder(`[/bin/sh, -c, '/bin/sleep 77 & echo $$! >../pid; wait', '{image}']`));
-  const run = scene.start(['up', '--yes', '-f', at('compose.yml'), 'shop'], { env: { PATH: top } });
+  const run = fixture.start(['up', '--yes', '-f', at('compose.yml'), 'shop'], { env: { PATH: top } });
   const read = (path: string): string => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '');
   await expect.poll(() => read(at('pid'))).toMatch(/\n/);
   const command = `/proc/${read(at('pid')).trim()}/cmdline`;
@@ -204,9 +204,9 @@ test('SIGTERM ends the children of the build command too', async () => {
 });
 
 test('it builds for the processor of the cells', async () => {
-  await scene.seed({ cells: [{ ...knowingCell('c-1'), arch: 'arm64' }] });
+  await fixture.seed({ cells: [{ ...knowingCell('c-1'), arch: 'arm64' }] });
   expect((await up('--yes')).err).toContain('build --platform=linux/arm64 ');
-  await scene.seed({ cells: [knowingCell('c-2'), knowingCell('c-3')] });
+  await fixture.seed({ cells: [knowingCell('c-2'), knowingCell('c-3')] });
   const { out, err } = await up('--plan');
   expect(err).toContain('Skep builds web for linux/amd64, so it runs only on such cells');
   expect(out).not.toContain('c-1');
@@ -215,7 +215,7 @@ test('it builds for the processor of the cells', async () => {
 test('the processor is that of the cells that may run the service', () => {
   const cell = { cellId: 'a', os: 'linux', arch: 'x64', labels: {}, requiredTags: [], optionalTags: [] };
   const cells: BuildCell[] = [cell, cell, { ...cell, cellId: 'pi', arch: 'arm64', optionalTags: ['small'] }];
-  const of = (rules: object, pinned?: string) => processorFor(placementSchema.parse(rules), cells, pinned);
+  const of = (rules: object, pinned?: string) => architectureFor(placementSchema.parse(rules), cells, pinned);
   expect(of({})).toEqual({ arch: 'x64', isPinned: true });
   expect(of({}, 'arm64')).toEqual({ arch: 'arm64', isPinned: true });
   for (const rules of [{ arch: 'arm64' }, { tags: ['small'] }, { constraints: ['node.hostname == pi'] }])
@@ -232,10 +232,10 @@ FROM first
 COPY --from=0 / /
 COPY --link --from=c / /
 RUN --mount=type=bind,from=d,target=/d echo --from`;
-  expect(outsideOf(text, {})).toEqual({ images: ['a:1', 'b', 'c', 'd'], fetches: false });
-  expect(outsideOf(text, { A: 'e' }).images[0]).toBe('e');
-  expect(outsideOf('ADD https://a.test/a /', {}).fetches).toBe(true);
-  expect(outsideOf('ADD --checksum=sha256:1 https://a.test/a /', {}).fetches).toBe(false);
+  expect(externalInputs(text, {})).toEqual({ images: ['a:1', 'b', 'c', 'd'], fetches: false });
+  expect(externalInputs(text, { A: 'e' }).images[0]).toBe('e');
+  expect(externalInputs('ADD https://a.test/a /', {}).fetches).toBe(true);
+  expect(externalInputs('ADD --checksum=sha256:1 https://a.test/a /', {}).fetches).toBe(false);
 });
 
 test.each([

@@ -3,10 +3,10 @@
 import { hash } from 'node:crypto';
 import { SkepError } from '../../base/core/errors.ts';
 import {
+  type Architecture,
+  architectureFor,
   type BuildCell,
   dockerPlatform,
-  type Processor,
-  processorFor,
 } from '../../compose/translate/build-platform.ts';
 import type { Build } from '../../compose/translate/builds.ts';
 import { type ApplicationService, type ApplicationSpec } from '../../model/application.ts';
@@ -21,7 +21,7 @@ import { pushAll } from '../images/push.ts';
 import { allPages, ifAllowed } from '../lookup.ts';
 import { commandWarning, runBuildCommand } from './build-command.ts';
 import { madeHere, runBuild } from './build-docker.ts';
-import { type Inputs, inputsOf, type Workshop } from './build-inputs.ts';
+import { type BuildEnvironment, type Inputs, inputsOf } from './build-inputs.ts';
 import type { Loaded } from './load.ts';
 
 interface BuildFlags {
@@ -30,7 +30,7 @@ interface BuildFlags {
   readonly pull?: boolean;
 }
 
-interface Site extends Workshop, BuildFlags {
+interface Site extends BuildEnvironment, BuildFlags {
   readonly cli: Cli;
   readonly application: string;
   /** For a plan: the commands of the file that would run. */
@@ -90,7 +90,7 @@ export async function buildImages(
     const { platform, arch } = platformOf(
       cli,
       build,
-      processorFor(lrp.placement, cells, before?.placement.arch),
+      architectureFor(lrp.placement, cells, before?.placement.arch),
     );
     const built = { image: await provide(site, build, platform, ran?.image), arch };
     byService.set(name, built);
@@ -120,7 +120,7 @@ function withImages(
   };
 }
 
-function platformOf(cli: Cli, { service, platforms }: Build, { arch, isPinned }: Processor) {
+function platformOf(cli: Cli, { service, platforms }: Build, { arch, isPinned }: Architecture) {
   const wanted = arch === undefined ? undefined : dockerPlatform(arch);
   const fitting = platforms.find((one) => `${one}/`.startsWith(`${wanted}/`));
   const platform = fitting ?? platforms[0] ?? wanted;

@@ -85,7 +85,7 @@ async function folderAt(folder: string, signal: AbortSignal): Promise<DiskItem> 
   };
   await visit('');
   // Most files mount no directory, and are read faster without tar.
-  const { packFolder } = await import('../../base/folder-archive.ts');
+  const { packDirectory: packFolder } = await import('../../base/directory-archive.ts');
   const packed = await packFolder(folder).then(
     (bytes) => ({ base64: bytes.toString('base64') }),
     (error: unknown) => ({ why: messageOf(error) }),

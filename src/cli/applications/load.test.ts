@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { lineOf, specOf } from '../../../test/kit/applications/compose-apps.ts';
 import { TestInput } from '../../../test/kit/cli/cli-run.ts';
-import { inFolder } from '../../../test/kit/cli/in-folder.ts';
-import { unpackFolder } from '../../base/folder-archive.ts';
+import { inDirectory } from '../../../test/kit/cli/in-directory.ts';
+import { unpackDirectory } from '../../base/directory-archive.ts';
 import { type FileOptions, loadApplication } from './load.ts';
 
 function load(options: FileOptions = {}, typed = '') {
@@ -15,7 +15,7 @@ function load(options: FileOptions = {}, typed = '') {
 }
 
 test('it finds the file above this folder, its override, .env, and what they mount', async () => {
-  const folder = inFolder(
+  const folder = inDirectory(
     {
       'docker-compose.yml':
         'services: {web: {image: "web:${TAG}", volumes: ["./conf:/c:ro", "./data:/d"]}, db: {image: db}}',
@@ -30,7 +30,7 @@ test('it finds the file above this folder, its override, .env, and what they mou
   const { name, services, secrets } = specOf(loaded);
   expect([name, services[0]?.lrp.image, services[0]?.lrp.instances]).toEqual(['shop', 'web:7', 2]);
   expect(services[1]?.dialled).toEqual([{ port: 99, by: 'web' }]);
-  expect(await unpackFolder(Buffer.from(secrets[0]?.base64 ?? '', 'base64'))).toContainEqual(
+  expect(await unpackDirectory(Buffer.from(secrets[0]?.base64 ?? '', 'base64'))).toContainEqual(
     expect.objectContaining({ path: 'site.conf' }),
   );
   expect(loaded.fills).toEqual([{ volume: 'data.folder', path: join(folder, 'data') }]);
@@ -59,14 +59,14 @@ test.each<[string, Record<string, string>, string, string?]>([
 ])('it chooses as Compose does: %s', async (_, more, expected, below) => {
   const file = (image: string) => `services: {a: {image: "${image}:\${TAG:-1}"}}`;
   const files = { 'compose.yml': file('base'), 'prod.yml': file('prod') };
-  inFolder({ ...files, 'docker-compose.override.yml': file('dev'), ...more }, below);
+  inDirectory({ ...files, 'docker-compose.override.yml': file('dev'), ...more }, below);
   const { name, services } = specOf(await load());
   expect(`${name} ${services[0]?.lrp.image}`).toBe(expected);
 });
 
 test('it says which files it reads, and chooses none by a broken .env', async () => {
   const file = 'services: {a: {image: a}}';
-  inFolder({ 'compose.yml': file, 'docker-compose.yml': file, other: 'COMPOSE_FILE=docker-compose.yml' });
+  inDirectory({ 'compose.yml': file, 'docker-compose.yml': file, other: 'COMPOSE_FILE=docker-compose.yml' });
   const notes: string[] = [];
   const { signal } = new AbortController();
   for (const env of [{}, { COMPOSE_ENV_FILES: 'other' }])
@@ -83,7 +83,7 @@ test('it says which files it reads, and chooses none by a broken .env', async ()
 });
 
 test('the digest of a folder follows its content, and not its times', async () => {
-  inFolder({ 'compose.yaml': 'services: {a: {image: a, volumes: ["./data:/d"]}}', 'data/row': '1' });
+  inDirectory({ 'compose.yaml': 'services: {a: {image: a, volumes: ["./data:/d"]}}', 'data/row': '1' });
   const digest = async () => specOf(await load()).volumes[0]?.fill?.digest;
   const first = await digest();
   utimesSync('data/row', 1, 1);
@@ -93,7 +93,7 @@ test('the digest of a folder follows its content, and not its times', async () =
 });
 
 test('a mounted file travels with its mode and owner', async () => {
-  inFolder({ 'compose.yaml': 'services: {a: {image: a, volumes: ["./id:/id:ro"]}}', id: 'x' });
+  inDirectory({ 'compose.yaml': 'services: {a: {image: a, volumes: ["./id:/id:ro"]}}', id: 'x' });
   if (process.getuid?.() === 0) chownSync('id', 999, 70);
   chmodSync('id', 0o600);
   const { uid, gid } = statSync('id');
@@ -103,7 +103,7 @@ test('a mounted file travels with its mode and owner', async () => {
 });
 
 test('it passes on the backups that the client must set', async () => {
-  inFolder({
+  inDirectory({
     'compose.yaml': 'services: {a: {image: a}}\nvolumes: {v: {x-skep: {backup: {target: /b}, standby: {}}}}',
   });
   const loaded = await load();
@@ -112,7 +112,7 @@ test('it passes on the backups that the client must set', async () => {
 });
 
 test('it takes the input, an env file, a profile and a name', async () => {
-  inFolder({ other: 'TAG=8' });
+  inDirectory({ other: 'TAG=8' });
   const text = 'services: {a: {image: "a:${TAG}", profiles: [x]}}';
   const { services } = specOf(
     await load({ file: ['-'], envFile: ['other'], profile: ['x'], name: 'mail' }, text),
@@ -121,7 +121,7 @@ test('it takes the input, an env file, a profile and a name', async () => {
 });
 
 test('it refuses what is missing, too large, or no file', async () => {
-  inFolder({
+  inDirectory({
     'a.yml': 'services: {a: {image: a, volumes: ["./big:/b"]}}',
     big: 'x'.repeat(2 ** 20 + 1),
     'dir/x': '',
@@ -138,7 +138,7 @@ test("labels for Traefik become routes, with a middleware from Traefik's own fil
   const labels = ['rule=Host(`shop.test`)', 'middlewares=office@file'].map(
     (one) => `traefik.http.routers.a.${one}`,
   );
-  inFolder({
+  inDirectory({
     'stack.yml': JSON.stringify({
       services: { proxy: { image: 'traefik:v3' }, web: { image: 'web', expose: [80], labels } },
     }),
@@ -158,7 +158,7 @@ test.each([
   ['conf/site.p12', 'secret'],
   ['conf/keyboard.conf', 'file'],
 ])('a directory with %s travels as a %s', async (path, kind) => {
-  inFolder({
+  inDirectory({
     'compose.yaml': `services: {web: {image: web, volumes: ["./${path.slice(0, 4)}:/c:ro"]}}`,
     [path]: 'x',
   });
@@ -166,7 +166,7 @@ test.each([
 });
 
 test('an empty directory gives its mode to the volume', async () => {
-  const folder = inFolder({ 'compose.yaml': 'services: {a: {image: x, volumes: ["./data:/data"]}}' });
+  const folder = inDirectory({ 'compose.yaml': 'services: {a: {image: x, volumes: ["./data:/data"]}}' });
   mkdirSync(join(folder, 'data'), { mode: 0o700 });
   expect((await load()).fills).toEqual([{ volume: 'data.folder', path: join(folder, 'data') }]);
 });

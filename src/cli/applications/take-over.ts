@@ -20,7 +20,7 @@ import {
 import {
   outgrown,
   refuseTakeOver,
-  type Scene,
+  type TakeOverFacts,
   takeOverLines,
   wayBack,
 } from '../../compose/take-over/review.ts';
@@ -34,13 +34,13 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { follow, whenChanged } from '../follow.ts';
 import { settleEdge } from '../in-force.ts';
 import { logs } from '../logs/command.ts';
-import { planAndApply, type Wish } from './apply.ts';
+import { type ApplyRequest, planAndApply } from './apply.ts';
 import { applicationIfAny } from './find.ts';
 import { followApply } from './follow.ts';
 import { applyTimeoutMs } from './follow-flags.ts';
 import { applicationInForce } from './in-force.ts';
-import { type Move, sceneOf, surveyDeadlineMs, surveyOf } from './old-scene.ts';
 import { OldServices } from './old-services.ts';
+import { gatherTakeOverFacts, type Move, surveyDeadlineMs, surveyOf } from './take-over-facts.ts';
 
 const lookEveryMs = 300;
 /** Requests that the old proxy has taken must end. */
@@ -70,7 +70,7 @@ export async function takeOver(cli: Cli, move: Move): Promise<number> {
         hint: 'type it on a manager of the Swarm or on the host of the project, with the name that it has there',
       },
     );
-  const { scene, hasWorked } = await sceneOf(cli, move, found);
+  const { scene, hasWorked } = await gatherTakeOverFacts(cli, move, found);
   const run = new TakeOver(cli, move, scene, olds);
   const mayGoBack = (!hasWorked || scene.own.some(({ isUp }) => isUp)) && outgrown(scene).length === 0;
   let code: number;
@@ -120,16 +120,16 @@ class TakeOver {
   hasBegun = false;
   readonly #cli: Cli;
   readonly #move: Move;
-  readonly #scene: Scene;
+  readonly #scene: TakeOverFacts;
   readonly #olds: OldServices;
   readonly #spec: ApplicationSpec;
 
-  constructor(cli: Cli, move: Move, scene: Scene, olds: OldServices) {
+  constructor(cli: Cli, move: Move, facts: TakeOverFacts, olds: OldServices) {
     this.#cli = cli;
     this.#move = move;
-    this.#scene = scene;
+    this.#scene = facts;
     this.#olds = olds;
-    this.#spec = withOrder(scene.spec, move.project, scene.own.some(({ isUp }) => isUp) ? scene.own : []);
+    this.#spec = withOrder(facts.spec, move.project, facts.own.some(({ isUp }) => isUp) ? facts.own : []);
   }
 
   #up(...turns: readonly Turn[]): Old[] {
@@ -167,7 +167,7 @@ class TakeOver {
     );
     const planned = () => ({ ...wish, refill: [...(wish.refill ?? []), ...refill] });
     // Once the old container has stopped, nothing shows which of several Docker volumes it had.
-    const applied = ({ volumes }: ApplicationPlan): Wish => ({
+    const applied = ({ volumes }: ApplicationPlan): ApplyRequest => ({
       ...planned(),
       spec: withoutPorts(spec, this.#up('port')),
       adopt: Object.fromEntries(
@@ -229,7 +229,7 @@ class TakeOver {
   }
 
   /** Plans until the cluster no longer refuses the ports of these stopped services. */
-  async #untilFree(body: Wish, stopped: readonly Old[], cli = this.#cli): Promise<void> {
+  async #untilFree(body: ApplyRequest, stopped: readonly Old[], cli = this.#cli): Promise<void> {
     if (stopped.every(({ ports }) => ports.length === 0)) return;
     const request = { params: { name: this.#spec.name }, body };
     const limits = { signal: cli.signal, deadlineMs: surveyDeadlineMs };

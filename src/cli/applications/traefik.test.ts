@@ -1,12 +1,12 @@
 /** Two stacks against an API in memory: the second names a middleware and an entry point of the first. */
 import { expect, test } from 'vitest';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 
 async function up(words: string, text: string) {
-  const run = scene.start(['up', '-f', '-', ...words.split(' ')]);
+  const run = fixture.start(['up', '-f', '-', ...words.split(' ')]);
   run.stdin.type(text);
   run.stdin.type(undefined);
   return { code: await run.code, said: run.out.text + run.err.text };
@@ -36,7 +36,7 @@ const shop = `services:
 `;
 
 test('a stack finds what the stack of Traefik defines', async () => {
-  await scene.seed({ cells: [knowingCell('c-1')] });
+  await fixture.seed({ cells: [knowingCell('c-1')] });
   expect(await up('shop --plan', shop)).toMatchObject({
     code: 2,
     said: expect.stringMatching(/:7: refused: .*middleware admins/),

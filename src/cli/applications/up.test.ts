@@ -5,21 +5,21 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { buildDesired } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { scheduleSchema } from '../../model/schedule.ts';
 import { scheduleKey } from '../../server/schedules/records.ts';
 import { put } from '../../server/write.ts';
 import { applicationKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
-beforeEach(() => scene.seed({ cells: [knowingCell('c-1')] }));
+const fixture = cliFixture();
+beforeEach(() => fixture.seed({ cells: [knowingCell('c-1')] }));
 
 const file =
   'services: { web: { image: "web:1", restart: always, environment: { API_TOKEN: never-shown } } }';
 
 async function up(flags: string, text = file, env = {}) {
-  const run = scene.start(['up', '-f', '-', 'shop', ...flags.split(' ').filter(Boolean)], { env });
+  const run = fixture.start(['up', '-f', '-', 'shop', ...flags.split(' ').filter(Boolean)], { env });
   run.stdin.type(text);
   run.stdin.type(undefined);
   return { code: await run.code, out: run.out.text, err: run.err.text };
@@ -37,7 +37,9 @@ test('--plan ends with 11 and changes nothing, and without a terminal it needs -
     code: 2,
     err: expect.stringContaining('nothing was changed'),
   });
-  expect([scene.api.replica.state.applications.size, scene.api.replica.state.secrets.size]).toEqual([0, 0]);
+  expect([fixture.api.replica.state.applications.size, fixture.api.replica.state.secrets.size]).toEqual([
+    0, 0,
+  ]);
 });
 
 test('the plan says once that undeclared ports are closed, and that changes no status', async () => {
@@ -55,7 +57,7 @@ test('the plan and --check end with the lines for agent.yaml, until a cell has t
   expect((await up('--check', text)).err).toMatch(end);
   expect((await up('--plan', text)).out).toMatch(end);
   const allowed = { allowPrivileged: false, allowDockerRights: true, allowCapabilities: ['NET_ADMIN'] };
-  await scene.seed({ cells: [{ ...knowingCell('c-2'), allowed }] });
+  await fixture.seed({ cells: [{ ...knowingCell('c-2'), allowed }] });
   expect((await up('--plan', text)).out).not.toContain('agent.yaml');
   expect((await up('--plan')).out).not.toContain('Skep restarts');
 });
@@ -65,8 +67,8 @@ test('after the time is over or Ctrl-C, it says that the cluster goes on', async
     code: 6,
     err: expect.stringMatching(/web +waiting.*the change of shop continues: skep apps shop/s),
   });
-  expect((await scene.skep(['apps'])).out).toMatch(/shop +changing .*0 of 1 steps are done/);
-  const down = scene.start(['down', 'shop', '--yes']);
+  expect((await fixture.skep(['apps'])).out).toMatch(/shop +changing .*0 of 1 steps are done/);
+  const down = fixture.start(['down', 'shop', '--yes']);
   await expect.poll(() => down.err.text).toContain('waiting');
   down.signal('SIGINT');
   expect([await down.code, down.err.text]).toEqual([
@@ -82,22 +84,22 @@ test('the plan says that restart: "no" does not outlast its host', async () => {
 
 test('a name of an application and of an LRP needs --app or --lrp', async () => {
   expect((await up('--yes -d --message first')).code).toBe(0);
-  expect((await scene.skep(['history', 'shop'])).out).toMatch(/1 +being applied .*first +web added/);
-  await scene.seed({ desired: [buildDesired({ guid: 'shop' })] });
+  expect((await fixture.skep(['history', 'shop'])).out).toMatch(/1 +being applied .*first +web added/);
+  await fixture.seed({ desired: [buildDesired({ guid: 'shop' })] });
   for (const verb of ['history', 'rollback'])
-    expect(await scene.skep([verb, 'shop'])).toMatchObject({
+    expect(await fixture.skep([verb, 'shop'])).toMatchObject({
       code: 2,
       err: expect.stringContaining('add --app or --lrp'),
     });
-  expect((await scene.skep(['history', 'shop', '--lrp'])).out).toMatch(/^NUMBER/);
-  expect(await scene.skep(['rollback', 'shop', '--app'])).toMatchObject({
+  expect((await fixture.skep(['history', 'shop', '--lrp'])).out).toMatch(/^NUMBER/);
+  expect(await fixture.skep(['rollback', 'shop', '--app'])).toMatchObject({
     code: 3,
     err: expect.stringContaining('no revision of shop before 1 has worked'),
   });
 });
 
 test('a file in the place of the name is refused, so that no second application begins', async () => {
-  expect(await scene.skep(['up', 'stack.yml', '--yes'])).toMatchObject({
+  expect(await fixture.skep(['up', 'stack.yml', '--yes'])).toMatchObject({
     code: 2,
     err: expect.stringContaining('skep up -f stack.yml'),
   });
@@ -117,12 +119,12 @@ test('a service that names the image of a build gets what was built', async () =
 });
 
 test('it does not end well when somebody forgets the application meanwhile', async () => {
-  const run = scene.start(['up', '-f', '-', 'shop', '--yes']);
+  const run = fixture.start(['up', '-f', '-', 'shop', '--yes']);
   run.stdin.type(file);
   run.stdin.type(undefined);
   await expect.poll(() => run.err.text).toContain('waiting');
   const { signal } = new AbortController();
-  await scene.api.bbs.commit([{ compare: [], puts: [], deletes: [applicationKey('shop')] }], { signal });
+  await fixture.api.bbs.commit([{ compare: [], puts: [], deletes: [applicationKey('shop')] }], { signal });
   expect([await run.code, run.err.text]).toEqual([
     3,
     expect.stringContaining('somebody has just removed shop'),
@@ -143,7 +145,7 @@ test('a network that nobody has is refused with its line, and the hint is a way 
     expect.stringMatching(/:4: the network public is external, but no application has it/),
   ]);
   const way = /skep (settings \S+)/.exec(err)?.[1] ?? '';
-  expect((await scene.skep(way.split(' '))).code).toBe(0);
+  expect((await fixture.skep(way.split(' '))).code).toBe(0);
   expect((await up('--plan', stack)).code).toBe(11);
 });
 
@@ -166,7 +168,7 @@ services:
     onTestFinished(() => rmSync(folder, { recursive: true }));
     writeFileSync(join(folder, 'c.yml'), TAG === '1' ? text.replace(', build: .', '') : text);
     const env = { COMPOSE_FILE: join(folder, 'c.yml'), PATH: folder, TAG };
-    const run = scene.start(line.replace('FILE', env.COMPOSE_FILE).split(' '), { env });
+    const run = fixture.start(line.replace('FILE', env.COMPOSE_FILE).split(' '), { env });
     return { code: await run.code, out: run.out.text, err: run.err.text };
   }
   async function planned(names: string): Promise<string> {
@@ -207,7 +209,7 @@ services:
 
   test('a service stays when its profile is off', async () => {
     await skep('up --profile tools --yes -d', '1');
-    await scene.seed({ desired: [buildDesired({ guid: 'shop_tool', domain: 'shop' })] });
+    await fixture.seed({ desired: [buildDesired({ guid: 'shop_tool', domain: 'shop' })] });
     const { out, err } = await skep('up --plan');
     expect(err).toContain('tool stays as it is, because its profile is off');
     expect(out).toContain('unchanged: tool');
@@ -222,8 +224,8 @@ test('down names the schedules that go with it, and those that will fail', async
     return put(scheduleKey(name), scheduleSchema.parse({ ...record, ...more }));
   };
   const own = schedule('shop_web_night', 'shop_web', { application: 'shop' });
-  await scene.api.seed({ puts: [own, schedule('dump', 'shop_web'), schedule('other', 'mail')] });
-  const { err } = await scene.skep(['down', 'shop', '--yes', '-d']);
+  await fixture.api.seed({ puts: [own, schedule('dump', 'shop_web'), schedule('other', 'mail')] });
+  const { err } = await fixture.skep(['down', 'shop', '--yes', '-d']);
   expect(err).toContain('results: shop_web_night\n');
   expect(err).toMatch(/will fail.*: dump\. /);
 });

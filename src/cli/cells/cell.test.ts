@@ -1,17 +1,17 @@
 /** `skep cell` and `skep brain` in-process against an API whose brain is the test. */
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildDrained } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { actualKey, restoredKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
-const { start, skep, seed } = scene;
+const fixture = cliFixture();
+const { start, skep, seed } = fixture;
 beforeEach(() => seed({ cells: [buildCell('a', { zone: 'z1' }), buildCell('b', { zone: 'z2' })] }));
 
 const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
-const specOf = (cellId: string) => scene.api.replica.state.cellSpecs.get(cellId as CellId)?.value;
+const specOf = (cellId: string) => fixture.api.replica.state.cellSpecs.get(cellId as CellId)?.value;
 const web = 'web' as ProcessGuid;
 const onA = (presence: 'ORDINARY' | 'EVACUATING') =>
   buildActual({ state: 'RUNNING', cellId: 'a', routable: true, presence });
@@ -78,7 +78,7 @@ test('after a restore, a cell that has not spoken is not ready, and its instance
     buildActual({ index, state: 'RUNNING', cellId, routable: true });
   await seed({ roster, desired: [buildDesired({ instances: 2 })], actual: [on('a', 0), on('h2', 1)] });
   const restored = { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: at + 60_000 } as const;
-  await scene.api.seed({ puts: [{ key: restoredKey, value: encode('restored', restored) }] });
+  await fixture.api.seed({ puts: [{ key: restoredKey, value: encode('restored', restored) }] });
   expect((await skep(['cells'])).out).toMatch(/^h2 +not heard of +z .*since the restore, \ds ago/m);
   expect((await skep(['ps'])).out).toMatch(/^web +1\/2 +1 suspect/m);
   expect((await skep(['ps', 'web'])).out).toMatch(/^web\/1 +running \(suspect\) +h2/m);
@@ -144,7 +144,7 @@ describe('drain', () => {
     await until(() => expect(run.err.text).toContain('web/0 is starting on b'));
     await seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'b', routable: true })] });
     await until(() => expect(run.err.text).toContain('web/0 is healthy on b'));
-    await scene.api.seed({ deletes: [actualKey(web, 0, 'evacuating')] });
+    await fixture.api.seed({ deletes: [actualKey(web, 0, 'evacuating')] });
     expect(await run.code).toBe(0);
     expect(run.err.text).toContain('web/0 has stopped; it runs on b\na is drained: 1 instance moved.\n');
   });
@@ -190,7 +190,7 @@ describe('drain', () => {
     await seed({ desired: [buildDesired()], actual: [onA('ORDINARY')] });
     const run = start(['cell', 'drain', 'a'], { terminal: true });
     await until(() => expect(run.err.text).toContain('a: 1 instance and 0 tasks left, 1 waiting'));
-    await scene.api.seed({ deletes: [actualKey(web, 0)] });
+    await fixture.api.seed({ deletes: [actualKey(web, 0)] });
     expect(await run.code).toBe(0);
     expect(run.err.text).toContain('\u001b[2A\u001b[J');
   });
@@ -249,6 +249,6 @@ describe('brain', () => {
   test('confirm-loss opens the storm guard for a while', async () => {
     const run = await skep(['brain', 'confirm-loss', '--for', '1h']);
     expect(run).toMatchObject({ code: 0, err: expect.stringContaining('lost in the next 1h') });
-    expect(scene.api.replica.state.settings?.value.stormConfirmedUntil).toBeGreaterThan(0);
+    expect(fixture.api.replica.state.settings?.value.stormConfirmedUntil).toBeGreaterThan(0);
   });
 });

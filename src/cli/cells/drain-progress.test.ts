@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { buildDrained } from '../../../test/kit/builders.ts';
 import type { DrainRow, DrainView } from '../../api/cells/cell-shapes.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
-import { DrainTeller, drainSummary, rowLine } from './drain-progress.ts';
+import { DrainReporter, drainSummary, rowLine } from './drain-progress.ts';
 
 const row = (index: number, state: DrainRow['state'], change: object = {}): DrainRow => ({
   guid: 'web' as ProcessGuid,
@@ -51,41 +51,41 @@ test('the summary of a drain whose beginning is known has a bar, and how long it
 
 describe('from look to look', () => {
   test('only what changed is told, and what has gone with where it runs now', () => {
-    const teller = new DrainTeller('a');
-    expect(teller.lines(view([row(0, 'waiting'), row(1, 'starting', { to: 'b' })]))).toHaveLength(2);
-    expect(teller.lines(view([row(0, 'starting', { to: 'c' }), row(1, 'starting', { to: 'b' })]))).toEqual([
+    const reporter = new DrainReporter('a');
+    expect(reporter.lines(view([row(0, 'waiting'), row(1, 'starting', { to: 'b' })]))).toHaveLength(2);
+    expect(reporter.lines(view([row(0, 'starting', { to: 'c' }), row(1, 'starting', { to: 'b' })]))).toEqual([
       'web/0 is starting on c',
     ]);
-    expect(teller.lines(view([row(0, 'healthy', { to: 'c' })]))).toEqual([
+    expect(reporter.lines(view([row(0, 'healthy', { to: 'c' })]))).toEqual([
       'web/0 is healthy on c',
       'web/1 has stopped; it runs on b',
     ]);
-    teller.lines(view([]));
-    expect(teller.verdict(view([]))).toEqual({ text: 'a is drained: 2 instances moved.', exit: 0 });
+    reporter.lines(view([]));
+    expect(reporter.verdict(view([]))).toEqual({ text: 'a is drained: 2 instances moved.', exit: 0 });
   });
   test('what was cut short is named, and is a partial success; by force it was asked for', () => {
-    const teller = new DrainTeller('a');
-    teller.lines(view([row(0, 'stopping', { why: 'the deadline' })]));
-    expect(teller.lines(view([]))).toEqual(['web/0 has stopped']);
-    expect(teller.verdict(view([]))).toEqual({
+    const reporter = new DrainReporter('a');
+    reporter.lines(view([row(0, 'stopping', { why: 'the deadline' })]));
+    expect(reporter.lines(view([]))).toEqual(['web/0 has stopped']);
+    expect(reporter.verdict(view([]))).toEqual({
       text: 'a is drained. These stopped before their replacement ran: web/0',
       exit: 9,
     });
-    expect(teller.verdict(view([], { spec: buildDrained('a', { force: true }) })).exit).toBe(0);
+    expect(reporter.verdict(view([], { spec: buildDrained('a', { force: true }) })).exit).toBe(0);
   });
   test('what belongs to the cell was not cut short', () => {
-    const teller = new DrainTeller('a');
-    teller.lines(view([row(0, 'stopping', { isLast: true })]));
-    expect(teller.lines(view([]))).toEqual(['web/0 has stopped']);
-    expect(teller.verdict(view([]))).toEqual({ text: 'a is drained.', exit: 0 });
+    const reporter = new DrainReporter('a');
+    reporter.lines(view([row(0, 'stopping', { isLast: true })]));
+    expect(reporter.lines(view([]))).toEqual(['web/0 has stopped']);
+    expect(reporter.verdict(view([]))).toEqual({ text: 'a is drained.', exit: 0 });
   });
   test('tasks that end are told', () => {
-    const teller = new DrainTeller('a');
+    const reporter = new DrainReporter('a');
     const left = (tasks: number) => view([], { left: { ordinary: 0, evacuating: 0, suspect: 0, tasks } });
-    teller.lines(left(2));
-    expect(teller.lines(left(1))).toEqual(['a still runs 1 task']);
+    reporter.lines(left(2));
+    expect(reporter.lines(left(1))).toEqual(['a still runs 1 task']);
   });
   test('a drain that was taken back has failed', () => {
-    expect(new DrainTeller('a').verdict(view([row(0, 'waiting')])).exit).toBe(1);
+    expect(new DrainReporter('a').verdict(view([row(0, 'waiting')])).exit).toBe(1);
   });
 });

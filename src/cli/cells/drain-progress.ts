@@ -62,13 +62,13 @@ export function drainSummary(view: DrainView, now: number): string {
   return `${escapeText(cellId)}: ${parts.join(', ')}`;
 }
 
-export interface DrainVerdict {
+export interface DrainOutcome {
   readonly text: string;
   readonly exit: number;
 }
 
 /** Remembers what it last said about one cell, and says only what is new. */
-export class DrainTeller {
+export class DrainReporter {
   readonly #cellId: string;
   readonly #rows = new Map<string, DrainRow>();
   #told = new Map<string, string>();
@@ -113,7 +113,7 @@ export class DrainTeller {
   }
 
   /** How the drain ended. */
-  verdict({ done, spec }: DrainView): DrainVerdict {
+  verdict({ done, spec }: DrainView): DrainOutcome {
     if (!done) {
       const text = `Somebody stopped the drain of ${this.#cellId}. What is still there stays.`;
       return { text, exit: exitCodes.failed };

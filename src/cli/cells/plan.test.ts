@@ -1,15 +1,15 @@
 /** `skep plan` and the line of `skep status` about losses, in this process. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import type { Survives } from '../../api/status/plan-shapes.ts';
 import { survivesText } from '../../api/status/status-text.ts';
 import { root } from '../../store/core/keys.ts';
 
-const scene = cliScene();
-const skep = (...args: string[]) => scene.skep(args);
+const fixture = cliFixture();
+const skep = (...args: string[]) => fixture.skep(args);
 beforeEach(() =>
-  scene.seed({
+  fixture.seed({
     desired: [buildDesired({ guid: 'web', instances: 3, memoryMb: 400 })],
     actual: [running(0, 'host-1'), running(1, 'host-1'), running(2, 'host-2')],
     cells: [
@@ -95,7 +95,7 @@ describe('skep plan', () => {
 });
 
 describe('skep rebalance', () => {
-  const stored = () => scene.api.replica.state.rebalance?.value;
+  const stored = () => fixture.api.replica.state.rebalance?.value;
 
   test('--plan only shows; without it the moves are written down for the brain', async () => {
     const planned = await skep('rebalance', '--plan', '-o', 'json');
@@ -141,8 +141,8 @@ describe('skep rebalance', () => {
   });
 
   test('writes nothing when the cells are even', async () => {
-    await scene.api.bbs.deleteRange(`${root}actual/`, `${root}actual/~`, { signal: scene.api.signal });
-    await scene.api.replica.waitFor(scene.api.bbs.store.revision, 5_000, scene.api.signal);
+    await fixture.api.bbs.deleteRange(`${root}actual/`, `${root}actual/~`, { signal: fixture.api.signal });
+    await fixture.api.replica.waitFor(fixture.api.bbs.store.revision, 5_000, fixture.api.signal);
     expect(await skep('rebalance')).toMatchObject({
       code: 0,
       err: '',
@@ -164,9 +164,9 @@ describe('skep status', () => {
   };
 
   test('says which loss would be survived, once it is known', async () => {
-    scene.api.survives = undefined;
+    fixture.api.survives = undefined;
     expect((await skep('status')).out).not.toMatch(/Survives/);
-    scene.api.survives = survives;
+    fixture.api.survives = survives;
     expect((await skep('status')).out).toMatch(
       /^Survives {3}the loss of any one cell; not of zone b: 12 instances would not fit \(memory\)$/m,
     );

@@ -1,12 +1,12 @@
 /** `skep top` with a time, in this process. Its cells answer with what the test gives them. */
 import { expect, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { HistoryAsk } from '../../api/metrics/history-shapes.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 const at = Date.UTC(2024, 10, 21, 3, 12);
 const usage = {
   cpuPercent: 97.5,
@@ -23,9 +23,9 @@ const values = {
 };
 
 async function top(args: string, cells = ['a']) {
-  await scene.seed({ cells: cells.map((id) => buildCell(id)) });
+  await fixture.seed({ cells: cells.map((id) => buildCell(id)) });
   const asks: HistoryAsk[] = [];
-  scene.api.opened.push = (...streams) => {
+  fixture.api.opened.push = (...streams) => {
     for (const { cell, cellId, request } of streams) {
       if (request.kind !== 'stats' || request.history === undefined) continue;
       const { of, since, name = 'x\u001b[2J' } = request.history;
@@ -40,7 +40,7 @@ async function top(args: string, cells = ['a']) {
     }
     return 0;
   };
-  return { ...(await scene.skep(['top', ...args.split(' ')])), asks };
+  return { ...(await fixture.skep(['top', ...args.split(' ')])), asks };
 }
 
 test.each([

@@ -8,14 +8,14 @@ import { someLines } from '../../base/core/text.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { follow } from '../follow.ts';
-import { DrainTeller, drainSummary, rowLine } from './drain-progress.ts';
+import { DrainReporter, drainSummary, rowLine } from './drain-progress.ts';
 
 const pollMs = 500;
 const rowsShown = 8;
 
 /** Returns the exit status: 0 done, 1 taken back, 9 something was stopped without a replacement. */
 export async function watchDrain(cli: Cli, cells: readonly CellId[]): Promise<number> {
-  const tellers = cells.map((cellId) => new DrainTeller(cellId));
+  const tellers = cells.map((cellId) => new DrainReporter(cellId));
   const names = cells.join(' ');
   const ask = (id: CellId) => cli.client.call('getDrain', { params: { id } }, { signal: cli.signal });
   const views = await follow(cli, {
@@ -29,7 +29,7 @@ export async function watchDrain(cli: Cli, cells: readonly CellId[]): Promise<nu
     news: (now) => now.flatMap((view, place) => tellers[place]?.lines(view) ?? []),
   });
   if (isData(cli)) await printData(cli, views);
-  const verdicts = tellers.map((teller, place) => teller.verdict(views[place] as DrainView));
+  const verdicts = tellers.map((reporter, place) => reporter.verdict(views[place] as DrainView));
   for (const { text } of verdicts) cli.note(text);
   return Math.max(...verdicts.map(({ exit }) => exit));
 }

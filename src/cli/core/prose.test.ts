@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { buildActual } from '../../../test/kit/builders.ts';
 import { atText } from '../../api/moments.ts';
-import type { Standing } from '../../api/status/standing.ts';
+import type { PlacementScores } from '../../api/status/placement-scores.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
 import type { Why } from '../../api/status/why-shapes.ts';
 import type { CellId } from '../../model/ids.ts';
 import { painter } from './format.ts';
-import { standingLines, statusLines, whyLines } from './prose.ts';
+import { scoreLines, statusLines, whyLines } from './prose.ts';
 
 const now = 1_700_000_100_000;
 const plain = painter(false);
@@ -135,7 +135,7 @@ test('why of an LRP counts above, and says below why the first of its instances 
 describe('standing prose', () => {
   const plain = (_colour: string, text: string): string => text;
   const terms = { fill: 0.1, starting: 0.25, locality: 0, binPack: 0 };
-  const standing: Standing = {
+  const standing: PlacementScores = {
     summary: 'no other cell could take it',
     rules: ['tag gpu'],
     cells: 3,
@@ -144,7 +144,7 @@ describe('standing prose', () => {
   };
 
   test('the sentence, the rules and the scores; what the cluster said is escaped', () => {
-    const lines = standingLines(standing, plain);
+    const lines = scoreLines(standing, plain);
     expect(lines.slice(1, 5)).toEqual([
       'Where it is',
       '  no other cell could take it',
@@ -160,13 +160,13 @@ describe('standing prose', () => {
     [{ inZone: 1, label: 'r1', inLabel: 0 }, /: fewest in label, in zone, lower score:/],
   ])('what decides first is said first: %j', (change, order) => {
     const ranking = standing.ranking.map((row) => ({ ...row, ...change }));
-    expect(standingLines({ ...standing, ranking }, plain).join('\n')).toMatch(order);
+    expect(scoreLines({ ...standing, ranking }, plain).join('\n')).toMatch(order);
   });
 
   test('columns for the label are there when instances are spread by one', () => {
     const [row] = standing.ranking;
     const ranking = row === undefined ? [] : [{ ...row, label: '', inLabel: 2 }];
-    expect(standingLines({ ...standing, ranking }, plain).join('\n')).toMatch(
+    expect(scoreLines({ ...standing, ranking }, plain).join('\n')).toMatch(
       /LABEL +IN LABEL[\s\S]*\(none\) +2/,
     );
   });

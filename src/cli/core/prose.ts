@@ -2,15 +2,15 @@
 
 import { withTimes } from '../../api/moments.ts';
 import { sentLine } from '../../api/status/first-line.ts';
+import { type PlacementScores, scoreColumns, scoreSentences } from '../../api/status/placement-scores.ts';
 import { helpLines, type Shortfall, shortfallColumns } from '../../api/status/shortfall.ts';
-import { type Standing, standingColumns, standingSentences } from '../../api/status/standing.ts';
-import type { Status, Verdict } from '../../api/status/status-shapes.ts';
+import type { Headline, Status } from '../../api/status/status-shapes.ts';
 import { quorumLine, survivesText } from '../../api/status/status-text.ts';
 import { whyGroups } from '../../api/status/why-groups.ts';
 import type { Why } from '../../api/status/why-shapes.ts';
 import { plural } from '../../base/core/text.ts';
 import { roughSpan } from '../../base/core/words.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import { escapeLines, escapeText } from './escape.ts';
 import type { Paint } from './format.ts';
 import { formatAge, formatTime } from './format.ts';
@@ -20,10 +20,10 @@ import { type Column, renderTable } from './table.ts';
 const dayMs = 86_400_000;
 
 /** Why an instance is on its cell: sentences, and a table of the scores. */
-export function standingLines(standing: Standing, paint: Paint): string[] {
+export function scoreLines(standing: PlacementScores, paint: Paint): string[] {
   const { ranking } = standing;
-  const table = renderTable(standingColumns(ranking), ranking, { headers: true, wide: true });
-  const lines = [...standingSentences(standing).map((text) => escapeText(text)), ...table];
+  const table = renderTable(scoreColumns(ranking), ranking, { headers: true, wide: true });
+  const lines = [...scoreSentences(standing).map((text) => escapeText(text)), ...table];
   return ['', paint('bold', 'Where it is'), ...lines.map((line) => `  ${line}`)];
 }
 
@@ -53,7 +53,7 @@ export function whyLines(why: Why, now: number, paint: Paint, offsetMinutes: num
   if (why.task !== undefined && why.task.summary !== why.summary)
     lines.push('', `${paint('bold', 'The task of this name')}`, `  ${indented(spoken(why.task.summary), 2)}`);
   if (why.task?.hint !== undefined) lines.push(`  ${paint('cyan', 'Try:')} ${indented(why.task.hint, 2)}`);
-  if (why.standing !== undefined) lines.push(...standingLines(why.standing, paint));
+  if (why.standing !== undefined) lines.push(...scoreLines(why.standing, paint));
   if (why.events.length > 0) {
     lines.push('', paint('bold', 'What happened, newest first'));
     for (const event of [...why.events].reverse())
@@ -76,7 +76,7 @@ function indented(text: string, columns: number): string {
   return escapeLines(text).replaceAll('\n', `\n${' '.repeat(columns)}`);
 }
 
-function eventText(event: JournalEvent): string {
+function eventText(event: ClusterEvent): string {
   const where =
     event.cellId === undefined || event.message.includes(event.cellId) ? '' : ` [${event.cellId}]`;
   const actor = event.actor === undefined ? '' : ` (by ${event.actor})`;
@@ -84,14 +84,14 @@ function eventText(event: JournalEvent): string {
 }
 
 /** One line of `skep events`. */
-export function eventLine(event: JournalEvent, offsetMinutes: number | undefined): string {
+export function eventLine(event: ClusterEvent, offsetMinutes: number | undefined): string {
   return `${formatTime(event.at, offsetMinutes)}  ${eventText(event)}`;
 }
 
 const signs = { ok: ['green', '✓'], warn: ['yellow', '!'], bad: ['red', '✗'] } as const;
 
 /** The same as the first line of the terminal UI: `✗ 3 LRPs down   ✗ host-e lost 2m`. */
-function verdictLine({ items }: Verdict, now: number, paint: Paint): string {
+function verdictLine({ items }: Headline, now: number, paint: Paint): string {
   const texts = items.map(({ level, text, since }, at) => {
     // What follows good news says what a loss would do. A tick would praise that.
     if (level === 'ok' && at > 0) return escapeText(text);

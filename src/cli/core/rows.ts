@@ -1,7 +1,7 @@
 /** The columns of `ps`, `cells` and `task ls`. table.ts escapes the text of their cells. */
 
 import type { AwayCell } from '../../api/cells/cell-shapes.ts';
-import type { ContainerFigures, HostFigures } from '../../api/cells/usage-shapes.ts';
+import type { ContainerMetrics, HostMetrics } from '../../api/cells/usage-shapes.ts';
 import type { CellView, InstanceView, LrpView } from '../../api/endpoints.ts';
 import { asleepWords, isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { lastCrashText, taskFailureText } from '../../api/lrps/crash-text.ts';
@@ -13,13 +13,13 @@ import { pullingWords } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../model/address.ts';
 import { instanceName } from '../../model/instance-name.ts';
+import { isBound } from '../../model/instance-problem.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
 import { reservedDiskMb, reservedMb } from '../../model/resources.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { rootlessText } from '../../model/rootless.ts';
 import type { Task } from '../../model/task.ts';
-import { callbackTrouble } from '../../model/task-callback.ts';
-import { isBound } from '../../model/trouble.ts';
+import { callbackProblem } from '../../model/task-callback.ts';
 import { formatAge, formatDuration } from './format.ts';
 import type { Column } from './table.ts';
 
@@ -28,7 +28,7 @@ const rounded = (value: number | null | undefined): string =>
   value === null || value === undefined ? '' : String(Math.round(value));
 
 /** What runs uses now. */
-function usageColumns<T extends { readonly usage?: ContainerFigures | undefined }>(): Column<T>[] {
+function usageColumns<T extends { readonly usage?: ContainerMetrics | undefined }>(): Column<T>[] {
   const column = (title: string, cell: Column<T>['cell']): Column<T> => ({
     title,
     align: 'right',
@@ -174,7 +174,7 @@ export function instanceReason(lrp: InstanceView, now: number): string {
 /** `cells`: each row is a cell. */
 export function cellColumns(now: number): Column<CellView>[] {
   const ratio = (used: number, capacity: number): string => `${formatMb(used)}/${formatMb(capacity)}`;
-  const used = (title: string, of: (usage: HostFigures) => number | null): Column<CellView> => ({
+  const used = (title: string, of: (usage: HostMetrics) => number | null): Column<CellView> => ({
     title,
     align: 'right',
     isLive: true,
@@ -282,7 +282,7 @@ function tookOf(task: Task, now: number): string {
 
 /** Why it failed, or why it does not run yet. */
 export function taskReason(task: TaskView): string {
-  const callback = callbackTrouble(task);
+  const callback = callbackProblem(task);
   if (task.failed) return taskFailureText(task) + (callback === undefined ? '' : `; ${callback}`);
   if (callback !== undefined) return callback;
   if (task.state !== 'PENDING') return task.step ?? pullingWords(task.pulling);

@@ -19,7 +19,7 @@ import { statusOf, type Visits, withVisits } from './members.ts';
 import { refuseTakenName, saveContext, whyUnusable } from './save-context.ts';
 import { allowsReboot, setUp } from './set-up.ts';
 import type { Remote } from './ssh.ts';
-import { type AddWishes, printRefusals, type Survey, survey } from './survey.ts';
+import { type AddOptions, printRefusals, type Survey, survey } from './survey.ts';
 
 const manual = `
 Logs in to each host with your own ssh: your config, agent, jump hosts and known hosts. It
@@ -72,13 +72,13 @@ export function hostAddCommand(host: Host): Command {
     .addHelpText('after', manual)
     .action((hosts: string[], flags: Flags) =>
       runCli(host, command, (cli) =>
-        withVisits(cli, (visits) => add(cli, visits, wishesOf(hosts, flags), flags)),
+        withVisits(cli, (visits) => add(cli, visits, optionsOf(hosts, flags), flags)),
       ),
     );
   return withGlobals(command);
 }
 
-function wishesOf(hosts: readonly string[], flags: Flags): AddWishes {
+function optionsOf(hosts: readonly string[], flags: Flags): AddOptions {
   const destinations = [...new Set(hosts.map(checkDestination))];
   const addresses = (flags.address ?? []).map((text): [string, string] => {
     const [name = '', address = ''] = text.split('=');
@@ -105,10 +105,10 @@ function wishesOf(hosts: readonly string[], flags: Flags): AddWishes {
 async function add(
   cli: Cli,
   visits: Visits,
-  wishes: AddWishes,
+  options: AddOptions,
   { name: contextName, plan: isOnlyPlan }: Flags,
 ): Promise<number> {
-  const found = await survey(cli, visits, wishes);
+  const found = await survey(cli, visits, options);
   const { plan, cluster } = found;
   refuseTakenName(cli, contextName, cluster?.id);
   showPlan(cli, found);

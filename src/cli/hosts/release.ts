@@ -78,7 +78,7 @@ export async function programOfHost(remote: Remote, release: string): Promise<Pr
   return { ...programOf(await downloadFiles(remote, programScript)), release };
 }
 
-export interface ReleaseWishes {
+export interface ReleaseOptions {
   readonly arch: Arch;
   /** A host with that CPU. */
   readonly etcdFrom: Remote;
@@ -89,7 +89,7 @@ export interface ReleaseWishes {
 export async function makeRelease(
   cli: Cli,
   program: Program,
-  { arch, etcdFrom, key }: ReleaseWishes,
+  { arch, etcdFrom, key }: ReleaseOptions,
 ): Promise<Release> {
   const pty = `pty-linux-${arch}.node`;
   const files: Files = new Map([...program.files].filter(([name]) => !name.endsWith('.node')));

@@ -13,7 +13,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { allPages } from '../lookup.ts';
 import { confirm } from '../prompt.ts';
-import type { Known } from './core/wrong-host.ts';
+import type { ExpectedHost } from './core/wrong-host.ts';
 import { handOverKey } from './hand-over.ts';
 import { addressesOf, dropFromContext, viaOthers } from './other-servers.ts';
 import {
@@ -106,7 +106,7 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
 async function hostNames(
   { client, signal }: Cli,
   { servers }: Status,
-  trusted: Known['trusted'],
+  trusted: ExpectedHost['trusted'],
 ): Promise<string[]> {
   const cells = await allPages((after) =>
     client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),

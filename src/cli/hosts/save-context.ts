@@ -39,12 +39,12 @@ export async function saveContext(
   cli: Cli,
   server: Remote,
   status: ClusterStatus,
-  wished: string | undefined,
+  requested: string | undefined,
 ): Promise<NamedContext> {
   const { contexts } = cli.io;
   const known = contextOf(cli, status.clusterId);
   const name =
-    known?.name ?? wished ?? (contexts.read('default') === undefined ? 'default' : status.clusterId);
+    known?.name ?? requested ?? (contexts.read('default') === undefined ? 'default' : status.clusterId);
   const before = known?.context ?? parseContext(await addUser(cli, server), 'the answer of the server');
   const context = { ...before, servers: [...new Set([...before.servers, ...doorsOf(status.servers)])] };
   contexts.write(name, `${JSON.stringify(context, null, 2)}\n`);

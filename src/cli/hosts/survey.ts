@@ -9,12 +9,12 @@ import { doorsOf, votes } from './core/facts.ts';
 import {
   type AddPlan,
   type ClusterNow,
+  type HostPlanOptions,
   installWords,
   isNew,
   planHosts,
   type Refusal,
   refusalsOf,
-  type Wishes,
 } from './core/plan.ts';
 import { checkScript } from './core/scripts.ts';
 import { awaitInstaller } from './install.ts';
@@ -32,7 +32,7 @@ import { installerOf, ownProgram, type Program, programOfHost } from './release.
 /** sshd drops logins when more than ten wait, and a jump host sees them all. */
 const hostsAtOnce = 8;
 
-export interface AddWishes extends Wishes {
+export interface AddOptions extends HostPlanOptions {
   readonly destinations: readonly string[];
   readonly isNew: boolean;
   readonly via: string | undefined;
@@ -93,9 +93,9 @@ function stopAt(cli: Cli, refusals: readonly Refusal[]): void {
   );
 }
 
-export async function survey(cli: Cli, visits: Visits, wishes: AddWishes): Promise<Survey> {
-  cli.note(`Checking ${plural(wishes.destinations.length, 'host')}…`);
-  const named = wishes.destinations.map((destination) => ({ destination }));
+export async function survey(cli: Cli, visits: Visits, options: AddOptions): Promise<Survey> {
+  cli.note(`Checking ${plural(options.destinations.length, 'host')}…`);
+  const named = options.destinations.map((destination) => ({ destination }));
   const closed = await forHosts(cli, named, async ({ destination }) => {
     const host = await visits.visit(destination);
     if (!host.facts.isRunning) return;
@@ -103,12 +103,13 @@ export async function survey(cli: Cli, visits: Visits, wishes: AddWishes): Promi
     await awaitInstaller(cli, host.remote, () => undefined);
     await visits.revisit(host);
   });
-  const open = wishes.destinations.filter((one) => !closed.some(({ destination }) => destination === one));
+  const open = options.destinations.filter((one) => !closed.some(({ destination }) => destination === one));
   const hosts = await Promise.all(open.map((destination) => visits.visit(destination)));
-  const clusterId = await clusterIdOf(cli, visits, hosts, wishes);
-  stopAt(cli, [...closed, ...refusalsOf(hosts, clusterId, wishes)]);
-  const cluster = clusterId === undefined ? undefined : await existing(cli, visits, clusterId, hosts, wishes);
-  const plan = planHosts(hosts, cluster, wishes);
+  const clusterId = await clusterIdOf(cli, visits, hosts, options);
+  stopAt(cli, [...closed, ...refusalsOf(hosts, clusterId, options)]);
+  const cluster =
+    clusterId === undefined ? undefined : await existing(cli, visits, clusterId, hosts, options);
+  const plan = planHosts(hosts, cluster, options);
   const fresh = plan.hosts.filter(isNew);
   if (fresh.length === 0) return { plan, cluster, program: undefined };
   if (cluster !== undefined && isLoopback(cluster.door)) {
@@ -145,7 +146,7 @@ async function clusterIdOf(
   cli: Cli,
   visits: Visits,
   hosts: readonly Visited[],
-  { isNew, via }: AddWishes,
+  { isNew, via }: AddOptions,
 ): Promise<string | undefined> {
   if (!isNew && cli.context !== undefined) return cli.context.context.clusterId;
   if (!isNew && 'socketPath' in cli.address)
@@ -164,7 +165,7 @@ async function existing(
   visits: Visits,
   clusterId: string,
   hosts: readonly Visited[],
-  wishes: AddWishes,
+  options: AddOptions,
 ): Promise<Existing> {
   const members = hosts.filter(({ facts }) => facts.cluster === clusterId);
   const ask = async (server: Visited): Promise<Existing> => {
@@ -184,15 +185,15 @@ async function existing(
       key: await pinnedKeyOn(server),
     };
   };
-  const user = /^(?:ssh:\/\/)?(.*@)/.exec(wishes.destinations[0] ?? '')?.[1] ?? '';
-  const isCurrent = !wishes.isNew && (cli.context !== undefined || 'socketPath' in cli.address);
+  const user = /^(?:ssh:\/\/)?(.*@)/.exec(options.destinations[0] ?? '')?.[1] ?? '';
+  const isCurrent = !options.isNew && (cli.context !== undefined || 'socketPath' in cli.address);
   const destinations =
-    wishes.via === undefined
+    options.via === undefined
       ? [
           ...members.map(({ destination }) => destination),
           ...(isCurrent ? await serverLogins(cli, clusterId, user) : []),
         ]
-      : [wishes.via];
+      : [options.via];
   const none = `new hosts get their release from a server of cluster ${clusterId}, and none answers over ssh`;
   const hint = 'name one with --via USER@HOST, or make another cluster with --new';
   const found = await fromAny(cli, visits, { clusterId, destinations, none, hint, ask });

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
-import { type Known, wrongHost } from './core/wrong-host.ts';
+import { type ExpectedHost, wrongHost } from './core/wrong-host.ts';
 import { loginsOf } from './logins.ts';
 import { openRemote, type Remote } from './ssh.ts';
 
@@ -35,7 +35,7 @@ export interface Reached {
 }
 
 /** Throws unless the login leads to a host of this cluster, and to the one that was meant. */
-export async function reachHost(cli: Cli, given: string, known: Known): Promise<Reached> {
+export async function reachHost(cli: Cli, given: string, known: ExpectedHost): Promise<Reached> {
   const destination = loginsOf(cli.io, known.clusterId).get(given) ?? given;
   const remote = await openRemote(cli, destination).catch((error: unknown) => {
     if (!(error instanceof SkepError) || cli.signal.aborted) throw error;

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { sendData, sendError } from '../../agent/links/send.ts';
 import { newFields } from '../../model/cell.ts';
 import { scheduleSchema } from '../../model/schedule.ts';
@@ -9,7 +9,7 @@ import { scheduleKey } from '../../server/schedules/records.ts';
 import { put } from '../../server/write.ts';
 import { definitionKey, pushedImageKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 const idOf = (number: number): string => `sha256:${String(number).repeat(64)}`;
 /** The definitions of `web` name 1 to 5. 1 is loaded, 2 and 7 are pushed, and a container of somebody else has 6. */
 const stored = [1, 2, 3, 4, 5, 6, 7].map((number) => ({
@@ -24,7 +24,7 @@ beforeEach(async () => {
     ...buildDesired({ image: `web:${number}` }),
     imageDigest: number === 1 ? undefined : idOf(number),
   });
-  await scene.seed({
+  await fixture.seed({
     cells: ['c-1', 'c-2'].map((id) => buildCell(id, { knows: [newFields] })),
     desired: [{ ...web(5), generation: 15 }],
     actual: [buildActual({ state: 'CLAIMED', cellId: 'c-1', instanceGuid: 'i', definition: 15 })],
@@ -37,20 +37,20 @@ beforeEach(async () => {
     const value = JSON.stringify({ v: 1, image: `web:${number}`, id: idOf(number), platform: '', cells: [] });
     return [`web:${number}`, `web@${idOf(number)}`].map((name) => ({ key: pushedImageKey(name), value }));
   });
-  await scene.api.seed({ puts: [...definitions, ...pushes] });
+  await fixture.api.seed({ puts: [...definitions, ...pushes] });
 });
 
 /** Cell c-1 answers, and the engine of c-2 is down. */
 async function skep(line: string) {
   const removed: string[] = [];
   const cells = setInterval(() => {
-    for (const { cellId, request, cell } of scene.api.opened.splice(0)) {
+    for (const { cellId, request, cell } of fixture.api.opened.splice(0)) {
       if (request.kind === 'removeImage') removed.push(request.id);
       if (cellId === 'c-2') void sendError(cell, new Error('no engine'));
       else void sendData(cell, request.kind === 'images' ? stored : true);
     }
   }, 5);
-  return { ...(await scene.skep(line.split(' ')).finally(() => clearInterval(cells))), removed };
+  return { ...(await fixture.skep(line.split(' ')).finally(() => clearInterval(cells))), removed };
 }
 
 test('the list names the users, and the cell that did not answer', async () => {
@@ -71,7 +71,7 @@ test('the refusal names a schedule that needs the image', async () => {
     doneUntil: 1,
     runs: [],
   };
-  await scene.api.seed({ puts: [put(scheduleKey('night'), scheduleSchema.parse(record))] });
+  await fixture.api.seed({ puts: [put(scheduleKey('night'), scheduleSchema.parse(record))] });
   expect((await skep('image rm web:2 --yes')).err).toContain('needed by web, schedule night');
 });
 
@@ -97,7 +97,7 @@ test('rm removes an old image that a registry gave', async () => {
 
 test('after rm from all cells, the tag no longer means the pushed image', async () => {
   expect(await skep('image rm -y web:7')).toMatchObject({ code: 9, removed: [idOf(7)] });
-  expect((await readPushed(scene.api.bbs, ['web:7', 'web:2'], scene.api.signal)).map(Boolean)).toEqual([
+  expect((await readPushed(fixture.api.bbs, ['web:7', 'web:2'], fixture.api.signal)).map(Boolean)).toEqual([
     false,
     true,
   ]);

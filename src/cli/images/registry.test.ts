@@ -2,7 +2,7 @@
 import { rootCertificates } from 'node:tls';
 import { expect, test, vi } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
 import { sendData, sendError } from '../../agent/links/send.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -11,7 +11,7 @@ import { newFields } from '../../model/cell.ts';
 import { sourcesForCell } from '../../server/images/registry-sources.ts';
 import { root } from '../../store/core/keys.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 const host = 'hub.example.org:5000';
 const image = `${host}/web:1`;
 const cells = ['c-1', 'c-2'].map((id) => buildCell(id, { knows: [newFields] }));
@@ -20,23 +20,23 @@ const starting = {
   actual: [buildActual({ state: 'CLAIMED', cellId: 'c-1', instanceGuid: 'i' })],
 };
 const files = { 'ca.pem': `${rootCertificates[0]}\n-----BEGIN PRIVATE KEY-----\nabc\n`, 'junk.pem': 'hello' };
-const skep = (line: string) => scene.skep(line.split(' '), { files });
+const skep = (line: string) => fixture.skep(line.split(' '), { files });
 const soon = <T>(look: () => T) => vi.waitUntil(look, 20_000);
-const stored = async () => JSON.stringify((await scene.api.bbs.list(root, scene.api)).records);
+const stored = async () => JSON.stringify((await fixture.api.bbs.list(root, fixture.api)).records);
 const told = (cellId: string, repository?: string) =>
-  sourcesForCell({ ...scene.api, vault: testVault(), cellId } as never, { host, repository });
+  sourcesForCell({ ...fixture.api, vault: testVault(), cellId } as never, { host, repository });
 
 const login = (password: string, ...more: string[]) => loginAt(host, 'ann', password, ...more);
 
 function loginAt(place: string, user: string, password: string, ...more: string[]) {
-  const run = scene.start(['registry', 'login', place, '-u', user, '--password-stdin', ...more]);
+  const run = fixture.start(['registry', 'login', place, '-u', user, '--password-stdin', ...more]);
   run.stdin.type(password);
   run.stdin.type(undefined);
   return run;
 }
 
 test('only a cell that needs the registry gets the newest password, and the store never shows it', async () => {
-  await scene.seed({ cells, ...starting });
+  await fixture.seed({ cells, ...starting });
   await login('first-password\n', '--no-test').code;
   await login(' second-password\r\n', '--no-test', '--mirror', 'near.example.org/hub').code;
   expect((await told('c-1')).sources).toEqual([
@@ -65,7 +65,7 @@ test('a second login says whose it replaces', async () => {
 
 test('the login of the longest path counts, and only a cell that runs an image of that path gets it', async () => {
   const seed = (name: string) =>
-    scene.seed({
+    fixture.seed({
       ...starting,
       cells: ['c-1', 'c-2'].map((id) => buildCell(id, cellWords(wordsOf('cells')))),
       desired: [buildDesired({ image: `${host}/${name}:1` })],
@@ -96,19 +96,19 @@ test('the login of the longest path counts, and only a cell that runs an image o
 });
 
 test('a login for a path waits until no cell has an older release', async () => {
-  await scene.seed({ cells });
+  await fixture.seed({ cells });
   const run = loginAt(`${host}/a`, 'ann', 'x', '--no-test');
   expect([(await run.code) === 0, run.err.text]).toEqual([false, expect.stringContaining('older release')]);
 });
 
 test('a terminal does not show the password, and another cell tests it when the first is cut off', async () => {
-  await scene.seed({ cells });
-  const run = scene.start(['registry', 'login', 'https://index.docker.io/v1/'], { terminal: true });
+  await fixture.seed({ cells });
+  const run = fixture.start(['registry', 'login', 'https://index.docker.io/v1/'], { terminal: true });
   run.stdin.type('ann\n');
   await soon(() => run.err.text.includes('Password'));
   run.stdin.type('hiddex\x7fn\r');
-  await sendError((await soon(() => scene.api.opened[0])).cell, new SkepError('Unavailable', 'no route'));
-  const { request, cell } = await soon(() => scene.api.opened[1]);
+  await sendError((await soon(() => fixture.api.opened[0])).cell, new SkepError('Unavailable', 'no route'));
+  const { request, cell } = await soon(() => fixture.api.opened[1]);
   await sendData(cell, {});
   expect(await run.code).toBe(0);
   expect(request).toMatchObject({
@@ -119,13 +119,13 @@ test('a terminal does not show the password, and another cell tests it when the 
 });
 
 test('a refused login is tried once, and the old one stays', async () => {
-  await scene.seed({ cells });
+  await fixture.seed({ cells });
   await login('good', '--no-test').code;
   const before = await stored();
   const run = login('bad');
-  await sendError((await soon(() => scene.api.opened[0])).cell, new SkepError('InvalidRequest', 'refused'));
+  await sendError((await soon(() => fixture.api.opened[0])).cell, new SkepError('InvalidRequest', 'refused'));
   expect(await run.code).toBe(2);
-  expect(scene.api.opened).toHaveLength(1);
+  expect(fixture.api.opened).toHaveLength(1);
   expect(await stored()).toBe(before);
 });
 
@@ -162,10 +162,10 @@ test.each([
 });
 
 const pulling = (progress: string) =>
-  scene.seed({ cells: [buildCell('c-1', { pulls: [{ image, progress }] })] });
+  fixture.seed({ cells: [buildCell('c-1', { pulls: [{ image, progress }] })] });
 
 test('ps shows how far a pull is', async () => {
-  await scene.seed(starting);
+  await fixture.seed(starting);
   await pulling('1 of 3 layers');
   for (const line of ['ps', 'ps web'])
     expect((await skep(line)).out).toContain('pulling image (1 of 3 layers)');

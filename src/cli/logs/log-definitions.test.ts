@@ -2,27 +2,27 @@
 
 import { expect, test, vi } from 'vitest';
 import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { sidecarsSchema } from '../../model/sidecar.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 20_000, interval: 10 });
 const frame = (channel: 'stdout' | 'control', value: object): Uint8Array =>
   packFrame(channel, Buffer.from(JSON.stringify(value)));
 
 test('lines of an instance and its replacement name their definitions', async () => {
   const running = { state: 'RUNNING', cellId: 'c-1', routable: true } as const;
-  await scene.seed({
+  await fixture.seed({
     desired: [buildDesired({ generation: 2 })],
     actual: [
       buildActual({ ...running, instanceGuid: 'old', presence: 'EVACUATING' }),
       buildActual({ ...running, instanceGuid: 'new', definition: 2 }),
     ],
   });
-  const run = scene.start(['logs', '-f', 'web']);
-  await until(() => expect(scene.api.opened).toHaveLength(2));
-  for (const { cell, request } of scene.api.opened) {
+  const run = fixture.start(['logs', '-f', 'web']);
+  await until(() => expect(fixture.api.opened).toHaveLength(2));
+  for (const { cell, request } of fixture.api.opened) {
     const text = request.kind === 'logs' ? request.instanceGuid : '';
     await cell.send(frame('control', { kind: 'opened' }));
     await cell.send(frame('stdout', { at: 1, text }));
@@ -35,8 +35,8 @@ test('lines of an instance and its replacement name their definitions', async ()
 
 test('`skep ps` blames no drain for the old instance of an update', async () => {
   const old = buildActual({ state: 'RUNNING', cellId: 'c-1', routable: true, presence: 'EVACUATING' });
-  await scene.seed({ desired: [buildDesired({ generation: 2 })], actual: [old] });
-  const run = scene.start(['ps', 'web']);
+  await fixture.seed({ desired: [buildDesired({ generation: 2 })], actual: [old] });
+  const run = fixture.start(['ps', 'web']);
   await run.code;
   expect(run.out.text).toContain('it stops when its replacement is ready');
   expect(run.out.text).not.toContain('drain');
@@ -47,13 +47,13 @@ test.each([
   [['web:vpn'], ['web/0:vpn vpn']],
   [['web', '--main'], ['web/0 main']],
 ])('`skep logs -f %j` follows the containers of an instance with a sidecar', async (words, lines) => {
-  await scene.seed({
+  await fixture.seed({
     desired: [buildDesired({ sidecars: sidecarsSchema.parse([{ name: 'vpn', image: 'vpn' }]) })],
     actual: [buildActual({ state: 'RUNNING', cellId: 'c-1', routable: true, instanceGuid: 'i' })],
   });
-  const run = scene.start(['logs', '-f', ...words]);
-  await until(() => expect(scene.api.opened).toHaveLength(lines.length));
-  for (const { cell, request } of scene.api.opened) {
+  const run = fixture.start(['logs', '-f', ...words]);
+  await until(() => expect(fixture.api.opened).toHaveLength(lines.length));
+  for (const { cell, request } of fixture.api.opened) {
     await cell.send(frame('control', { kind: 'opened' }));
     await cell.send(frame('stdout', { at: 1, text: (request.kind === 'logs' && request.sidecar) || 'main' }));
   }
@@ -69,14 +69,14 @@ test.each([
 });
 
 test('while the main container waits for a sidecar, its missing log is no failure, and exec reaches the sidecar', async () => {
-  await scene.seed({
+  await fixture.seed({
     desired: [buildDesired({ sidecars: sidecarsSchema.parse([{ name: 'vpn', image: 'vpn' }]) })],
     actual: [buildActual({ state: 'CLAIMED', cellId: 'c-1', instanceGuid: 'i' })],
   });
   const missing = { kind: 'error', code: 'NotRunning', message: 'its container does not exist' };
-  const run = scene.start(['logs', 'web']);
-  await until(() => expect(scene.api.opened).toHaveLength(2));
-  for (const { cell, request } of scene.api.opened) {
+  const run = fixture.start(['logs', 'web']);
+  await until(() => expect(fixture.api.opened).toHaveLength(2));
+  for (const { cell, request } of fixture.api.opened) {
     if (request.kind === 'logs' && request.sidecar === 'vpn') {
       await cell.send(frame('control', { kind: 'opened' }));
       await cell.send(frame('stdout', { at: 1, text: 'AUTH_FAILED' }));
@@ -86,8 +86,8 @@ test('while the main container waits for a sidecar, its missing log is no failur
   }
   expect([await run.code, run.err.text]).toEqual([0, expect.not.stringContaining('does not exist')]);
   expect(run.out.text).toContain('AUTH_FAILED');
-  const exec = scene.start(['exec', 'web:vpn', '--', 'id']);
-  await until(() => expect(scene.api.opened[2]?.request).toMatchObject({ kind: 'exec', sidecar: 'vpn' }));
-  await scene.api.opened[2]?.cell.send(frame('control', missing));
+  const exec = fixture.start(['exec', 'web:vpn', '--', 'id']);
+  await until(() => expect(fixture.api.opened[2]?.request).toMatchObject({ kind: 'exec', sidecar: 'vpn' }));
+  await fixture.api.opened[2]?.cell.send(frame('control', missing));
   await exec.code;
 });

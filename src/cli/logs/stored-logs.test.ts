@@ -2,10 +2,10 @@
 import { describe, expect, test, vi } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { logLine, logSource } from '../../../test/kit/logs/fake-log-store.ts';
-import { logScene } from '../../../test/kit/logs/log-scene.ts';
+import { logFixture } from '../../../test/kit/logs/log-fixture.ts';
 import { gapOf, runOf } from '../../agent/logs/core/log-entry.ts';
 
-const { scene, engine, seed } = logScene();
+const { scene, engine, seed } = logFixture();
 const { skep, start } = scene;
 const base = Date.UTC(2020, 0, 2, 3);
 const range = (from: number, to: number): number[] =>

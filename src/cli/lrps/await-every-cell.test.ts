@@ -1,71 +1,71 @@
 /** `skep run --every-cell`: it waits for an instance on each cell that fits, also on those that join meanwhile. */
 import { expect, test, vi } from 'vitest';
 import { buildCell, clusterRecords } from '../../../test/kit/builders.ts';
-import { cliScene, runningPut } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
 import { newFields } from '../../model/cell.ts';
 import { assignCells, type DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { desiredKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 const cells = ['c-0', 'c-1'].map((id) => buildCell(id, { knows: [newFields] }));
 const ship = 'ship' as ProcessGuid;
-const desired = (): DesiredLrp | undefined => scene.api.replica.state.desired.get(ship)?.value;
+const desired = (): DesiredLrp | undefined => fixture.api.replica.state.desired.get(ship)?.value;
 
 /** What the brain writes. */
 async function fitting(...cells: string[]): Promise<void> {
   await vi.waitFor(() => expect(desired()).toBeDefined(), { timeout: 60_000, interval: 10 });
   const value = encode('desired', assignCells(desired() as DesiredLrp, cells as CellId[], Date.now()));
-  await scene.api.seed({ puts: [{ key: desiredKey(ship), value }] });
+  await fixture.api.seed({ puts: [{ key: desiredKey(ship), value }] });
 }
 
 test('waits for an instance on each cell that fits', async () => {
-  const run = scene.start(['run', 'ship', 'busybox', '--every-cell', '--tag', 'edge', '--check', 'tcp:80']);
+  const run = fixture.start(['run', 'ship', 'busybox', '--every-cell', '--tag', 'edge', '--check', 'tcp:80']);
   await fitting('a', 'b');
   expect(desired()).toMatchObject({ everyCell: true, placement: { tags: ['edge'] } });
-  await scene.api.seed({ puts: [runningPut('ship', 0)] });
+  await fixture.api.seed({ puts: [runningPut('ship', 0)] });
   await fitting('a', 'b', 'c');
-  await scene.api.seed({ puts: [runningPut('ship', 1), runningPut('ship', 2)] });
+  await fixture.api.seed({ puts: [runningPut('ship', 1), runningPut('ship', 2)] });
   expect(await run.code).toBe(0);
   expect(run.out.text).toBe('ship: 3 of 3 ready\n');
 });
 
 test('says when no cell fits: status 5', async () => {
-  const run = scene.start(['run', 'ship', 'busybox', '--every-cell']);
+  const run = fixture.start(['run', 'ship', 'busybox', '--every-cell']);
   await fitting();
   expect(await run.code).toBe(5);
   expect(run.err.text).toBe(
     'No cell fits ship now. It starts on each one that does. To take it back: skep rm ship\n',
   );
-  expect((await scene.skep(['ps'])).out).toMatch(/ship +0\/0 +no cell fits/);
+  expect((await fixture.skep(['ps'])).out).toMatch(/ship +0\/0 +no cell fits/);
 });
 
 test('an update makes one on every cell of a number of instances, and a number again', async () => {
-  await scene.api.seed({ puts: clusterRecords({ cells }).map(([key, value]) => ({ key, value })) });
-  await scene.seedLrp('ship', 1);
-  const everywhere = scene.start(['update', 'ship', '--every-cell', '-y']);
+  await fixture.api.seed({ puts: clusterRecords({ cells }).map(([key, value]) => ({ key, value })) });
+  await fixture.seedLrp('ship', 1);
+  const everywhere = fixture.start(['update', 'ship', '--every-cell', '-y']);
   await vi.waitFor(() => expect(desired()?.everyCell).toBe(true), { timeout: 60_000, interval: 10 });
   await fitting('c-0', 'c-1');
-  await scene.api.seed({ puts: [runningPut('ship', 0), runningPut('ship', 1)] });
+  await fixture.api.seed({ puts: [runningPut('ship', 0), runningPut('ship', 1)] });
   expect(await everywhere.code).toBe(0);
   expect(everywhere.err.text).toMatch(/^ship changes:\n {2}one on every cell no → yes\n/);
   expect(everywhere.out.text).toBe('ship: 2 of 2 ready\n');
-  const back = await scene.skep(['update', 'ship', '--no-every-cell', '-n', '1', '--plan']);
+  const back = await fixture.skep(['update', 'ship', '--no-every-cell', '-n', '1', '--plan']);
   expect(back.out).toMatch(/ship would go from 2 to 1 instance; 1 would stop/);
-  expect(await scene.skep(['update', 'ship', '--no-every-cell', '-dy'])).toMatchObject({ code: 0 });
+  expect(await fixture.skep(['update', 'ship', '--no-every-cell', '-dy'])).toMatchObject({ code: 0 });
   expect(desired()).toMatchObject({ instances: 2 });
   expect(desired()).not.toHaveProperty('everyCell');
   expect(desired()).not.toHaveProperty('cells');
 });
 
 test('refuses a number of instances, and scale says why', async () => {
-  expect(await scene.skep(['run', 'ship', 'busybox', '--every-cell', '-n', '3'])).toMatchObject({
+  expect(await fixture.skep(['run', 'ship', 'busybox', '--every-cell', '-n', '3'])).toMatchObject({
     code: 2,
     err: expect.stringContaining('nobody can choose their number (3)'),
   });
-  expect(await scene.skep(['run', 'ship', 'busybox', '--every-cell', '-d'])).toMatchObject({ code: 0 });
-  expect(await scene.skep(['scale', 'ship', '3'])).toMatchObject({
+  expect(await fixture.skep(['run', 'ship', 'busybox', '--every-cell', '-d'])).toMatchObject({ code: 0 });
+  expect(await fixture.skep(['scale', 'ship', '3'])).toMatchObject({
     code: 2,
     err: expect.stringMatching(
       /one instance on every cell that fits.*skep update ship --no-every-cell -n N/s,

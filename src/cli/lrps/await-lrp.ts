@@ -24,7 +24,8 @@ import {
 } from '../follow.ts';
 import { waitLimit } from '../wait-limit.ts';
 import {
-  ChangeTeller,
+  type ChangeOutcome,
+  ChangeReporter,
   containersOf,
   describe,
   isUnplaced,
@@ -33,7 +34,6 @@ import {
   settleMs,
   steadyMs,
   summarize,
-  type Verdict,
 } from './progress.ts';
 
 const linesShown = 6;
@@ -56,7 +56,7 @@ export interface Wait {
 }
 
 type Outcome =
-  | Exclude<Verdict, { kind: 'waiting' }>
+  | Exclude<ChangeOutcome, { kind: 'waiting' }>
   | { readonly kind: 'timeout' }
   /** Somebody else changed the LRP meanwhile, so what this command waits for will never happen. */
   | { readonly kind: 'overruled'; readonly by: string }
@@ -249,7 +249,7 @@ interface Progress {
 /** Prints a line for each change. With many instances it prints a summary now and then instead. */
 function lineProgress(cli: Cli, guid: string): Progress {
   const { clock } = cli.io;
-  const teller = new ChangeTeller();
+  const reporter = new ChangeReporter();
   const said = new Set<string>();
   let last: Seen | undefined;
   let nextAt = 0;
@@ -261,7 +261,7 @@ function lineProgress(cli: Cli, guid: string): Progress {
   return {
     show(seen) {
       last = seen;
-      const lines = teller.lines(seen);
+      const lines = reporter.lines(seen);
       if (Math.max(seen.wanted, seen.instances.length) <= crowd) return lines.forEach(say);
       const summary = summarize(guid, seen);
       if (clock.monotonic() < nextAt || said.has(summary)) return;
@@ -269,7 +269,7 @@ function lineProgress(cli: Cli, guid: string): Progress {
       say(summary);
     },
     last: () => last,
-    hasTold: (line) => said.has(line) && teller.hasTold(line),
+    hasTold: (line) => said.has(line) && reporter.hasTold(line),
   };
 }
 

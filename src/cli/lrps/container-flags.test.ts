@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { buildCell, buildDesired, buildTask } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { lrpSpec } from '../../agent/core/container-spec.ts';
 import { identityOf, labelsOf } from '../../agent/docker/container-view.ts';
 import { hasOptionsOrDevices } from '../../model/container-options.ts';
@@ -11,9 +11,9 @@ import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { knownNetworks } from '../../store/core/networks.ts';
 
-const scene = cliScene();
-const skep = (line: string) => scene.skep(line.split(/\s+/));
-const web = () => scene.api.replica.state.desired.get('web' as ProcessGuid)?.value as DesiredLrp;
+const fixture = cliFixture();
+const skep = (line: string) => fixture.skep(line.split(/\s+/));
+const web = () => fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value as DesiredLrp;
 
 test('each option is stored, shown as a difference, and removed by --no-…', async () => {
   const flags = `--cap-add cap_net_admin --cap-drop all --read-only --init --tty --stop-signal rtmin+3 --ulimit core=5:-1
@@ -66,10 +66,10 @@ test.each([
 
 test('an operator declares networks', async () => {
   expect((await skep('brain settings networks=proxy,mail')).out).toMatch(/networks +proxy,mail/);
-  expect(knownNetworks(scene.api.replica.state)).toEqual(['mail', 'proxy']);
+  expect(knownNetworks(fixture.api.replica.state)).toEqual(['mail', 'proxy']);
   await skep('run web app -d -n 0 --network own');
   expect((await skep('brain settings networks=')).out).toMatch(/networks +none/);
-  expect(knownNetworks(scene.api.replica.state)).toEqual(['own']);
+  expect(knownNetworks(fixture.api.replica.state)).toEqual(['own']);
 });
 
 test.each<[Partial<DesiredLrpInput>, string]>([
@@ -78,7 +78,7 @@ test.each<[Partial<DesiredLrpInput>, string]>([
   [{ networkMode: 'host', fixedPorts: [{ containerPort: 80, hostPort: 81 }] }, 'cannot become port 81'],
   [{ service: { dnsrr: true } }, 'an address for each instance'],
 ])('%j contradicts itself', async (fields, said) => {
-  const { client, signal } = scene.api;
+  const { client, signal } = fixture.api;
   const body = { guid: 'web', image: 'app', ...fields };
   await expect(client.call('desireLrp', { body }, { signal })).rejects.toThrow(said);
 });
@@ -95,7 +95,7 @@ test('an older release never gets to drop an option', async () => {
     encode('task', buildTask({ gpus: 1 })),
   ])
     expect(JSON.parse(text)).toMatchObject({ v: 2 });
-  await scene.seed({ cells: [buildCell('old')] });
+  await fixture.seed({ cells: [buildCell('old')] });
   for (const verb of ['run', 'task run'])
     expect((await skep(`${verb} web app -d --init`)).err).toContain('cell old runs an older release');
 });
@@ -111,6 +111,6 @@ test('rate limits of logs reach the labels of a container, and an older cell is 
   expect(limitOf()).toEqual({ lines: 0, bytes: 1_536 });
   await skep('update web -y -d --no-log-lines');
   expect(limitOf()).toEqual({ bytes: 1_536 });
-  await scene.seed({ cells: [buildCell('old')] });
+  await fixture.seed({ cells: [buildCell('old')] });
   expect((await skep('run new busybox -d --log-lines 5')).err).toContain('does not know rate limits of logs');
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SkepError } from '../../base/core/errors.ts';
-import { odditiesOf, parseEnvFile, parseEnvVar } from './env-file.ts';
+import { parseEnvFile, parseEnvVar, valueWarnings } from './env-file.ts';
 
 /** Everything that a person is told, or their CI writes down. */
 function told(parse: () => unknown): string {
@@ -44,13 +44,13 @@ describe('--env-file', () => {
   test('keeps quotes, as Docker does, and says of which', () => {
     const variables = parseEnvFile('f', `A="x y"\nB='z'\nC="\nD='tis\nE=x"y"\nF='x' y'\n`);
     expect(variables.map(({ value }) => value)).toEqual(['"x y"', "'z'", '"', "'tis", 'x"y"', "'x' y'"]);
-    expect(odditiesOf(variables)).toEqual([{ what: 'quotes around', names: ['A', 'B', 'F'] }]);
+    expect(valueWarnings(variables)).toEqual([{ what: 'quotes around', names: ['A', 'B', 'F'] }]);
   });
 
   test('keeps spaces and comments, as Docker does, and says of which', () => {
     const variables = parseEnvFile('f', 'A=1 \nB = 2\nC=3 # three\nD=#4 a#b\nE=\n');
     expect(variables.map(({ value }) => value)).toEqual(['1 ', ' 2', '3 # three', '#4 a#b', '']);
-    expect(odditiesOf(variables)).toEqual([
+    expect(valueWarnings(variables)).toEqual([
       { what: 'spaces around', names: ['A', 'B'] },
       { what: 'comments after', names: ['C'] },
     ]);

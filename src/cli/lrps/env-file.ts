@@ -31,7 +31,7 @@ function problemOf(name: string): string | undefined {
 }
 
 /** Something in a value that other programs would leave out of it. */
-export interface Oddity {
+export interface ValueWarning {
   /** As in `the quotes around the value`. */
   readonly what: string;
   /** Of the variables. */
@@ -44,8 +44,8 @@ const odd: readonly (readonly [string, RegExp])[] = [
   ['comments after', /\s#\s/],
 ];
 
-export function odditiesOf(variables: readonly EnvVar[]): readonly Oddity[] {
-  const oddities = odd.map(([what, pattern]): Oddity => {
+export function valueWarnings(variables: readonly EnvVar[]): readonly ValueWarning[] {
+  const oddities = odd.map(([what, pattern]): ValueWarning => {
     const found = variables.filter(({ value }) => pattern.test(value));
     return { what, names: found.map(({ name }) => name) };
   });

@@ -1,13 +1,13 @@
 /** `skep run`, `scale`, `stop` and `rm`, with what they wait for and how they end, in this process. */
 import { describe, expect, test, vi } from 'vitest';
 import { buildActual, buildCell } from '../../../test/kit/builders.ts';
-import { cliScene, runningPut } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
 import type { CellId, InstanceGuid, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { actualKey, desiredKey, presenceKey, restoredKey, straysKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
-const { start, skep, seedLrp } = scene;
+const fixture = cliFixture();
+const { start, skep, seedLrp } = fixture;
 const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 describe('run and scale', () => {
@@ -30,8 +30,8 @@ describe('run and scale', () => {
       'sleep',
       '9',
     ]);
-    await until(() => expect(scene.api.replica.state.desired.size).toBe(1));
-    const desired = scene.api.replica.state.desired.get('web' as ProcessGuid)?.value;
+    await until(() => expect(fixture.api.replica.state.desired.size).toBe(1));
+    const desired = fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value;
     expect(desired).toMatchObject({
       instances: 2,
       ports: [80],
@@ -40,13 +40,13 @@ describe('run and scale', () => {
     });
     expect(desired?.action).toMatchObject({ args: ['sleep', '9'] });
     const starting = buildActual({ state: 'CLAIMED', cellId: 'c-1' });
-    await scene.api.seed({
+    await fixture.api.seed({
       puts: [{ key: actualKey('web' as ProcessGuid, 0), value: encode('actual', starting) }],
     });
     await until(() => expect(run.err.text).toMatch(/web\/0 is starting on c-1/));
-    await scene.api.seed({ puts: [runningPut('web', 0)] });
+    await fixture.api.seed({ puts: [runningPut('web', 0)] });
     await until(() => expect(run.err.text).toMatch(/web\/0 is running on c-1 at 10\.0\.0\.1:61001/));
-    await scene.api.seed({ puts: [runningPut('web', 1)] });
+    await fixture.api.seed({ puts: [runningPut('web', 1)] });
     expect(await run.code).toBe(0);
     expect(run.out.text).toBe('web: 2 of 2 ready\n');
   });
@@ -60,7 +60,7 @@ describe('run and scale', () => {
     const flags = ['--entrypoint', '/bin/sh -c', '-d', '--', 'ls'];
     const { code, err } = await skep(['run', 'web', 'busybox', ...flags]);
     expect([code, err]).toEqual([0, expect.stringMatching(/"\/bin\/sh -c" is the name of one program/)]);
-    expect(scene.api.replica.state.desired.get('web' as ProcessGuid)?.value).toMatchObject({
+    expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value).toMatchObject({
       entrypoint: ['/bin/sh -c'],
       action: { args: ['ls'] },
     });
@@ -85,7 +85,7 @@ describe('run and scale', () => {
     );
     expect([code, err.match(/quotes/g)]).toEqual([0, ['quotes']]);
     expect(err).toMatch(/around the value of A, B, C and 1 more are part of the value/);
-    expect(scene.api.replica.state.desired.get('web' as ProcessGuid)?.value.env[0]).toEqual({
+    expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.env[0]).toEqual({
       name: 'A',
       value: '"x"',
     });
@@ -93,7 +93,7 @@ describe('run and scale', () => {
 
   test('without a place: status 5, the reason and the nearest cell, and it is kept', async () => {
     const run = start(['run', 'huge', 'busybox', '-m', '900000']);
-    await until(() => expect(scene.api.replica.state.desired.size).toBe(1));
+    await until(() => expect(fixture.api.replica.state.desired.size).toBe(1));
     const placementError = {
       message: 'insufficient resources: memory',
       cells: 1,
@@ -101,7 +101,7 @@ describe('run and scale', () => {
       nearest: { cellId: 'c-1' as CellId, lacks: '1 GiB' },
     };
     const actual = buildActual({ guid: 'huge', placementError });
-    await scene.api.seed({
+    await fixture.api.seed({
       puts: [{ key: actualKey('huge' as ProcessGuid, 0), value: encode('actual', actual) }],
     });
     expect(await run.code).toBe(5);
@@ -113,11 +113,11 @@ describe('run and scale', () => {
     await seedLrp('web', 1);
     const run = start(['scale', 'web', '2']);
     await until(() =>
-      expect(scene.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(2),
+      expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(2),
     );
     const placementError = { message: 'insufficient resources: memory', cells: 1, counts: { memory: 1 } };
     const value = encode('actual', buildActual({ guid: 'web', index: 1, placementError }));
-    await scene.api.seed({ puts: [{ key: actualKey('web' as ProcessGuid, 1), value }] });
+    await fixture.api.seed({ puts: [{ key: actualKey('web' as ProcessGuid, 1), value }] });
     expect(await run.code).toBe(5);
     expect(run.err.text).toContain('To take it back: skep scale web 1');
     expect(run.err.text).not.toContain('skep rm');
@@ -137,7 +137,7 @@ describe('run and scale', () => {
         crashCount: 3,
         crashReason,
       });
-      await scene.api.seed({
+      await fixture.api.seed({
         puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode('actual', crashed) }],
       });
       expect(await run.code).toBe(1);
@@ -151,12 +151,12 @@ describe('run and scale', () => {
     const late = await skep(['scale', 'web', '2', '--timeout', '50ms']);
     expect(late).toMatchObject({ code: 6, err: expect.stringMatching(/stopped waiting after/) });
     const run = start(['scale', 'web', '3']);
-    await scene.api.seed({ puts: [runningPut('web', 1, { routable: false })] });
+    await fixture.api.seed({ puts: [runningPut('web', 1, { routable: false })] });
     await until(() => expect(run.err.text).toMatch(/web\/1 is running, not ready yet/));
     run.signal('SIGINT');
     expect(await run.code).toBe(130);
     expect(run.err.text).toMatch(/This command stopped watching/);
-    expect(scene.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(3);
+    expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(3);
   });
 
   test('a name that exists: status 4; --detach does not wait', async () => {
@@ -184,11 +184,11 @@ describe('stop and rm', () => {
       code: 0,
       err: 'web keeps its definition. To start it again: skep start web, or with as many instances as before: skep scale web 3\n',
     });
-    expect(scene.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(0);
+    expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(0);
   });
 
   test('stop of one instance retires it; an index out of range names those that are not', async () => {
-    await scene.api.seed({
+    await fixture.api.seed({
       puts: [{ key: presenceKey('c-1' as CellId), value: encode('presence', buildCell('c-1')) }],
     });
     await seedLrp('web', 2);
@@ -197,7 +197,7 @@ describe('stop and rm', () => {
       err: expect.stringMatching(/will replace it/),
     });
     expect(
-      scene.api.replica.state.actual.get('web' as ProcessGuid)?.get(1)?.ordinary?.value.retire,
+      fixture.api.replica.state.actual.get('web' as ProcessGuid)?.get(1)?.ordinary?.value.retire,
     ).toBeDefined();
     expect(await skep(['stop', 'web/7'])).toMatchObject({ code: 3, err: expect.stringMatching(/0.*1/s) });
   });
@@ -208,7 +208,7 @@ describe('stop and rm', () => {
     await until(() => expect(run.err.text).toMatch(/Remove web with 1 instance\? \[y\/N\] $/));
     run.stdin.type('\n');
     expect(await run.code).toBe(10);
-    expect(scene.api.replica.state.desired.get('web' as ProcessGuid)?.value.removedAt).toBeUndefined();
+    expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.removedAt).toBeUndefined();
   });
 
   test.each([
@@ -226,9 +226,9 @@ describe('stop and rm', () => {
     await seedLrp('web', 0);
     const run = start(['rm', 'web', '--yes']);
     await until(() =>
-      expect(scene.api.replica.state.desired.get('web' as ProcessGuid)?.value.removedAt).toBeDefined(),
+      expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.removedAt).toBeDefined(),
     );
-    await scene.api.seed({ deletes: [desiredKey('web' as ProcessGuid)] });
+    await fixture.api.seed({ deletes: [desiredKey('web' as ProcessGuid)] });
     expect(await run.code).toBe(0);
     expect(run.err.text).toMatch(/web has been removed/);
   });
@@ -246,8 +246,8 @@ describe('stop and rm', () => {
       };
     };
     const h4 = { zone: 'z', lostAt: at, awaitedSince: 0 };
-    await scene.seed({ cells: ['h2'], roster: { v: 1, cells: { ['h4' as CellId]: h4 } } });
-    await scene.api.seed({
+    await fixture.seed({ cells: ['h2'], roster: { v: 1, cells: { ['h4' as CellId]: h4 } } });
+    await fixture.api.seed({
       puts: [{ key: restoredKey, value: encode('restored', restored) }, on('h2', 0), on('h3', 1)],
     });
     expect((await skep(['status'])).out).toMatch(
@@ -260,13 +260,13 @@ describe('stop and rm', () => {
       ),
     });
     const run = start(['rm', 'late', '--yes']);
-    await until(() => expect(scene.api.replica.state.strayEnds.has(late)).toBe(true));
+    await until(() => expect(fixture.api.replica.state.strayEnds.has(late)).toBe(true));
     await until(() =>
       expect(run.err.text).toContain('waiting for the end of 1 older container: late/0 on h2'),
     );
     expect(run.err.text).not.toContain('removed');
     expect((await skep(['events'])).out).toContain('removed; 2 instances to stop');
-    await scene.api.seed({ deletes: [straysKey('h2' as CellId)] });
+    await fixture.api.seed({ deletes: [straysKey('h2' as CellId)] });
     expect(await run.code).toBe(0);
     expect(run.err.text).toMatch(
       /late has been removed\.\nNot heard of since the restore: h4\. .*\nAn older container is on .* away.*: late\/1 on h3/,

@@ -1,13 +1,13 @@
 /** Every placement rule can be said on the command line, arrives in the record, and is refused when it makes no sense. */
 import { describe, expect, test } from 'vitest';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { placementSchema } from '../../model/placement.ts';
 
-const scene = cliScene();
-const skep = (...args: string[]) => scene.skep(args);
+const fixture = cliFixture();
+const skep = (...args: string[]) => fixture.skep(args);
 
-const web = () => scene.api.replica.state.desired.get('web' as ProcessGuid)?.value;
+const web = () => fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value;
 const both: [string[], object][] = [
   [['--os', 'linux', '--arch', 'arm64'], { os: 'linux', arch: 'arm64' }],
   [['--tag', 'gpu', '--tag', 'fast'], { tags: ['gpu', 'fast'] }],
@@ -55,7 +55,7 @@ describe('skep run', () => {
 
 test.each(both)('skep task run %j is a rule of the task', async (flags, rules) => {
   expect(await skep('task', 'run', 'job', 'busybox', '--detach', ...flags)).toMatchObject({ code: 0 });
-  const task = scene.api.replica.state.tasks.get('job' as TaskGuid)?.value;
+  const task = fixture.api.replica.state.tasks.get('job' as TaskGuid)?.value;
   expect(task?.placement).toEqual(placementSchema.parse(rules));
 });
 
@@ -70,7 +70,7 @@ describe('skep brain settings', () => {
     );
     expect(code).toBe(0);
     expect(out).toMatch(/^maxStarting +20$/m);
-    expect(scene.api.replica.state.settings?.value).toMatchObject({
+    expect(fixture.api.replica.state.settings?.value).toMatchObject({
       maxStarting: 20,
       maxStartingPerCell: 4,
       preemption: true,

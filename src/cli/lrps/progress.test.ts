@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { buildActual } from '../../../test/kit/builders.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import {
-  ChangeTeller,
+  ChangeReporter,
   containersOf,
   describe as describeOne,
   judge,
@@ -87,13 +87,13 @@ test('an instance that starts again tells its last crash', () => {
 });
 
 test('only what changed is told, and what went', () => {
-  const teller = new ChangeTeller();
-  const tell = (...instances: ActualLrp[]): string[] => teller.lines({ wanted: 1, instances });
+  const reporter = new ChangeReporter();
+  const tell = (...instances: ActualLrp[]): string[] => reporter.lines({ wanted: 1, instances });
   expect(tell(starting(0), running(1))).toEqual(['web/0 is starting on c-1']);
   expect(tell(starting(0), running(1))).toEqual([]);
   expect(tell(running(0))).toEqual(['web/0 is running on c-1', 'web/1 has stopped']);
-  expect(teller.hasTold('web/0 is running on c-1')).toBe(true);
-  expect(teller.hasTold('web/0 is starting on c-1')).toBe(false);
+  expect(reporter.hasTold('web/0 is running on c-1')).toBe(true);
+  expect(reporter.hasTold('web/0 is starting on c-1')).toBe(false);
   expect(tell()).toEqual(['web/0 has stopped']);
 });
 
@@ -103,5 +103,5 @@ test('instances must stay up for half as long as they took to start, from one to
 
 test('an instance that is no longer wanted is stopping, and not on its way to be ready', () => {
   const instances = [running(0, { routable: false })];
-  expect(new ChangeTeller().lines({ wanted: 0, instances })).toEqual(['web/0 is stopping on c-1']);
+  expect(new ChangeReporter().lines({ wanted: 0, instances })).toEqual(['web/0 is stopping on c-1']);
 });

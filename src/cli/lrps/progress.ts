@@ -25,7 +25,7 @@ export function containersOf(seen: Seen): string {
   return seen.instances.map(({ instanceGuid, since }) => `${instanceGuid}@${since}`).join(' ');
 }
 
-export type Verdict =
+export type ChangeOutcome =
   | { readonly kind: 'waiting' }
   | { readonly kind: 'done' }
   /** An instance crashed so often that Skep now waits before it tries again. */
@@ -52,7 +52,7 @@ function byIndex(seen: Seen): Map<number, ActualLrp> {
  * Decides whether the request is fulfilled.
  * @param unplacedForMs how long some instance has been without a place, 0 if none is
  */
-export function judge(seen: Seen, unplacedForMs: number): Verdict {
+export function judge(seen: Seen, unplacedForMs: number): ChangeOutcome {
   const instances = byIndex(seen);
   const wanted = Array.from({ length: seen.wanted }, (_, index) => instances.get(index));
   const extra = seen.instances.filter((lrp) => lrp.index >= seen.wanted);
@@ -156,7 +156,7 @@ export function summarize(name: string, seen: Seen): string {
  * Describes the instances that changed since the last call, and those that disappeared. At the first call it leaves
  * out what is ready.
  */
-export class ChangeTeller {
+export class ChangeReporter {
   /** By index and presence: the instance's name and what was said of it. */
   readonly #told = new Map<string, { readonly name: string; readonly text: string }>();
   #isFirst = true;

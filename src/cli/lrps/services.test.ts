@@ -1,17 +1,17 @@
 /** The flags of `skep run` that say how others reach an LRP. */
 import { expect, test } from 'vitest';
 import { buildActual, buildCell } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { newFields } from '../../model/cell.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { domainKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
-const { skep } = scene;
+const fixture = cliFixture();
+const { skep } = fixture;
 const run = (...flags: string[]) => skep(['run', 'db', 'busybox', '-d', ...flags]);
 const update = (...flags: string[]) => skep(['update', 'db', '-y', ...flags]);
-const desired = () => scene.api.replica.state.desired.get('db' as ProcessGuid)?.value;
+const desired = () => fixture.api.replica.state.desired.get('db' as ProcessGuid)?.value;
 
 test('each flag sets its field', async () => {
   const names = ['--service', 'pg', '--alias', 'sql', '--alias', 'main', '--name-instances'];
@@ -38,13 +38,13 @@ test('each flag sets its field', async () => {
 
 test('--app makes the application, and leaves one alone that another system keeps up to date', async () => {
   const name = 'cf';
-  await scene.api.seed({
+  await fixture.api.seed({
     puts: [{ key: domainKey(name), value: encode('domain', { v: 1, name, ttlSeconds: 60, updatedAt: 1 }) }],
   });
   await run('--app', 'shop');
   expect(desired()).toMatchObject({ domain: 'shop' });
   await skep(['run', 'web', 'busybox', '-d', '--app', name]);
-  const { domains } = scene.api.replica.state;
+  const { domains } = fixture.api.replica.state;
   expect([...domains.values()].map(({ value }) => [value.name, value.ttlSeconds])).toEqual([
     ['cf', 60],
     ['shop', 0],
@@ -67,7 +67,7 @@ test('--allow-from takes a list with commas, as for routes', async () => {
 
 test('an update changes names and published ports, and replaces no instance', async () => {
   await run('-p', '80', '--alias', 'sql');
-  await scene.seed({
+  await fixture.seed({
     cells: [buildCell('c-1', { knows: [newFields] })],
     actual: [buildActual({ guid: 'db', state: 'RUNNING', cellId: 'c-1', routable: true })],
   });

@@ -23,7 +23,7 @@ import {
   containerFlagOf,
   withContainerFlags,
 } from './container-flags.ts';
-import { odditiesOf, parseEnvFile, parseEnvVar } from './env-file.ts';
+import { parseEnvFile, parseEnvVar, valueWarnings } from './env-file.ts';
 import { type MountFlag, parseMount } from './mount-flag.ts';
 import { type StepFlags, setupOf, withStepFlags } from './step-flags.ts';
 
@@ -234,7 +234,7 @@ function environmentOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags)
   const fromFiles = (flags.envFile ?? []).flatMap((path) =>
     parseEnvFile(path, readFile(io, path, '--env-file')),
   );
-  for (const { what, names } of odditiesOf(fromFiles)) note(oddityNote(what, names));
+  for (const { what, names } of valueWarnings(fromFiles)) note(oddityNote(what, names));
   const fromFlags = (flags.env ?? []).map((text) => parseEnvVar(text, io.env));
   const all = [...fromFiles, ...fromFlags];
   const password = all.find(({ name, value }) => isPassword(name, value) && !value.includes('${'));

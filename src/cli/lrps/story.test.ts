@@ -1,37 +1,37 @@
 /** `skep why --at` and `skep events` with a time, in this process. */
 import { expect, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { begun, killed, runs } from '../../../test/kit/story/story-events.ts';
 import { encode } from '../../store/core/codec.ts';
 import { eventKey } from '../../store/core/keys.ts';
 import { screenLines } from './story.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 
 test('a cell needs no time, and an unknown name is still an error', async () => {
-  await scene.seed({ cells: [buildCell('a')] });
-  scene.api.opened.push = (...streams) => {
+  await fixture.seed({ cells: [buildCell('a')] });
+  fixture.api.opened.push = (...streams) => {
     for (const { cell } of streams) cell.close();
     return 0;
   };
-  expect(await scene.skep(['why', 'a'])).toMatchObject({
+  expect(await fixture.skep(['why', 'a'])).toMatchObject({
     code: 0,
     out: expect.stringMatching(/^cell a at /),
   });
-  expect((await scene.skep(['why', 'b'])).err).toContain('there is no LRP');
+  expect((await fixture.skep(['why', 'b'])).err).toContain('there is no LRP');
 });
 
 test('a time before 1970 is refused in the words of the flag', async () =>
-  expect((await scene.skep(['why', 'a', '--at', '0001-01-01T00:00'])).err).toContain('--at'));
+  expect((await fixture.skep(['why', 'a', '--at', '0001-01-01T00:00'])).err).toContain('--at'));
 
 test('events of a cell, to the end of the minute that --until names', async () => {
   const events = [...begun, killed('03:12:04'), runs('03:12:06', 'web/0', 'b'), runs('03:13:00')];
-  await scene.api.seed({
+  await fixture.api.seed({
     puts: events.map((one) => ({ key: eventKey(one.at, 'x'), value: encode('event', one) })),
   });
   const minute = '2026-03-01T03:12Z';
-  const { out } = await scene.skep([
+  const { out } = await fixture.skep([
     'events',
     '--cell',
     'a',

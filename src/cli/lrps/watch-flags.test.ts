@@ -1,11 +1,11 @@
 /** `--watch-image` and its options, in this process. */
 import { expect, test } from 'vitest';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 
-const scene = cliScene();
-const { skep } = scene;
-const web = () => scene.api.replica.state.desired.get('web' as ProcessGuid)?.value;
+const fixture = cliFixture();
+const { skep } = fixture;
+const web = () => fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value;
 
 test('each flag changes only its part, and none makes a new definition', async () => {
   const hours = { autoUpdate: '02:00-05:00', timeZone: 'Asia/Tokyo' };

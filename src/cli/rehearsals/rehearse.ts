@@ -1,10 +1,10 @@
 /** Shows the plan of a rehearsal or a drill, asks, and watches it until its end. The cluster does the work. */
 
 import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
-import { rehearsalNoun } from '../../api/rehearsals/rehearsal-text.ts';
+import { rehearsalLabel } from '../../api/rehearsals/rehearsal-text.ts';
 import type { CallLimits } from '../../client/client.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
-import type { Wish } from '../applications/apply.ts';
+import type { ApplyRequest } from '../applications/apply.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -31,8 +31,16 @@ interface Calls {
 }
 
 /** Returns the exit status. */
-export function rehearseWish(cli: Cli, name: string, wish: Wish, flags: RehearseFlags): Promise<number> {
-  const input = { params: { name }, body: { ...wish, keepMs: flags.keep, pauseLimitMs: flags.pauseLimit } };
+export function rehearseRequest(
+  cli: Cli,
+  name: string,
+  request: ApplyRequest,
+  flags: RehearseFlags,
+): Promise<number> {
+  const input = {
+    params: { name },
+    body: { ...request, keepMs: flags.keep, pauseLimitMs: flags.pauseLimit },
+  };
   return rehearse(cli, flags, {
     plan: (limits) => cli.client.call('planRehearsal', input, limits),
     start: (limits) => cli.client.call('startRehearsal', input, limits),
@@ -75,7 +83,7 @@ export function watch(cli: Cli, rehearsal: Rehearsal, timeoutMs?: number): Promi
     ].map(escapeText);
   const told = new Set(linesOf(rehearsal));
   return follow(cli, {
-    what: `the ${rehearsalNoun(rehearsal)}`,
+    what: `the ${rehearsalLabel(rehearsal)}`,
     howToWatch: `skep rehearsal show ${id}`,
     afterInterrupt: `To end it now: skep rehearsal rm ${id}`,
     ...(timeoutMs !== undefined && { timeoutMs }),

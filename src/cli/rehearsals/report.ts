@@ -1,7 +1,7 @@
 /** The plan and the report of a rehearsal, as lines. They are not escaped yet. */
 
 import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
-import { outcomeWords, rehearsalNoun } from '../../api/rehearsals/rehearsal-text.ts';
+import { outcomeWords, rehearsalLabel } from '../../api/rehearsals/rehearsal-text.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import type { CopiedVolume, Rehearsal, RehearsedService } from '../../model/rehearsal.ts';
 import { formatDuration } from '../core/format.ts';
@@ -76,7 +76,7 @@ export function reportLines(rehearsal: Rehearsal): string[] {
   const namesImages = (purpose === 'watch' || purpose === 'follow') && services.length > 0;
   // The result quotes the log too, for those who see only that.
   const failed = services.flatMap((one) => (one.state === 'failed' ? `${one.name}: ${one.text}` : []));
-  const what = `The ${rehearsalNoun(rehearsal)} ${name}`;
+  const what = `The ${rehearsalLabel(rehearsal)} ${name}`;
   return [
     ...progressLines(rehearsal),
     ...services.flatMap(({ name: own, log = [] }) =>

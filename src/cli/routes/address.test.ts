@@ -1,19 +1,19 @@
 import { expect, test, vi } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { sendData } from '../../agent/links/send.ts';
 import { newFields, serviceAddresses } from '../../model/cell.ts';
 import { edgeSettingsKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
-const skep = (line: string) => scene.skep(line.split(' '));
+const fixture = cliFixture();
+const skep = (line: string) => fixture.skep(line.split(' '));
 const address = '10.0.0.99';
 const held = [{ address, holds: true, isReady: true, isFinishing: false, interface: 'eth0' }];
 
 async function seed(...hosts: string[]): Promise<void> {
   const fields = { knows: [newFields, serviceAddresses], address: '10.0.0.11', addresses: held };
-  await scene.seed({ cells: hosts.map((host) => buildCell(host, fields)) });
-  await scene.api.seed({ puts: [{ key: edgeSettingsKey, value: JSON.stringify({ v: 1, hosts }) }] });
+  await fixture.seed({ cells: hosts.map((host) => buildCell(host, fields)) });
+  await fixture.api.seed({ puts: [{ key: edgeSettingsKey, value: JSON.stringify({ v: 1, hosts }) }] });
 }
 
 test.each([
@@ -35,7 +35,7 @@ test.each([
 test('the address of another machine is refused', async () => {
   await seed('c-1');
   const adding = skep(`address add ${address}`);
-  const { cell } = await vi.waitUntil(() => scene.api.opened[0], 20_000);
+  const { cell } = await vi.waitUntil(() => fixture.api.opened[0], 20_000);
   await sendData(cell, { obstacle: 'a printer has it' });
   expect((await adding).err).toContain(`c-1 cannot take ${address}: a printer has it`);
   expect((await skep('address ls -o name')).out).toBe('');
@@ -50,11 +50,11 @@ test('two holders fail the command and show in the status, until the address is 
   expect((await skep('status')).out).toContain(`2 hosts hold the address ${address}`);
   expect((await skep(`address rm ${address}`)).err).toContain('--yes');
   const removing = skep(`address rm ${address} --yes`);
-  await vi.waitUntil(() => scene.api.replica.state.edge.addresses === undefined, 20_000);
+  await vi.waitUntil(() => fixture.api.replica.state.edge.addresses === undefined, 20_000);
   expect((await skep('status')).out).not.toContain(address);
-  const { removed } = await scene.api.client.call('listAddresses', {}, scene.api);
+  const { removed } = await fixture.api.client.call('listAddresses', {}, fixture.api);
   expect(removed?.map(({ host }) => host)).toEqual(['c-1', 'c-2']);
-  await scene.seed({
+  await fixture.seed({
     cells: ['c-1', 'c-2'].map((host) => buildCell(host, { knows: [newFields, serviceAddresses] })),
   });
   expect((await removing).code).toBe(0);

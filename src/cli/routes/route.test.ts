@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../../test/kit/builders.ts';
+import { runningPut } from '../../../test/kit/cli/cli-fixture.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
-import { runningPut } from '../../../test/kit/cli/cli-scene.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { withoutValues } from '../../api/lrps/hidden-values.ts';

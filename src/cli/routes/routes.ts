@@ -9,7 +9,7 @@ import {
   partColumns,
   partsOf,
   readyText,
-  routeTrouble,
+  routeProblemText,
   settingsOf,
   targetsText,
   trafficColumns,
@@ -74,11 +74,11 @@ async function list(cli: Cli, name: string | undefined, guid: string | undefined
   }
   for (const line of ['', ...edgeLines(edge)]) cli.note(escapeText(line));
   warnAll(cli, edgeProblems(edge));
-  // Without figures, all routes have the problem of the edge hosts.
+  // Without metrics, all routes have the problem of the edge hosts.
   warnAll(
     cli,
     rows.flatMap((route) =>
-      routeTrouble(route) && route.traffic ? `${route.name}: ${routeTrouble(route)}` : [],
+      routeProblemText(route) && route.traffic ? `${route.name}: ${routeProblemText(route)}` : [],
     ),
   );
 }

@@ -7,7 +7,12 @@ import type { BackupView } from '../../api/status/doctor-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
 import { loadAgentConfig } from '../../daemon/agent-config-file.ts';
-import { type BackupSecrets, needServer, secretsIn, unlock } from '../../daemon/backup-secrets.ts';
+import {
+  type BackupSecrets,
+  secretsIn,
+  secretsNeedingServerKey,
+  unlock,
+} from '../../daemon/backup-secrets.ts';
 import { namesText } from '../../daemon/core/sealed-values.ts';
 import { restore } from '../../daemon/restore.ts';
 import { verifyBackup, writeBackupFile } from '../../store/backup-file.ts';
@@ -98,7 +103,7 @@ async function saveHere(cli: Cli, file: string): Promise<number> {
 }
 
 function warnOfSecrets(cli: Cli, secrets: BackupSecrets | undefined): void {
-  const closed = secrets === undefined ? [] : needServer(secrets);
+  const closed = secrets === undefined ? [] : secretsNeedingServerKey(secrets);
   if (closed.length === 0) return;
   if (secrets?.ring.passphrase === undefined) cli.warn(noPassphrase);
   else

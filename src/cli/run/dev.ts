@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { dockerRuntime } from '../../agent/docker/docker-runtime.ts';
-import { volumeFolders } from '../../agent/host/volume-folders.ts';
+import { volumeDirectories } from '../../agent/host/volume-directories.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
@@ -173,7 +173,7 @@ async function cleanUp(cluster: LocalCluster, folder: string, clusterId: string 
 async function volumesIn({ agents }: LocalCluster): Promise<string[]> {
   const lines: string[] = [];
   for (const agent of agents) {
-    const folders = volumeFolders({ dataDir: join(agent.folder, 'data'), clock: systemClock });
+    const folders = volumeDirectories({ dataDir: join(agent.folder, 'data'), clock: systemClock });
     for (const set of await folders.list())
       if (set.hasCounted === true) lines.push(`  ${volumeText(set)}: ${folders.pathOf(set.id)}`);
   }

@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path';
 import { Command } from 'commander';
-import type { Check, Verdict } from '../../api/status/doctor-shapes.ts';
+import type { Check, CheckLevel } from '../../api/status/doctor-shapes.ts';
 import { plural } from '../../base/core/text.ts';
 import { type Cli, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -65,7 +65,7 @@ async function doctor(cli: Cli, { config, json, bundle }: Flags): Promise<number
   return counts.bad > 0 ? 1 : 0;
 }
 
-type Counts = Readonly<Record<Verdict, number>>;
+type Counts = Readonly<Record<CheckLevel, number>>;
 
 function countVerdicts({ groups }: Examination): Counts {
   const counts = { ok: 0, warn: 0, bad: 0, unknown: 0 };
@@ -73,7 +73,7 @@ function countVerdicts({ groups }: Examination): Counts {
   return counts;
 }
 
-const colours: Readonly<Record<Verdict, Colour>> = {
+const colours: Readonly<Record<CheckLevel, Colour>> = {
   ok: 'green',
   warn: 'yellow',
   bad: 'red',

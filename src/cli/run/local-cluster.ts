@@ -8,7 +8,7 @@ import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'nod
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { secretFolder } from '../../agent/host/secret-folder.ts';
+import { secretDirectory } from '../../agent/host/secret-directory.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { AgentConfigInput } from '../../daemon/core/agent-config.ts';
@@ -81,7 +81,7 @@ export function localCluster(options: LocalClusterOptions): LocalCluster {
       for (const agent of agents) {
         killEtcd(agent);
         // They may lie outside the directory, which the caller removes.
-        const secrets = secretFolder({ socket: agent.socket, dataDir: join(agent.folder, 'data') });
+        const secrets = secretDirectory({ socket: agent.socket, dataDir: join(agent.folder, 'data') });
         for (const owner of secrets.owners()) secrets.remove(owner);
       }
     },

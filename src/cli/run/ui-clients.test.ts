@@ -13,7 +13,7 @@ const context = {
   key: 'k',
 } as unknown as Context;
 
-function scene(renewAt: number) {
+function fixture(renewAt: number) {
   const clock = virtualClock();
   const asked: string[] = [];
   const said: string[] = [];
@@ -36,7 +36,7 @@ function scene(renewAt: number) {
 }
 
 test('is renewed when it is due, again after a failure, which is told at the end of the screen', async () => {
-  const { clock, asked, said, clients } = scene(3_600_000);
+  const { clock, asked, said, clients } = fixture(3_600_000);
   await clock.advance(3_000_000);
   expect(asked).toEqual([]);
   await clock.advance(1_800_000);

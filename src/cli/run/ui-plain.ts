@@ -196,7 +196,7 @@ async function watchList(cli: Cli, { kind, query }: List): Promise<number> {
     },
     onMoved: (from, to) => void say(cli, `now on ${to}: ${from} does not answer`),
   });
-  const teller = createTeller(cli, kind);
+  const reporter = createReporter(cli, kind);
   return await new Promise<number>((resolve, reject) => {
     const feeds = createFeeds({
       connection,
@@ -208,7 +208,7 @@ async function watchList(cli: Cli, { kind, query }: List): Promise<number> {
       },
       deliver(_page, _want, data) {
         if (data.kind !== 'view') return;
-        if (data.message.type === 'rows') teller.take(data.message);
+        if (data.message.type === 'rows') reporter.take(data.message);
         else if (data.message.type === 'refused')
           reject(new SkepError('InvalidRequest', data.message.message, { hint: data.message.hint }));
       },
@@ -227,7 +227,7 @@ async function watchList(cli: Cli, { kind, query }: List): Promise<number> {
 }
 
 /** Prints the changes of each message. If the reader is slow, it keeps only the newest message. */
-function createTeller(cli: Cli, kind: ViewKind): { take(message: ViewRows): void } {
+function createReporter(cli: Cli, kind: ViewKind): { take(message: ViewRows): void } {
   const { clock } = cli.io;
   let before: ReadonlyMap<string, Exclude<ViewRows['rows'][number], string>> | undefined;
   let newest: ViewRows | undefined;

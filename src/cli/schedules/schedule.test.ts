@@ -1,17 +1,17 @@
 /** `skep schedule`, in this process. */
 import { expect, test } from 'vitest';
 import { buildDesired } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { put } from '../../server/write.ts';
 import { desiredKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
-const skep = (line: string, ...words: string[]) => scene.skep(['schedule', ...line.split(' '), ...words]);
-const stored = () => scene.api.replica.state.schedules.get('night')?.value;
+const fixture = cliFixture();
+const skep = (line: string, ...words: string[]) => fixture.skep(['schedule', ...line.split(' '), ...words]);
+const stored = () => fixture.api.replica.state.schedules.get('night')?.value;
 
 async function withWeb(): Promise<void> {
   const web = buildDesired();
-  await scene.api.seed({ puts: [put(desiredKey(web.guid), web)] });
+  await fixture.api.seed({ puts: [put(desiredKey(web.guid), web)] });
 }
 
 test('add takes the flags of task run, and set changes only what it names', async () => {

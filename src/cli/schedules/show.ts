@@ -8,9 +8,9 @@ import {
   placeText,
   resultText,
   rulesText,
+  scheduleProblemText,
   slotsText,
   timeIn,
-  troubleText,
 } from '../../api/schedules/schedule-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
@@ -48,7 +48,7 @@ const listColumns: readonly Column<ScheduleView>[] = [
   },
   { title: 'RESULT', cell: ({ runs: [last] }) => last?.state ?? '-' },
   { title: 'COMMAND', wideOnly: true, cell: ({ job }) => jobText(job) },
-  { title: 'JOB', cell: (one) => [placeText(one.job), troubleText(one) ?? []].flat().join(': ') },
+  { title: 'JOB', cell: (one) => [placeText(one.job), scheduleProblemText(one) ?? []].flat().join(': ') },
 ];
 
 export function scheduleListCommand(host: Host): Command {

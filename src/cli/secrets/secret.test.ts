@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { readValue } from '../../server/secrets/values.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 
 async function skep(words: string, typed: readonly string[] = [], terminal = false) {
-  const run = scene.start(words.split(' '), { terminal });
+  const run = fixture.start(words.split(' '), { terminal });
   for (const text of [...typed, undefined]) run.stdin.type(text);
   return { code: await run.code, out: run.out.text, err: run.err.text, rawModes: run.stdin.rawModes };
 }
 
 const stored = async (version: number): Promise<string> => {
-  const store = { bbs: scene.api.bbs, vault: testVault() };
-  return String(await readValue(store, { kind: 'secret', name: 'db' }, version, scene.api.signal));
+  const store = { bbs: fixture.api.bbs, vault: testVault() };
+  return String(await readValue(store, { kind: 'secret', name: 'db' }, version, fixture.api.signal));
 };
-const web = () => scene.api.replica.state.desired.get('web' as ProcessGuid)?.value;
+const web = () => fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value;
 
 test.each(['\uFEFFa = 1\r\nb = 2\r\n', ' no end ', 'a\0b\n\n'])('%j is kept byte for byte', async (text) => {
   await skep('secret set db', [text]);
@@ -62,11 +62,11 @@ test.each([
   expect(code).not.toBe(0);
   expect(err).toContain(reason);
   expect(err).not.toContain('hunter2');
-  expect(scene.api.replica.state.secrets.size).toBe(0);
+  expect(fixture.api.replica.state.secrets.size).toBe(0);
 });
 
 test('on a terminal it asks twice and shows nothing', async () => {
-  const run = scene.start(['secret', 'set', 'db'], { terminal: true });
+  const run = fixture.start(['secret', 'set', 'db'], { terminal: true });
   run.stdin.type('wrong\x15hunterä\x7f2\r');
   await expect.poll(() => run.err.text).toContain('Once more');
   run.stdin.type('hunter2\r');
@@ -85,7 +85,7 @@ test.each([
   const { err, rawModes } = await skep(words, [typed], true);
   expect(err).toContain(reason);
   expect(rawModes.at(-1)).not.toBe(true);
-  expect(scene.api.replica.state.secrets.size).toBe(0);
+  expect(fixture.api.replica.state.secrets.size).toBe(0);
 });
 
 test('updates, differences and rollbacks deal in versions', async () => {

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { httpReceiver } from '../../../test/kit/alerts/receivers.ts';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { buildCell } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { FakeLogStore, logLine, logSource } from '../../../test/kit/logs/fake-log-store.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
 import { syslogReceiver, textIn } from '../../../test/kit/sinks/syslog-receiver.ts';
@@ -35,13 +35,13 @@ const dispatcher: Dispatcher = {
   lateCells: () => [],
   close: () => undefined,
 };
-const scene = cliScene({ dispatcher });
-const skep = (line: string) => scene.skep(line.split(' '));
+const fixture = cliFixture({ dispatcher });
+const skep = (line: string) => fixture.skep(line.split(' '));
 const soon = (check: () => unknown) => vi.waitFor(check, { timeout: 30_000, interval: 250 });
 
 async function startCell() {
-  const { replica, bbs, listening } = scene.api;
-  await scene.seed({ cells: [knowingCell('a')] });
+  const { replica, bbs, listening } = fixture.api;
+  await fixture.seed({ cells: [knowingCell('a')] });
   real = createDispatcher({ ...parts, replica, bbs, vault: testVault(), clusterId: 'c', server: 's' });
   const directory = mkdtempSync(join(tmpdir(), 'skep-sinks-'));
   const life = new AbortController();
@@ -98,7 +98,7 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
       'for both',
     ]);
   });
-  const { client, bbs, signal } = scene.api;
+  const { client, bbs, signal } = fixture.api;
   const state = JSON.stringify(await client.call('debugState', { query: {} }, { signal }));
   const shown = [wrong.err, state, (await skep('sink ls -o json')).out, await bbs.list(root, { signal })];
   expect(JSON.stringify(shown)).not.toContain('s3cret');
@@ -121,7 +121,7 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
 }, 90_000);
 
 test('an older cell is named, and an older server is a reason to wait', async () => {
-  await scene.seed({ cells: [buildCell('old')] });
+  await fixture.seed({ cells: [buildCell('old')] });
   const { code, err } = await skep('sink add syslog://logs.test');
   expect([code, err]).toEqual([
     1,
@@ -140,7 +140,7 @@ test('an older cell is named, and an older server is a reason to wait', async ()
     memberId: '1',
     startedAt: 1,
   } as const;
-  await scene.api.seed({ puts: [put(serverKey('old'), server)] });
+  await fixture.api.seed({ puts: [put(serverKey('old'), server)] });
   expect((await skep('sink add syslog://other.test')).err).toContain('server old runs an older release');
 });
 

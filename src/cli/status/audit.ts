@@ -1,4 +1,4 @@
-/** `skep audit`: shows from the journal who asked for what, and from where. */
+/** `skep audit`: shows from the event log who asked for what, and from where. */
 import { Command } from 'commander';
 import type { EventRow } from '../../client/feeds.ts';
 import { retried } from '../../client/retry.ts';

@@ -1,9 +1,9 @@
-/** `skep events`: shows the journal of the cluster. */
+/** `skep events`: shows the event log of the cluster. */
 
 import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { retried } from '../../client/retry.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import { type Cli, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatTime } from '../core/format.ts';
@@ -24,7 +24,7 @@ interface Flags {
   readonly cell?: string;
 }
 
-type Row = JournalEvent & { readonly id: string };
+type Row = ClusterEvent & { readonly id: string };
 
 const eventsMax = 10_000;
 

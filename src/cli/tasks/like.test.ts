@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from 'vitest';
 import { buildDesired, buildTask } from '../../../test/kit/builders.ts';
-import { cliScene, runningPut } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
 import { serial } from '../../../test/kit/steps/steps.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -14,14 +14,14 @@ import { put } from '../../server/write.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';
 import { definitionKey, desiredKey, taskKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
-const { start, skep } = scene;
+const fixture = cliFixture();
+const { start, skep } = fixture;
 const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 const db = 'db' as ProcessGuid;
 const digest = `sha256:${'a'.repeat(64)}`;
 const data = { kind: 'volume', volume: 'data', path: '/data' } as const;
 
-const tasks = (): Task[] => [...scene.api.replica.state.tasks.values()].map(({ value }) => value);
+const tasks = (): Task[] => [...fixture.api.replica.state.tasks.values()].map(({ value }) => value);
 
 async function service(change: Partial<DesiredLrp> = {}, running = [0]): Promise<DesiredLrp> {
   const lrp = buildDesired({
@@ -33,7 +33,7 @@ async function service(change: Partial<DesiredLrp> = {}, running = [0]): Promise
     ...change,
   });
   const instances = running.flatMap((index) => runningPut(db, index, { cellId: `c-${index}` }));
-  await scene.api.seed({ puts: [put(desiredKey(db), lrp), ...instances] });
+  await fixture.api.seed({ puts: [put(desiredKey(db), lrp), ...instances] });
   return lrp;
 }
 
@@ -151,7 +151,7 @@ test.each([
   await service();
   const inside = { instance: 'db/0', instanceGuid: 'i' as InstanceGuid };
   const task = buildTask({ state: 'RUNNING', cellId: 'c-0', schedule: 'dump', inside });
-  await scene.api.seed({ puts: [put(taskKey(task.guid), task)] });
+  await fixture.api.seed({ puts: [put(taskKey(task.guid), task)] });
   const run = start(words);
   await until(() => expect(run.err.text).toContain('job dump runs inside db/0'));
 });
@@ -166,7 +166,7 @@ test('a task whose image is missing says once that it runs, names the image, and
     { state: 'RUNNING', cellId: 'c-0' as CellId },
   ]);
   for (const step of [...steps, { state: 'COMPLETED', failed: true } as const]) {
-    await scene.api.seed({ puts: [put(taskKey('job' as TaskGuid), { ...(tasks()[0] as Task), ...step })] });
+    await fixture.api.seed({ puts: [put(taskKey('job' as TaskGuid), { ...(tasks()[0] as Task), ...step })] });
     await new Promise((resolve) => setTimeout(resolve, 60));
   }
   expect(await running.code).toBe(1);
@@ -187,7 +187,7 @@ test('it gets the own volume of an instance, and the cell with its host director
 
 test('during an update it gets the definition that the instance still runs', async () => {
   const old = await service();
-  await scene.api.seed({ puts: [put(definitionKey(db, 1), inlineDefinition(old, ''))] });
+  await fixture.api.seed({ puts: [put(definitionKey(db, 1), inlineDefinition(old, ''))] });
   await service({ generation: 2, image: 'postgres:18' });
   expect((await like('--like', 'db')).image).toBe(`postgres:17@${digest}`);
 });
@@ -202,7 +202,7 @@ test('it says that the devices stay with the instance', async () => {
 test('a task and a schedule say that they do not get the data in a VOLUME of the image', async () => {
   await service({}, []);
   const imageData = { cellId: 'c-0', folders: [{ path: '/data', place: 'container' }] };
-  await scene.api.seed({ puts: [runningPut(db, 0, { cellId: 'c-0', imageData })] });
+  await fixture.api.seed({ puts: [runningPut(db, 0, { cellId: 'c-0', imageData })] });
   const said = async (line: string) => (await skep(`${line} --like db -- tar /data`.split(' '))).err;
   for (const line of ['task run -d', 'schedule add night daily'])
     expect(await said(line)).toMatch(/does not get the data of db in \/data.*--in/);
@@ -210,7 +210,7 @@ test('a task and a schedule say that they do not get the data in a VOLUME of the
 });
 
 const change = (fields: object) =>
-  scene.api.seed({ puts: [put(taskKey('t' as TaskGuid), { ...(tasks()[0] as Task), ...fields })] });
+  fixture.api.seed({ puts: [put(taskKey('t' as TaskGuid), { ...(tasks()[0] as Task), ...fields })] });
 const refusal = (cause: object) => ({ placementError: { message: 'no', cells: 1, counts: {}, cause } });
 
 test('it waits while a backup holds the volume, and exits with the status of the command', async () => {
@@ -251,8 +251,8 @@ test.each([
   const run = start(['task', 'run', 't', '--like', 'db', '--', 'pg_dump'], { terminal });
   await until(() => expect(tasks()).toHaveLength(1));
   await change({ state: 'COMPLETED', cellId: 'c-0', attempt: 'a1' });
-  await until(() => expect(scene.api.opened).toHaveLength(1));
-  const { cell } = scene.api.opened[0] ?? {};
+  await until(() => expect(fixture.api.opened).toHaveLength(1));
+  const { cell } = fixture.api.opened[0] ?? {};
   await cell?.send(packFrame('stdout', Buffer.from(JSON.stringify({ at: 1, ...frame }))));
   await cell?.send(packFrame('control', Buffer.from(JSON.stringify(end))));
   expect([await run.code, /not exact.*add -i/.test(run.err.text)]).toEqual([code, code === 9]);

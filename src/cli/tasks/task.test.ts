@@ -1,7 +1,7 @@
 /** `skep task`, in this process. */
 import { describe, expect, test, vi } from 'vitest';
 import { buildTask } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { TaskGuid } from '../../model/ids.ts';
@@ -9,8 +9,8 @@ import { encode } from '../../store/core/codec.ts';
 import { taskKey } from '../../store/core/keys.ts';
 import { isNews } from './watch.ts';
 
-const scene = cliScene();
-const { start, skep } = scene;
+const fixture = cliFixture();
+const { start, skep } = fixture;
 const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 describe('tasks', () => {
@@ -20,9 +20,9 @@ describe('tasks', () => {
 
   test('run waits for the end and has its exit status and result', async () => {
     const run = start(['task', 'run', 't1', 'busybox', '--result-file', '/r', '--', 'sh', '-c', 'exit 3']);
-    await until(() => expect(scene.api.replica.state.tasks.size).toBe(1));
-    expect(scene.api.replica.state.tasks.get('t1' as TaskGuid)?.value).toMatchObject({ resultFile: '/r' });
-    await scene.api.seed(put({ state: 'RUNNING', cellId: 'c-1' }));
+    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    expect(fixture.api.replica.state.tasks.get('t1' as TaskGuid)?.value).toMatchObject({ resultFile: '/r' });
+    await fixture.api.seed(put({ state: 'RUNNING', cellId: 'c-1' }));
     await until(() => expect(run.err.text).toMatch(/t1 is running on c-1/));
     const over = {
       state: 'COMPLETED',
@@ -31,7 +31,7 @@ describe('tasks', () => {
       exitCode: 3,
       result: 'r\n',
     };
-    await scene.api.seed(put(over));
+    await fixture.api.seed(put(over));
     expect(await run.code).toBe(3);
     expect(run.out.text).toBe('r\n');
     expect(run.err.text).toMatch(/t1 failed: Exited with status 3/);
@@ -39,10 +39,10 @@ describe('tasks', () => {
 
   test('run asks for no output of a container that never ran', async () => {
     const run = start(['task', 'run', 't1', 'busybox']);
-    await until(() => expect(scene.api.replica.state.tasks.size).toBe(1));
+    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     const failure = { failed: true, failureReason: 'failed to run container: no cgroup' };
-    await scene.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1', ...failure }));
-    expect([await run.code, scene.api.opened]).toEqual([1, []]);
+    await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1', ...failure }));
+    expect([await run.code, fixture.api.opened]).toEqual([1, []]);
     expect(run.err.text).toMatch(/t1 failed: failed to run container: no cgroup\n$/);
   });
 
@@ -65,16 +65,16 @@ describe('tasks', () => {
       '-c',
       'ls',
     ]);
-    const task = scene.api.replica.state.tasks.get('t1' as TaskGuid)?.value;
+    const task = fixture.api.replica.state.tasks.get('t1' as TaskGuid)?.value;
     expect([code, task?.entrypoint, task?.action.args]).toEqual([0, ['/bin/sh'], ['-c', 'ls']]);
   });
 
   test('run passes on what the task writes, and each stream to its own', async () => {
     const run = start(['task', 'run', 't1', 'busybox', '--', 'sh', '-c', 'echo hi; echo oh >&2; exit 3']);
-    await until(() => expect(scene.api.replica.state.tasks.size).toBe(1));
-    await scene.api.seed(put({ state: 'RUNNING', cellId: 'c-1', attempt: 'a1' }));
-    await until(() => expect(scene.api.opened).toHaveLength(1));
-    const [{ cell, request }] = scene.api.opened as [(typeof scene.api.opened)[0]];
+    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    await fixture.api.seed(put({ state: 'RUNNING', cellId: 'c-1', attempt: 'a1' }));
+    await until(() => expect(fixture.api.opened).toHaveLength(1));
+    const [{ cell, request }] = fixture.api.opened as [(typeof fixture.api.opened)[0]];
     expect(request).toMatchObject({ kind: 'logs', follow: true });
     const line = (channel: 'stdout' | 'stderr', text: string) =>
       cell.send(packFrame(channel, Buffer.from(JSON.stringify({ at: 1, text }))));
@@ -83,7 +83,7 @@ describe('tasks', () => {
     await line('stdout', text);
     await line('stderr', 'oh');
     await until(() => expect(run.out.text).toBe(`${text}\n`));
-    await scene.api.seed(
+    await fixture.api.seed(
       put({
         state: 'COMPLETED',
         cellId: 'c-1',
@@ -106,18 +106,18 @@ describe('tasks', () => {
     [true, 'cut in two\n\u001b[31mno end\u001b[0m\n'],
   ])('lines end as they were written, but on a terminal (%s) each ends', async (terminal, shown) => {
     const run = start(['task', 'run', 't1', 'busybox'], { terminal, env: { TERM: 'xterm' } });
-    await until(() => expect(scene.api.replica.state.tasks.size).toBe(1));
-    await scene.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1' }));
-    await until(() => expect(scene.api.opened).toHaveLength(1));
+    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1' }));
+    await until(() => expect(fixture.api.opened).toHaveLength(1));
     for (const frame of [
       { text: 'cut ', goesOn: true },
       { text: 'in two', ending: '\r\n' },
       { text: '\u001b[31mno end', ending: '' },
     ])
-      await scene.api.opened[0]?.cell.send(
+      await fixture.api.opened[0]?.cell.send(
         packFrame('stdout', Buffer.from(JSON.stringify({ at: 1, ...frame }))),
       );
-    await scene.api.opened[0]?.cell.send(packFrame('control', Buffer.from('{"kind":"exit","code":0}')));
+    await fixture.api.opened[0]?.cell.send(packFrame('control', Buffer.from('{"kind":"exit","code":0}')));
     expect([await run.code, run.out.text]).toEqual([0, shown]);
   });
 
@@ -126,18 +126,18 @@ describe('tasks', () => {
     [true, 'a    b^[[2J\n\n  c\n'],
   ])('the result is unchanged, but on a terminal (%s) escaped', async (terminal, shown) => {
     const run = start(['task', 'run', 't1', 'busybox', '--result-file', '/r'], { terminal });
-    await until(() => expect(scene.api.replica.state.tasks.size).toBe(1));
-    await scene.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', result: 'a\tb\u001b[2J\n\n  c' }));
+    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', result: 'a\tb\u001b[2J\n\n  c' }));
     expect([await run.code, run.out.text]).toEqual([0, shown]);
   });
 
   test('run says when what the task wrote cannot be had', async () => {
     const run = start(['task', 'run', 't1', 'busybox']);
-    await until(() => expect(scene.api.replica.state.tasks.size).toBe(1));
-    await scene.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1' }));
-    await until(() => expect(scene.api.opened).toHaveLength(1));
+    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1' }));
+    await until(() => expect(fixture.api.opened).toHaveLength(1));
     const error = { kind: 'error', code: 'NotRunning', message: 'its container has gone' };
-    await scene.api.opened[0]?.cell.send(packFrame('control', Buffer.from(JSON.stringify(error))));
+    await fixture.api.opened[0]?.cell.send(packFrame('control', Buffer.from(JSON.stringify(error))));
     expect(await run.code).toBe(0);
     expect(run.err.text).toMatch(/missing here: its container has gone. To see all: skep task logs t1/);
   });
@@ -145,17 +145,17 @@ describe('tasks', () => {
   test('the output of a task that Skep has stopped may end later than that of others', async () => {
     const clock = virtualClock();
     const run = start(['task', 'run', 't1', 'busybox'], { clock });
-    await until(() => expect(scene.api.replica.state.tasks.size).toBe(1));
+    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     const stopped = { failed: true, cause: { code: 'task-limit' } };
-    await scene.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1', ...stopped }));
-    await until(() => expect(scene.api.opened).toHaveLength(1));
+    await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1', ...stopped }));
+    await until(() => expect(fixture.api.opened).toHaveLength(1));
     await clock.advance(10_000);
-    await scene.api.opened[0]?.cell.send(packFrame('control', Buffer.from('{"kind":"exit"}')));
+    await fixture.api.opened[0]?.cell.send(packFrame('control', Buffer.from('{"kind":"exit"}')));
     expect([await run.code, run.err.text.includes('missing')]).toEqual([1, false]);
   });
 
   test('ls, show, cancel, wait and rm', async () => {
-    await scene.api.seed(put({ state: 'RUNNING', cellId: 'c-1' }));
+    await fixture.api.seed(put({ state: 'RUNNING', cellId: 'c-1' }));
     expect((await skep(['task', 'ls'])).out).toMatch(/^t1 +running +c-1/m);
     expect((await skep(['task', 'cancel', 't1'])).code).toBe(0);
     expect((await skep(['task', 'show', 't1'])).out).toMatch(/^Why +task was cancelled$/m);

@@ -69,8 +69,8 @@ async function untilScaled(cli: Cli, guid: ProcessGuid, { timeout }: PolicyFlags
   return await awaitLrp(cli, { guid, wanted: desired.instances, desired, timeoutMs, takeBack });
 }
 
-async function planOf(cli: Cli, guid: ProcessGuid, wish: Body): Promise<Plan> {
-  const body = { kind: 'update', guid, ...wish } as const;
+async function planOf(cli: Cli, guid: ProcessGuid, request: Body): Promise<Plan> {
+  const body = { kind: 'update', guid, ...request } as const;
   try {
     return await inFlags(askPlan(cli, (limits) => cli.client.call('plan', { body }, limits)));
   } catch (error) {

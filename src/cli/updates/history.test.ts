@@ -1,7 +1,7 @@
 /** `skep history`, `diff` and `rollback`, in this process. */
 import { beforeEach, expect, test, vi } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { newFields } from '../../model/cell.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -9,20 +9,20 @@ import { endRollout, type Rollout } from '../../model/rollout.ts';
 import { encode } from '../../store/core/codec.ts';
 import { definitionKey, rolloutKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
-const { skep, start } = scene;
+const fixture = cliFixture();
+const { skep, start } = fixture;
 const web = 'web' as ProcessGuid;
-const desired = () => scene.api.replica.state.desired.get(web)?.value;
-const rollout = () => scene.api.replica.state.rollouts.get(web)?.value as Rollout;
+const desired = () => fixture.api.replica.state.desired.get(web)?.value;
+const rollout = () => fixture.api.replica.state.rollouts.get(web)?.value as Rollout;
 const end = (): Promise<void> => {
   const value = encode('rollout', endRollout(rollout(), { done: 1, skipped: 0, of: 1 }, Date.now()));
-  return scene.api.seed({ puts: [{ key: rolloutKey(web), value }] });
+  return fixture.api.seed({ puts: [{ key: rolloutKey(web), value }] });
 };
 
 /** Definition 1 has 128 MiB, 2 has 64 and failed, 3 has 256 and runs. */
 beforeEach(async () => {
-  await scene.seedLrp('web', 1);
-  await scene.seed({ cells: ['c-1', 'c-2'].map((id) => buildCell(id, { knows: [newFields] })) });
+  await fixture.seedLrp('web', 1);
+  await fixture.seed({ cells: ['c-1', 'c-2'].map((id) => buildCell(id, { knows: [newFields] })) });
   for (const [memory, message] of [
     ['64', 'smaller'],
     ['256', 'larger \u001b[2J'],
@@ -30,9 +30,9 @@ beforeEach(async () => {
     expect((await skep(['update', 'web', '-m', memory, '--message', message, '-yd'])).code).toBe(0);
     await end();
   }
-  const second = scene.api.replica.state.definitions.get(web)?.get(2)?.value as Definition;
+  const second = fixture.api.replica.state.definitions.get(web)?.get(2)?.value as Definition;
   const failed = { ...second, failed: { at: 1, text: 'web/0 crashed: exit 3' } };
-  await scene.api.seed({ puts: [{ key: definitionKey(web, 2), value: encode('definition', failed) }] });
+  await fixture.api.seed({ puts: [{ key: definitionKey(web, 2), value: encode('definition', failed) }] });
 });
 
 test('history: what ran, what failed and why', async () => {

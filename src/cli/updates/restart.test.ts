@@ -1,15 +1,15 @@
 /** `skep restart` asks the server and watches. Here the test plays the brain. */
 import { expect, test, vi } from 'vitest';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { endRollout, type Rollout, type RolloutProblem } from '../../model/rollout.ts';
 import { encode } from '../../store/core/codec.ts';
 import { rolloutKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 20_000, interval: 10 });
 const rollout = (guid = 'web'): Rollout | undefined =>
-  scene.api.replica.state.rollouts.get(guid as ProcessGuid)?.value;
+  fixture.api.replica.state.rollouts.get(guid as ProcessGuid)?.value;
 
 /** The restart that the command has asked for, once it is there. */
 async function begun(guid = 'web'): Promise<Rollout> {
@@ -18,14 +18,14 @@ async function begun(guid = 'web'): Promise<Rollout> {
 }
 
 const put = (value: Rollout): Promise<void> =>
-  scene.api.seed({ puts: [{ key: rolloutKey(value.guid), value: encode('rollout', value) }] });
+  fixture.api.seed({ puts: [{ key: rolloutKey(value.guid), value: encode('rollout', value) }] });
 
 const end = (value: Rollout, done: number, of: number, problem?: RolloutProblem): Promise<void> =>
   put(endRollout(value, { done, skipped: 0, of }, Date.now(), problem));
 
 test('it shows what the server does until the end', async () => {
-  await scene.seedLrp('web', 2);
-  const run = scene.start(['restart', 'web', '--max-parallel', '2', '--timeout', '90s']);
+  await fixture.seedLrp('web', 2);
+  const run = fixture.start(['restart', 'web', '--max-parallel', '2', '--timeout', '90s']);
   const asked = await begun();
   expect(asked).toMatchObject({ kind: 'restart', atOnce: 2, timeoutMs: 90_000, turns: [] });
   expect(asked).not.toHaveProperty('indexes');
@@ -37,9 +37,9 @@ test('it shows what the server does until the end', async () => {
 });
 
 test('instances that are named one by one, or twice, are asked for once, and LRPs follow each other', async () => {
-  await scene.seedLrp('web', 3);
-  await scene.seedLrp('db', 1);
-  const run = scene.start(['restart', 'web/2', 'web/0', 'web/2', 'db', 'db/0', '-o', 'json']);
+  await fixture.seedLrp('web', 3);
+  await fixture.seedLrp('db', 1);
+  const run = fixture.start(['restart', 'web/2', 'web/0', 'web/2', 'db', 'db/0', '-o', 'json']);
   const [web, db] = [await begun(), await begun('db')];
   expect([web.indexes, db.indexes, db.after]).toEqual([[2, 0], undefined, { guid: 'web', id: web.id }]);
   await end(web, 2, 2);
@@ -54,8 +54,8 @@ test.each([
   ['late', 6],
   ['no-place', 5],
 ])('a restart that stopped because one %s: status %i', async (code, status) => {
-  await scene.seedLrp('web', 2);
-  const run = scene.start(['restart', 'web']);
+  await fixture.seedLrp('web', 2);
+  const run = fixture.start(['restart', 'web']);
   await end(await begun(), 0, 2, { code, index: 0, text: 'the replacement of web/0 \u001b[31mcrashed' });
   expect(await run.code).toBe(status);
   expect(run.err.text).toContain('crashed: skep events web\n');
@@ -64,23 +64,23 @@ test.each([
 });
 
 test('a restart of a stopped LRP says how to start it', async () => {
-  await scene.seedLrp('web', 0);
-  const run = scene.start(['restart', 'web']);
+  await fixture.seedLrp('web', 0);
+  const run = fixture.start(['restart', 'web']);
   await end(await begun(), 0, 0);
   expect(await run.code).toBe(0);
   expect(run.err.text).toContain('skep start web');
 });
 
 test('Ctrl-C ends only the command, which says how to end the restart', async () => {
-  await scene.seedLrp('web', 2);
-  const run = scene.start(['restart', 'web']);
+  await fixture.seedLrp('web', 2);
+  const run = fixture.start(['restart', 'web']);
   await put({ ...(await begun()), turns: [{ index: 0, since: 1 }] });
   await until(() => expect(run.err.text).toContain('web/0 is being replaced'));
   run.signal('SIGINT');
   expect(await run.code).toBe(130);
   expect(run.err.text).toContain('the restart continues: skep ps -w web\nTo end it: skep restart --stop web');
   expect(rollout()?.ended).toBeUndefined();
-  const stopped = await scene.skep(['restart', '--stop', 'web']);
+  const stopped = await fixture.skep(['restart', '--stop', 'web']);
   expect(stopped).toMatchObject({
     code: 0,
     err: 'The restart of web has stopped: 0 of 2 instances are new.\n',
@@ -94,17 +94,17 @@ test.each([
   [['web', 'nothing'], 3, 'nothing'],
   [['--stop', 'web'], 3, 'no restart of "web" is in progress'],
 ])('%j is refused before anything begins', async (names, code, said) => {
-  await scene.seedLrp('web', 2);
-  const refused = await scene.skep(['restart', ...names]);
+  await fixture.seedLrp('web', 2);
+  const refused = await fixture.skep(['restart', ...names]);
   expect(refused).toMatchObject({ code, err: expect.stringContaining(said) as string });
   expect(rollout()).toBeUndefined();
 });
 
 test('a second restart is refused and told of the first', async () => {
-  await scene.seedLrp('web', 2);
-  const first = scene.start(['restart', 'web']);
+  await fixture.seedLrp('web', 2);
+  const first = fixture.start(['restart', 'web']);
   const asked = await begun();
-  const second = await scene.skep(['restart', 'web/1']);
+  const second = await fixture.skep(['restart', 'web/1']);
   expect(second.code).toBe(4);
   expect(second.err).toMatch(/a restart of "web" by .* is in progress: 0 of 2[\s\S]*skep restart --stop web/);
   await end(asked, 2, 2);

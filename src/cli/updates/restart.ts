@@ -93,14 +93,14 @@ const stopsFirstText = (guid: string, folders: readonly string[]): string =>
 const endsWatchText = (guid: string, from: number): string =>
   `Warning: this restart ends the watch of ${guid}, so its update no longer rolls back by itself. If it fails: skep rollback ${guid} ${from}`;
 
-interface Wishes {
+interface Options {
   readonly lrps: RouteInput<'restart'>['body']['lrps'];
   /** Those whose update is watched, each with the definition before. */
   readonly watched: ReadonlyMap<ProcessGuid, number>;
 }
 
 async function restart(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
-  const { lrps, watched } = await wishesOf(cli, names);
+  const { lrps, watched } = await optionsOf(cli, names);
   const body = { lrps, atOnce: flags.maxParallel, timeoutMs: flags.timeout };
   for (const { guid } of lrps) await tellImageData(cli, { guid }, { container: stopsFirstText });
   await warnOfJobsInside(cli, {}, (instance) => {
@@ -118,8 +118,8 @@ async function restart(cli: Cli, names: readonly string[], flags: Flags): Promis
 }
 
 /** An instance that is named twice, by itself and with its LRP, is replaced once. */
-async function wishesOf(cli: Cli, names: readonly string[]): Promise<Wishes> {
-  const wishes = new Map<ProcessGuid, Set<number> | undefined>();
+async function optionsOf(cli: Cli, names: readonly string[]): Promise<Options> {
+  const options = new Map<ProcessGuid, Set<number> | undefined>();
   const watched = new Map<ProcessGuid, number>();
   for (const name of names) {
     const { name: lrp, index } = parseTarget(name);
@@ -128,10 +128,10 @@ async function wishesOf(cli: Cli, names: readonly string[]): Promise<Wishes> {
     requireWholeName(lrp, guid);
     requireIndex(desired, index);
     if (rollout?.phase === 'watching' && rollout.from !== undefined) watched.set(guid, rollout.from);
-    const known = wishes.has(guid) ? wishes.get(guid) : new Set<number>();
-    wishes.set(guid, index === undefined ? undefined : known?.add(index));
+    const known = options.has(guid) ? options.get(guid) : new Set<number>();
+    options.set(guid, index === undefined ? undefined : known?.add(index));
   }
-  const lrps = [...wishes].map(([guid, indexes]) =>
+  const lrps = [...options].map(([guid, indexes]) =>
     indexes === undefined ? { guid } : { guid, indexes: [...indexes] },
   );
   return { lrps, watched };

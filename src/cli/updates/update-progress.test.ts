@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
-import { updateNews, updateVerdict } from './update-progress.ts';
+import { updateNews, updateOutcome } from './update-progress.ts';
 
 const view = (change: Partial<RolloutView> = {}): RolloutView => ({
   kind: 'update',
@@ -56,7 +56,7 @@ describe('the lines of an update', () => {
 
 describe('how an update ended', () => {
   const verdict = (now: Partial<RolloutView>, wasAborted = false) =>
-    updateVerdict('web', view(now), wasAborted);
+    updateOutcome('web', view(now), wasAborted);
 
   test('it goes on', () => {
     for (const phase of ['preparing', 'replacing', 'watching', 'returning'])

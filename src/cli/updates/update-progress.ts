@@ -48,7 +48,7 @@ function phaseNews(guid: string, { phase, before, from, to, of, until, problem }
   }
 }
 
-export interface UpdateVerdict {
+export interface UpdateOutcome {
   readonly exit: number;
   /** The result in one line. */
   readonly result: string;
@@ -62,12 +62,12 @@ export interface UpdateVerdict {
  * Undefined: it continues.
  * @param wasAborted whoever watches has asked for the old definition, so the return is a success
  */
-export function updateVerdict(
+export function updateOutcome(
   guid: string,
   now: RolloutView,
   wasAborted: boolean,
   skipsWatch = false,
-): UpdateVerdict | undefined {
+): UpdateOutcome | undefined {
   const { phase, from, to, done, of, problem } = now;
   const steer = `To continue: skep update --continue ${guid}. To roll back to definition ${from}: skep update --abort ${guid}`;
   const data = now.data === undefined ? [] : [`Warning: ${escapeText(now.data)}`];

@@ -1,23 +1,23 @@
 /** `skep update` asks the server and watches. Here the test plays the brain. */
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { newFields } from '../../model/cell.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { endRollout, type Rollout, type RolloutChange } from '../../model/rollout.ts';
 import { encode } from '../../store/core/codec.ts';
 import { rolloutKey } from '../../store/core/keys.ts';
 
-const scene = cliScene();
-const { skep, start } = scene;
+const fixture = cliFixture();
+const { skep, start } = fixture;
 const web = 'web' as ProcessGuid;
 const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 20_000, interval: 10 });
-const desired = () => scene.api.replica.state.desired.get(web)?.value;
-const rollout = () => scene.api.replica.state.rollouts.get(web)?.value;
+const desired = () => fixture.api.replica.state.desired.get(web)?.value;
+const rollout = () => fixture.api.replica.state.rollouts.get(web)?.value;
 
 beforeEach(async () => {
-  await scene.seedLrp('web', 2);
-  await scene.seed({ cells: ['c-1', 'c-2'].map((id) => buildCell(id, { knows: [newFields] })) });
+  await fixture.seedLrp('web', 2);
+  await fixture.seed({ cells: ['c-1', 'c-2'].map((id) => buildCell(id, { knows: [newFields] })) });
 });
 
 type Update = Rollout & { readonly change: RolloutChange };
@@ -28,7 +28,7 @@ async function begun(): Promise<Update> {
 }
 
 const put = (value: Rollout): Promise<void> =>
-  scene.api.seed({ puts: [{ key: rolloutKey(web), value: encode('rollout', value) }] });
+  fixture.api.seed({ puts: [{ key: rolloutKey(web), value: encode('rollout', value) }] });
 const end = (value: Rollout, done = 2, problem?: RolloutChange['back']): Promise<void> =>
   put(endRollout(value, { done, skipped: 0, of: 2 }, Date.now(), problem?.problem));
 
@@ -90,7 +90,7 @@ describe('an update', () => {
     const { run, asked } = await watched([], { terminal: true });
     await run.code;
     const fresh = { state: 'RUNNING', cellId: 'c-1', routable: true, definition: 2 } as const;
-    await scene.seed({ actual: [0, 1].map((index) => buildActual({ ...fresh, index })) });
+    await fixture.seed({ actual: [0, 1].map((index) => buildActual({ ...fresh, index })) });
     const same = ['update', 'web', '-e', 'A=b', '-y'];
     expect(await skep([...same, '-d'])).toMatchObject({ code: 0, out: '' });
     const early = await skep([...same, '--until', 'healthy', '-o', 'json']);
@@ -162,10 +162,10 @@ describe('an update', () => {
 
   test('data that goes with the containers needs the name, and --yes is not enough', async () => {
     const running = buildActual({ guid: 'db', state: 'RUNNING', cellId: 'c-1', routable: true });
-    await scene.seed({ desired: [buildDesired({ guid: 'db', image: 'db:1' })], actual: [running] });
+    await fixture.seed({ desired: [buildDesired({ guid: 'db', image: 'db:1' })], actual: [running] });
     const platform = { os: 'linux', arch: 'x64' };
     const volumes = ['/var/lib/db'];
-    scene.api.heldImage = { id: 'i', isFromRegistry: false, platform, volumes, entrypoint: [] };
+    fixture.api.heldImage = { id: 'i', isFromRegistry: false, platform, volumes, entrypoint: [] };
     const unasked = await skep(['update', 'db', '-m', '64', '-y']);
     expect(unasked.err).toMatch(/deletes the data of db in \/var\/lib\/db[\s\S]*add --delete-data --yes/);
     expect(unasked.code).toBe(2);
@@ -219,7 +219,7 @@ describe('an update', () => {
   test('a second operator learns of the first, and may take over', async () => {
     const first = start(['update', 'web', '-m', '64', '-y']);
     const { id } = await begun();
-    await until(() => expect(scene.api.replica.state.rollouts.size).toBe(1));
+    await until(() => expect(fixture.api.replica.state.rollouts.size).toBe(1));
     const second = await skep(['update', 'web', '-m', '65', '-y']);
     expect(second).toMatchObject({ code: 4, err: expect.stringMatching(/is in progress[\s\S]*--take-over/) });
     const third = await skep(['update', 'web', '-m', '65', '-yd', '--take-over']);

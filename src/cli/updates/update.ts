@@ -128,14 +128,14 @@ export function updateCommand(host: Host): Command {
         const { desired } = view;
         // The name of a service that runs as a sidecar is found only when it is whole.
         const name = sidecar === undefined ? typed : desired.guid;
-        const wish = wishOf(cli, desired, typedSidecar ?? sidecar, args, flags);
+        const request = requestOf(cli, desired, typedSidecar ?? sidecar, args, flags);
         const steered = await steer(cli, desired.guid, flags, {
           name,
-          changes: (wish ?? flags.route ?? flags.standby) !== undefined,
+          changes: (request ?? flags.route ?? flags.standby) !== undefined,
         });
         if (steered !== undefined) return steered;
         requireWholeName(name, desired.guid);
-        return await update(cli, desired, wish, flags);
+        return await update(cli, desired, request, flags);
       }),
     );
   return withGlobals(command);
@@ -144,7 +144,7 @@ export function updateCommand(host: Host): Command {
 async function update(
   cli: Cli,
   desired: DesiredLrp,
-  wish: ReturnType<typeof wishOf>,
+  request: ReturnType<typeof requestOf>,
   flags: Flags,
 ): Promise<number> {
   const { guid } = desired;
@@ -153,13 +153,13 @@ async function update(
     refuseStandby({
       guid,
       everyCell: flags.everyCell ?? desired.everyCell,
-      mounts: wish?.change?.mounts ?? desired.mounts,
+      mounts: request?.change?.mounts ?? desired.mounts,
       sidecars: desired.sidecars,
     });
   const routes = await checkRoutes(cli, guid, flags);
-  if (wish === undefined && routes.length === 0 && !standby) throw nothingNamed(guid);
+  if (request === undefined && routes.length === 0 && !standby) throw nothingNamed(guid);
   for (const route of routes) cli.note(`The route ${route} will point to ${guid}.`);
-  const work = wish === undefined ? Promise.resolve(0) : carryOut(cli, guid, wish, flags);
+  const work = request === undefined ? Promise.resolve(0) : carryOut(cli, guid, request, flags);
   if (standby && flags.plan === true) cli.note(`The volumes of ${guid} are to get a standby copy.`);
   if (flags.plan === true) return await work;
   const code = await thenAddRoutes(
@@ -170,7 +170,7 @@ async function update(
     standby ? thenKeepStandby(cli, guid, work) : work,
   );
   if (code !== 0) return code;
-  return await tellReached(cli, guid, routes, wish?.service !== undefined && flags.detach !== true);
+  return await tellReached(cli, guid, routes, request?.service !== undefined && flags.detach !== true);
 }
 
 function parseScript(text: string): string {
@@ -179,7 +179,7 @@ function parseScript(text: string): string {
 }
 
 /** Undefined when the operator named no change. */
-function wishOf(
+function requestOf(
   cli: Cli,
   desired: DesiredLrp,
   name: string | undefined,
@@ -213,7 +213,7 @@ function wishOf(
   const isSame = Object.keys(change).length === 0 && service === undefined && autoscale === undefined;
   const watchImage = watchImageOf(flags, desired.watchImage);
   if (isSame && watchImage === undefined && (instances ?? everyCell) === undefined) return undefined;
-  const wish: RouteInput<'startUpdate'>['body'] = {
+  const request: RouteInput<'startUpdate'>['body'] = {
     change,
     ...(service === undefined ? {} : { service }),
     ...(instances === undefined ? {} : { instances }),
@@ -224,7 +224,7 @@ function wishOf(
     ...(canary === undefined ? {} : { canary }),
     ...(before === undefined ? {} : { before: ['/bin/sh', '-c', before] }),
   };
-  return wish;
+  return request;
 }
 
 /** `skep run` takes the image behind the name, so people type it here, too. It would become the command. */

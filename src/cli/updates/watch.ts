@@ -6,7 +6,7 @@ import { type Cli, isData, printData } from '../cli.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { followRollout } from './follow-rollout.ts';
 import { tellWatch } from './until-flag.ts';
-import { type UpdateVerdict, updateNews, updateVerdict } from './update-progress.ts';
+import { type UpdateOutcome, updateNews, updateOutcome } from './update-progress.ts';
 
 export interface Watched {
   /** Of the update. */
@@ -30,13 +30,13 @@ export async function watchUpdate(cli: Cli, guid: ProcessGuid, watched: Watched)
     id,
     howToWatch,
     afterInterrupt: `To roll back to the old definition: skep update --abort ${guid}`,
-    isDone: (now) => updateVerdict(guid, now, wasAborted, skipsWatch) !== undefined,
+    isDone: (now) => updateOutcome(guid, now, wasAborted, skipsWatch) !== undefined,
     news(last, now) {
       isReasonTold ||= now.phase === 'returning' && cli.flags.quiet !== true;
       return updateNews(guid, last, now, cli.io.clock.now(), skipsWatch);
     },
   });
-  const verdict = end && updateVerdict(guid, end, wasAborted, skipsWatch);
+  const verdict = end && updateOutcome(guid, end, wasAborted, skipsWatch);
   if (end === undefined || verdict === undefined) return exitCodeOf('ResourceConflict');
   const code = await tell(cli, guid, { ...watched.data, ...end }, verdict);
   if (verdict.why !== undefined && !isReasonTold) cli.warn(`Why: ${verdict.why}`);
@@ -49,7 +49,7 @@ async function tell(
   cli: Cli,
   guid: string,
   now: RolloutView,
-  { exit, result }: UpdateVerdict,
+  { exit, result }: UpdateOutcome,
 ): Promise<number> {
   if (isData(cli)) await printData(cli, { guid, ...now });
   else if (exit === exitCodes.done) cli.print(result);

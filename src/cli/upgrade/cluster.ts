@@ -32,28 +32,28 @@ interface Hosts {
  * Returns the exit status.
  * @throws SkepError with what to fix before it begins, or with what went wrong
  */
-export async function upgradeCluster(cli: Cli, wish: ClusterUpgrade): Promise<number> {
-  await refuseUnwell(cli);
-  const { order, arches } = await hostsOf(cli, wish);
-  explain(cli, order, wish);
-  if (order.steps.length > 0 && wish.action !== 'check') {
+export async function upgradeCluster(cli: Cli, request: ClusterUpgrade): Promise<number> {
+  await refuseUnhealthy(cli);
+  const { order, arches } = await hostsOf(cli, request);
+  explain(cli, order, request);
+  if (order.steps.length > 0 && request.action !== 'check') {
     await confirm(
       cli,
-      `${wish.action === 'rollback' ? 'Take back' : 'Upgrade'} ${plural(order.steps.flat().length, 'host')}?`,
+      `${request.action === 'rollback' ? 'Take back' : 'Upgrade'} ${plural(order.steps.flat().length, 'host')}?`,
     );
   }
   let count = 0;
   for (const step of order.steps) {
-    if (count > 0 && wish.action !== 'check') await refuseUnwell(cli);
-    const tasks = step.map((name) => runOne(cli, wish, name as CellId, arches.get(name)));
+    if (count > 0 && request.action !== 'check') await refuseUnhealthy(cli);
+    const tasks = step.map((name) => runOne(cli, request, name as CellId, arches.get(name)));
     count += await allOrStop(cli, await Promise.allSettled(tasks), step);
   }
   const verb = {
-    install: `Upgraded to ${wish.version}`,
+    install: `Upgraded to ${request.version}`,
     check: 'Could be upgraded',
     rollback: 'Rolled back',
   };
-  cli.print(`${verb[wish.action]}: ${plural(count, 'host')}.`);
+  cli.print(`${verb[request.action]}: ${plural(count, 'host')}.`);
   return order.unreachable.length > 0 ? 9 : 0;
 }
 
@@ -79,28 +79,28 @@ async function allOrStop(
   outcomes: readonly PromiseSettledResult<HostOutcome>[],
   step: readonly string[],
 ): Promise<number> {
-  let trouble: unknown;
+  let problem: unknown;
   for (const [at, outcome] of outcomes.entries()) {
     const name = escapeText(step[at] ?? '');
     if (outcome.status === 'fulfilled') {
       const { ranOn, instances } = outcome.value;
       cli.note(`${name} is well; ${ranOn} of ${plural(instances, 'instance')} ran on`);
     } else {
-      trouble ??= outcome.reason;
+      problem ??= outcome.reason;
       cli.warn(`${name}: ${messageOf(outcome.reason)}`);
     }
   }
-  if (trouble === undefined) return outcomes.length;
+  if (problem === undefined) return outcomes.length;
   cli.signal.throwIfAborted();
-  const code = trouble instanceof SkepError ? trouble.code : 'Internal';
+  const code = problem instanceof SkepError ? problem.code : 'Internal';
   throw new SkepError(code, 'the upgrade stopped there; the other hosts stay as they are', {
     hint: 'fix the cause, then run the same command again: it continues with the other hosts',
-    cause: trouble,
+    cause: problem,
   });
 }
 
 /** An upgrade could make a problem worse, so it does not begin while there is one. */
-async function refuseUnwell({ client, signal }: Cli): Promise<void> {
+async function refuseUnhealthy({ client, signal }: Cli): Promise<void> {
   const { leader, servers, cells } = await client.call('status', {}, { signal });
   const hint = 'fix this first; for details: skep status, skep doctor';
   if (leader === undefined) throw new SkepError('Unavailable', 'no server leads', { hint });
@@ -116,7 +116,7 @@ async function refuseUnwell({ client, signal }: Cli): Promise<void> {
   }
 }
 
-async function hostsOf({ client, signal }: Cli, wish: ClusterUpgrade): Promise<Hosts> {
+async function hostsOf({ client, signal }: Cli, request: ClusterUpgrade): Promise<Hosts> {
   const { leader, servers } = await client.call('status', {}, { signal });
   const cells = await allPages((after) =>
     client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
@@ -127,10 +127,10 @@ async function hostsOf({ client, signal }: Cli, wish: ClusterUpgrade): Promise<H
     servers.map(({ server }) => server),
     leader?.server,
     {
-      version: wish.version,
-      arches: new Set(wish.files.map(({ arch }) => arch)),
-      isRollback: wish.action === 'rollback',
-      cellsAtOnce: wish.cellsAtOnce,
+      version: request.version,
+      arches: new Set(request.files.map(({ arch }) => arch)),
+      isRollback: request.action === 'rollback',
+      cellsAtOnce: request.cellsAtOnce,
     },
   );
   return { order, arches: new Map(hosts.map(({ name, arch }) => [name, arch])) };

@@ -9,7 +9,7 @@ import type { Cli } from '../cli.ts';
 import { upgradeHost } from './host.ts';
 
 /** The agent ends at the order. After its restart it reports success. */
-function scene(report = { code: 0, lines: [] as string[] }) {
+function fixture(report = { code: 0, lines: [] as string[] }) {
   const clock = virtualClock();
   const interrupt = new AbortController();
   const host = { bootId: 'old', version: '0.2.0', engine: { ok: true, reason: 'it hangs' } };
@@ -40,7 +40,7 @@ function scene(report = { code: 0, lines: [] as string[] }) {
 const restarted = { bootId: 'new', version: '0.1.0' };
 
 test('it waits without a word while no server answers for over a minute', async () => {
-  const s = scene();
+  const s = fixture();
   await s.clock.advance(1_000);
   s.server.isAway = true;
   await s.clock.advance(90_000);
@@ -59,7 +59,7 @@ test.each([
     'h1 is not well: its container engine: it hangs',
   ],
 ])('at the deadline it names the last reason: %j', async (change, message) => {
-  const s = scene();
+  const s = fixture();
   await s.clock.advance(1_000);
   Object.assign(s.host, change);
   await s.clock.advance(181_000);
@@ -67,7 +67,10 @@ test.each([
 });
 
 test('a failure names its reason, however long the log after it is', async () => {
-  const s = scene({ code: 9, lines: ['install.sh: no leader', ...Array.from({ length: 20 }, () => 'log')] });
+  const s = fixture({
+    code: 9,
+    lines: ['install.sh: no leader', ...Array.from({ length: 20 }, () => 'log')],
+  });
   await s.clock.advance(1_000);
   s.host.bootId = 'new';
   await s.clock.advance(1_000);
@@ -75,7 +78,7 @@ test('a failure names its reason, however long the log after it is', async () =>
 });
 
 test('after Ctrl-C it says that the host continues, and how to watch it', async () => {
-  const s = scene();
+  const s = fixture();
   await s.clock.advance(1_000);
   const reason = new SkepError('Cancelled', 'interrupted');
   s.interrupt.abort(reason);

@@ -19,7 +19,7 @@ import { follow } from '../follow.ts';
 import { allPages } from '../lookup.ts';
 import type { HostAction } from './release-file.ts';
 import { chunksOf, type ReleaseFile } from './release-file.ts';
-import { type InstancesFate, instancesFate } from './steps.ts';
+import { type InstancesOutcome, instancesOutcome } from './steps.ts';
 
 /** Agent and etcd start within seconds; on a busy host they need longer. */
 const returnDeadlineMs = 180_000;
@@ -61,9 +61,9 @@ export async function upgradeHost(cli: Cli, task: HostTask): Promise<HostOutcome
   const fate = await until(cli, { name, late: 'is not well', deadlineMs: settleDeadlineMs }, async () => {
     const cell = await wellCell(cli, name);
     if ((cell.presence.version === version) !== (action === 'install'))
-      throw unwell(`it runs ${cell.presence.version}`);
+      throw unhealthy(`it runs ${cell.presence.version}`);
     const now = await fateOf(cli, cell, ran, generations);
-    if (now.undecided !== undefined) throw unwell(now.undecided);
+    if (now.undecided !== undefined) throw unhealthy(now.undecided);
     return now;
   });
   if (fate.restarted.length > 0) throw restarted(fate, ran.length);
@@ -132,11 +132,11 @@ async function reportAfterRestart(cli: Cli, name: CellId, before: CellView): Pro
 async function wellCell(cli: Cli, name: CellId): Promise<CellView> {
   const cell = await cellOf(cli, name);
   const { ok, reason = 'no answer' } = cell.presence.engine;
-  if (!ok) throw unwell(`its container engine: ${reason}`);
+  if (!ok) throw unhealthy(`its container engine: ${reason}`);
   const { leader, servers } = await cli.client.call('status', {}, { signal: cli.signal });
-  if (leader === undefined) throw unwell('no server leads');
+  if (leader === undefined) throw unhealthy('no server leads');
   const silent = servers.find(({ health }) => health === 'unknown');
-  if (silent !== undefined) throw unwell(`server ${silent.server} does not answer`);
+  if (silent !== undefined) throw unhealthy(`server ${silent.server} does not answer`);
   return cell;
 }
 
@@ -146,14 +146,14 @@ async function fateOf(
   cell: CellView,
   before: readonly ActualLrp[],
   generationsBefore: ReadonlyMap<string, number>,
-): Promise<InstancesFate> {
+): Promise<InstancesOutcome> {
   const here = await instancesOn(cli, cell.presence.cellId);
   const guidsHere = new Set(here.map(({ instanceGuid }) => instanceGuid));
   const gone = before.filter(({ instanceGuid }) => !guidsHere.has(instanceGuid));
   const elsewhere = await Promise.all(gone.map(({ guid, index }) => instancesOf(cli, guid, index)));
   const generationsAfter = await generationsOf(cli, [...generationsBefore.keys()]);
   const isDrained = cell.spec?.drain !== undefined;
-  return instancesFate({
+  return instancesOutcome({
     before,
     after: [...here, ...elsewhere.flat()],
     generationsBefore,
@@ -180,7 +180,7 @@ async function generationsOf(
   return found;
 }
 
-function restarted({ restarted: names }: InstancesFate, count: number): SkepError {
+function restarted({ restarted: names }: InstancesOutcome, count: number): SkepError {
   const shown = someOf(names.map(escapeText), shownInstances);
   const message = `${names.length} of ${plural(count, 'instance')} did not run on: ${shown}`;
   return new SkepError('InvalidStateTransition', message, {
@@ -188,7 +188,7 @@ function restarted({ restarted: names }: InstancesFate, count: number): SkepErro
   });
 }
 
-function unwell(reason: string): SkepError {
+function unhealthy(reason: string): SkepError {
   return new SkepError('Unavailable', reason);
 }
 
@@ -208,7 +208,7 @@ async function until<T>(
   { name, late, deadlineMs }: { name: CellId; late: string; deadlineMs: number },
   look: () => Promise<T>,
 ): Promise<T> {
-  const silent = (): SkepError => unwell('nothing answered');
+  const silent = (): SkepError => unhealthy('nothing answered');
   const { found } = await follow<{ found?: T; error?: unknown }>(cli, {
     what: `the change on ${name}`,
     howToWatch: `skep cell show ${name}`,

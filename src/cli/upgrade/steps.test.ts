@@ -3,44 +3,49 @@ import { buildActual } from '../../../test/kit/builders.ts';
 import { parseReleaseHeader } from '../core/bundle.ts';
 import {
   type InstancesSeen,
-  instancesFate,
+  instancesOutcome,
   orderUpgrade,
   type UpgradeHost,
-  type UpgradeWish,
+  type UpgradeOptions,
 } from './steps.ts';
 
 describe('upgrade order', () => {
   const host = (name: string, version = '1', arch = 'x64'): UpgradeHost => ({ name, version, arch });
-  const wish: UpgradeWish = { version: '2', arches: new Set(['x64']), isRollback: false, cellsAtOnce: 2 };
+  const request: UpgradeOptions = {
+    version: '2',
+    arches: new Set(['x64']),
+    isRollback: false,
+    cellsAtOnce: 2,
+  };
   const hosts = ['s1', 's2', 's3', 'c1', 'c2', 'c3'].map((name) => host(name));
   const servers = ['s1', 's2', 's3'];
 
   describe('the order of an upgrade', () => {
     it('begins with cells, so many at a time, and ends with the leader, servers one by one', () => {
-      const order = orderUpgrade(hosts, servers, 's1', wish);
+      const order = orderUpgrade(hosts, servers, 's1', request);
       expect(order.steps).toEqual([['c1', 'c2'], ['c3'], ['s2'], ['s3'], ['s1']]);
     });
 
     it('never takes two servers together, however many cells go at once', () => {
-      const { steps } = orderUpgrade(hosts, servers, undefined, { ...wish, cellsAtOnce: 100 });
+      const { steps } = orderUpgrade(hosts, servers, undefined, { ...request, cellsAtOnce: 100 });
       for (const step of steps) expect(step.filter((name) => servers.includes(name)).length).toBeLessThan(2);
       expect(steps.flat().sort()).toEqual(hosts.map(({ name }) => name).sort());
     });
 
     it('goes on where it was stopped: who has the version is left alone', () => {
       const half = [host('c1', '2'), host('c2'), host('s1', '2')];
-      const order = orderUpgrade(half, ['s1'], 's1', wish);
+      const order = orderUpgrade(half, ['s1'], 's1', request);
       expect(order).toMatchObject({ steps: [['c2']], done: ['c1', 's1'] });
     });
 
     it('takes back only those that run the version', () => {
       const half = [host('c1', '2'), host('c2'), host('s1', '2', 'arm64')];
-      const order = orderUpgrade(half, ['s1'], 's1', { ...wish, isRollback: true });
+      const order = orderUpgrade(half, ['s1'], 's1', { ...request, isRollback: true });
       expect(order.steps).toEqual([['c1'], ['s1']]);
     });
 
     it('names the hosts that it cannot upgrade', () => {
-      const order = orderUpgrade([host('c1', '1', 'arm64')], ['s9'], 's9', wish);
+      const order = orderUpgrade([host('c1', '1', 'arm64')], ['s9'], 's9', request);
       expect(order).toMatchObject({ steps: [], foreign: [{ name: 'c1' }], unreachable: ['s9'] });
     });
   });
@@ -66,7 +71,7 @@ describe('upgrade instances', () => {
     buildActual({ state: 'RUNNING', cellId: 'a', instanceGuid: 'first', containerId: 'c1', ...change });
   const one = new Map([['web', 1]]);
   const fate = (after: InstancesSeen['after'], more: Partial<InstancesSeen> = {}) =>
-    instancesFate({
+    instancesOutcome({
       before: [running()],
       after,
       generationsBefore: one,

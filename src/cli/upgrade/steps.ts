@@ -12,7 +12,7 @@ export interface UpgradeHost {
   readonly arch: string;
 }
 
-export interface UpgradeWish {
+export interface UpgradeOptions {
   /** The version of the release file. */
   readonly version: string;
   /** CPUs for which there is a file. */
@@ -42,18 +42,20 @@ export function orderUpgrade(
   hosts: readonly UpgradeHost[],
   servers: readonly string[],
   leader: string | undefined,
-  wish: UpgradeWish,
+  request: UpgradeOptions,
 ): UpgradeOrder {
-  const isDue = ({ version }: UpgradeHost): boolean => (version === wish.version) === wish.isRollback;
+  const isDue = ({ version }: UpgradeHost): boolean => (version === request.version) === request.isRollback;
   const due = hosts.filter(isDue);
-  const able = due.filter(({ arch }) => wish.isRollback || wish.arches.has(arch)).map(({ name }) => name);
+  const able = due
+    .filter(({ arch }) => request.isRollback || request.arches.has(arch))
+    .map(({ name }) => name);
   const names = [...able].sort();
   const alone = names.filter((name) => !servers.includes(name));
   const kept = names.filter((name) => servers.includes(name) && name !== leader);
   const last = names.filter((name) => name === leader);
   const steps: string[][] = [];
-  for (let at = 0; at < alone.length; at += wish.cellsAtOnce) {
-    steps.push(alone.slice(at, at + wish.cellsAtOnce));
+  for (let at = 0; at < alone.length; at += request.cellsAtOnce) {
+    steps.push(alone.slice(at, at + request.cellsAtOnce));
   }
   return {
     steps: [...steps, ...[...kept, ...last].map((name) => [name])],
@@ -78,7 +80,7 @@ export interface InstancesSeen {
   readonly isDrained: boolean;
 }
 
-export interface InstancesFate {
+export interface InstancesOutcome {
   readonly ranOn: number;
   /** New containers that nobody asked for: `web/1 (container vanished)`. */
   readonly restarted: readonly string[];
@@ -92,7 +94,7 @@ type Fate =
 
 const left: Fate = { kind: 'left' };
 
-export function instancesFate(seen: InstancesSeen): InstancesFate {
+export function instancesOutcome(seen: InstancesSeen): InstancesOutcome {
   const fates = seen.before.map((before) => ({
     name: instanceName(before.guid, before.index),
     fate: fateOf(before, seen),

@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { dataOf, silenceMaxMs } from '../../api/volumes/backup-asks.ts';
 import type { ExportQuery, ImportQuery } from '../../api/volumes/backup-routes.ts';
-import { asideText } from '../../api/volumes/backup-text.ts';
+import { oldCopyText } from '../../api/volumes/backup-text.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { untilAborted } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -164,7 +164,8 @@ async function importFrom(
   try {
     const volume = await volumeIfAny(cli, id);
     const ifNew = volume === undefined || volume.isNew === true;
-    if (!ifNew) await confirm(cli, `${escapeText(asideText(volume))} Replace the data of ${volumeText(id)}?`);
+    if (!ifNew)
+      await confirm(cli, `${escapeText(oldCopyText(volume))} Replace the data of ${volumeText(id)}?`);
     const isImported = await upload(cli, { ...id, cell, ifNew, allowMissing }, async (write, signal) => {
       try {
         for await (const chunk of handle?.createReadStream({ signal }) ?? inputOf(cli, signal))
@@ -224,9 +225,9 @@ export async function fillVolume(
   const flags = ['--create', '--file=-', '--format=posix', '--sparse', '--numeric-owner'];
   const isFilled = await upload(cli, query, async (onOutput, signal) => {
     const options = { clock: cli.io.clock, signal, onOutput };
-    const { status, said } = await runProgram('tar', [...flags, `--directory=${folder}`, '.'], options);
+    const { status, stderr } = await runProgram('tar', [...flags, `--directory=${folder}`, '.'], options);
     if (status !== 0)
-      throw new SkepError('InvalidRequest', `cannot read all of ${folder}: ${said.split('\n')[0]}`);
+      throw new SkepError('InvalidRequest', `cannot read all of ${folder}: ${stderr.split('\n')[0]}`);
   });
   if (isFilled) return true;
   throw new SkepError('Unavailable', `volume ${volumeText(id)} did not get the files of ${folder}`);

@@ -1,28 +1,28 @@
 /** What commands say about data in a `VOLUME` of the image, against the API. No brain and no cell runs here. */
 import { beforeEach, expect, test } from 'vitest';
 import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { buildVolume, mountOf, volumeCell, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import type { CellId } from '../../model/ids.ts';
-import type { ImageFolders } from '../../model/image-data.ts';
+import type { ImageDirectories } from '../../model/image-data.ts';
 
-const scene = cliScene();
-const skep = (line: string) => scene.skep(line.split(' '));
+const fixture = cliFixture();
+const skep = (line: string) => fixture.skep(line.split(' '));
 const said = async (line: string) => await skep(line).then(({ out, err }) => out + err);
 const path = '/data/pg';
 const platform = { os: 'linux', arch: 'x64' };
 const image = { id: 'a', isFromRegistry: false, entrypoint: [], platform, volumes: [path] };
 
-function seedDb(place: ImageFolders[number]['place']) {
+function seedDb(place: ImageDirectories[number]['place']) {
   const imageData = { cellId: 'a' as CellId, folders: [{ path, place }] };
-  return scene.seed({
+  return fixture.seed({
     desired: [buildDesired({ guid: 'db', ...(place !== 'container' && { mounts: [mountOf('data')] }) })],
     actual: [buildActual({ guid: 'db', cellId: 'a', state: 'RUNNING', routable: true, imageData })],
   });
 }
 
 const volumeDisk = { folder: '/v', freeMb: 9_000, canSnapshot: false };
-beforeEach(() => scene.seed({ cells: ['a', 'b'].map((id) => volumeCell(id, { volumeDisk })) }));
+beforeEach(() => fixture.seed({ cells: ['a', 'b'].map((id) => volumeCell(id, { volumeDisk })) }));
 
 test.each([
   ['', true],
@@ -33,7 +33,7 @@ test.each([
   [` -v data:${path}`, false],
   [` --tmpfs ${path}`, false],
 ])('run%s names the directory before anything starts: %s', async (flags, isNamed) => {
-  scene.api.heldImage = image;
+  fixture.api.heldImage = image;
   const { code, err } = await skep(`run db img:1 -d${flags}`);
   expect([code, err.includes(`db has data in ${path}`)]).toEqual([0, isNamed]);
 });
@@ -69,7 +69,7 @@ test('an update asks for it also when no cell answers', async () => {
 });
 
 test('an update asks before it mounts the volume where the data is not', async () => {
-  scene.api.heldImage = image;
+  fixture.api.heldImage = image;
   await seedDb('volume');
   const line = `update db --volume-rm /data -v data:${path} -dy`;
   const { code, err, out } = await skep(line);
@@ -81,14 +81,14 @@ test('an update asks before it mounts the volume where the data is not', async (
 test.each(['joining', 'volume'] as const)(
   'an update does not ask for what is in the place %s',
   async (place) => {
-    scene.api.heldImage = image;
+    fixture.api.heldImage = image;
     await seedDb(place);
     expect((await skep('update db -m 64 -dy')).code).toBe(0);
   },
 );
 
 test('a volume says that its copies lack what has not joined it', async () => {
-  await scene.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
+  await fixture.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
   await skep('volume standby data');
   await seedDb('joining');
   expect(await said('volume show data')).toMatch(
@@ -103,14 +103,14 @@ test.each([
   ['volume', false],
 ] as const)('an export says whether it lacks the directory: %s', async (place, isLacking) => {
   // No cell would answer, and the server refuses a new volume at once.
-  await scene.seed({ raw: volumeTexts(buildVolume('data', 'a', { isNew: true })) });
+  await fixture.seed({ raw: volumeTexts(buildVolume('data', 'a', { isNew: true })) });
   await seedDb(place);
   expect((await said('volume export data')).includes('the export lacks')).toBe(isLacking);
 });
 
 test('a backup names a volume that is mounted inside, and has no backups', async () => {
   const mounts = [mountOf('data'), { ...mountOf('inner'), path }];
-  await scene.seed({
+  await fixture.seed({
     desired: [buildDesired({ guid: 'db', mounts })],
     raw: volumeTexts(buildVolume('data', 'a'), buildVolume('inner', 'a')),
   });
@@ -121,7 +121,7 @@ test('a backup names a volume that is mounted inside, and has no backups', async
 });
 
 test('a volume does not move to an older cell, which would hide what has joined it', async () => {
-  await scene.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
+  await fixture.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
   await seedDb('volume');
   expect(await said('volume move data b -dy')).toContain(
     `older release, so db/0 would not find its data in ${path}`,

@@ -1,5 +1,5 @@
 /** What commands say about the data that instances have in a `VOLUME` of their image. */
-import { foldersAt, type ImageFolders } from '../../model/image-data.ts';
+import { directoriesAt, type ImageDirectories } from '../../model/image-data.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 
@@ -16,7 +16,7 @@ type Sentence = (guid: string, folders: readonly string[]) => string;
 export async function tellImageData(
   cli: Cli,
   query: { readonly guid: string } | { readonly domain: string } | { readonly cell: string },
-  sentences: Partial<Record<ImageFolders[number]['place'], Sentence>>,
+  sentences: Partial<Record<ImageDirectories[number]['place'], Sentence>>,
   said: readonly string[] = [],
 ): Promise<void> {
   const { rows } = await cli.client
@@ -24,7 +24,7 @@ export async function tellImageData(
     .catch(() => ({ rows: [] }));
   const texts = rows.flatMap((row) =>
     (['container', 'joining', 'volume'] as const).flatMap((place) => {
-      const folders = foldersAt(row, place);
+      const folders = directoriesAt(row, place);
       return (folders.length > 0 && sentences[place]?.(row.guid, folders)) || [];
     }),
   );

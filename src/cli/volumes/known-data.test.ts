@@ -1,11 +1,11 @@
 /** Known data, `skep volume rename` and the limits, against the API. No brain and no cell runs here. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
 import { buildVolume, mountOf, nfs, volumeCell, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import { clusterLimits } from '../../api/status/cluster-limits.ts';
-import { asideMax } from '../../api/volumes/volume-jobs.ts';
+import { oldCopiesMax } from '../../api/volumes/volume-jobs.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { type DataSet, type Volume, volumeRecords } from '../../model/volume.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
@@ -16,11 +16,11 @@ import { encode } from '../../store/core/codec.ts';
 import { backupKeysKey, secretKey } from '../../store/core/keys.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 
-const scene = cliScene();
-const skep = (line: string) => scene.skep(line.split(' '));
-const state = () => scene.api.replica.state;
+const fixture = cliFixture();
+const skep = (line: string) => fixture.skep(line.split(' '));
+const state = () => fixture.api.replica.state;
 const volume = (text: string) => volumeOf(state(), volumeIdOf(text));
-const seedVolumes = (...volumes: Volume[]) => scene.seed({ raw: volumeTexts(...volumes) });
+const seedVolumes = (...volumes: Volume[]) => fixture.seed({ raw: volumeTexts(...volumes) });
 const setOf = (id: string, kind: DataSet['kind']): DataSet => ({
   id,
   kind,
@@ -38,7 +38,7 @@ function seedFound(...sets: Partial<FoundSet>[]): Promise<void> {
     hasCounted: true,
     ...set,
   }));
-  return scene.seed({
+  return fixture.seed({
     cells: [volumeCell('b', { volumeDisk: { folder: '/v', canSnapshot: false, found } })],
   });
 }
@@ -60,7 +60,7 @@ async function follow(message: string, words: string): Promise<void> {
   for (const command of commands.split(' && ')) await done(command.replace(/^skep /, ''));
 }
 
-beforeEach(() => scene.seed({ cells: [volumeCell('a'), volumeCell('b')] }));
+beforeEach(() => fixture.seed({ cells: [volumeCell('a'), volumeCell('b')] }));
 
 describe('data of an earlier cluster', () => {
   const starts = [
@@ -146,15 +146,15 @@ describe('a rename', () => {
   const backup = { ...backupDefaults, target: '/b/pg', since: 1, runIn: 'blog_db' as ProcessGuid };
   const standby = { everyMs: 60_000, pauseLimitMs: 5_000, since: 1 };
   const repository = JSON.stringify({ target: backup.target, keys: { password: 'sesame' } });
-  const keeping = () => ({ bbs: scene.api.bbs, vault: testVault() });
+  const keeping = () => ({ bbs: fixture.api.bbs, vault: testVault() });
   const keyOf = (text: string) => backupKeysKey('backup', volumeIdOf(text));
 
   test('keeps all that the volume has, also while its cells are away', async () => {
     const sets = [setOf('s1', 'aside'), setOf('s2', 'standby'), setOf('s3', 'snapshot')];
     const before = buildVolume('blog/pg', 'gone', { sets, backup, standby, epoch: 2 });
     await seedVolumes(before);
-    const { signal } = scene.api;
-    await scene.api.seed({ puts: [await sealedPut(keeping(), keyOf('blog/pg'), repository, signal)] });
+    const { signal } = fixture.api;
+    await fixture.api.seed({ puts: [await sealedPut(keeping(), keyOf('blog/pg'), repository, signal)] });
     await done('volume rename blog/pg shop/db');
     const backedUpAs = volumeIdOf('blog/pg');
     expect([volume('blog/pg'), volume('shop/db')]).toEqual([
@@ -199,11 +199,11 @@ describe('a rename', () => {
   const db = (change = {}) => buildDesired({ guid: 'db', mounts: [mountOf('data')], ...change });
   const seedData = (change: Partial<Volume>) => seedVolumes(buildVolume('data', 'a', change));
   test.each<[string, () => Promise<unknown>]>([
-    ['used by db\n  hint: first: skep rm db', () => scene.seed({ desired: [db({ instances: 0 })] })],
+    ['used by db\n  hint: first: skep rm db', () => fixture.seed({ desired: [db({ instances: 0 })] })],
     [
       'used by db\n  hint: try again when it has stopped',
       () =>
-        scene.seed({
+        fixture.seed({
           desired: [db({ removedAt: 1 })],
           actual: [buildActual({ guid: 'db', cellId: 'a', state: 'RUNNING' })],
         }),
@@ -217,7 +217,7 @@ describe('a rename', () => {
     ['exists already', () => seedVolumes(buildVolume('orders', undefined, { driver: nfs }))],
     [
       'cell b runs an older release',
-      () => scene.seed({ cells: [volumeCell('b', { knows: ['definitions', volumeRecords] })] }),
+      () => fixture.seed({ cells: [volumeCell('b', { knows: ['definitions', volumeRecords] })] }),
     ],
   ])('is refused: %s', async (said, prepare) => {
     await seedData({});
@@ -252,12 +252,12 @@ describe('past a limit, what exists can be used, and nothing is added', () => {
       const record = (name: string) =>
         encode('secret', { v: 1, kind, name, versions: [{ number: 1, at: 0, by: '' }] });
       const all = names(clusterLimits[kind].max).map((name) => [secretKey({ kind, name }), record(name)]);
-      await scene.seed({ raw: Object.fromEntries(all) });
+      await fixture.seed({ raw: Object.fromEntries(all) });
       const set = (name: string, as = kind) =>
-        scene.api.client.call(
+        fixture.api.client.call(
           'setSecret',
           { params: { name }, query: { kind: as }, body: { base64: 'eA==' } },
-          scene.api,
+          fixture.api,
         );
       await expect(set('more')).rejects.toThrow(`10000 ${kind}s, and 1 more would pass the limit`);
       expect(await set('n0')).toMatchObject({ version: 2 });
@@ -267,11 +267,11 @@ describe('past a limit, what exists can be used, and nothing is added', () => {
   );
 
   test('sets that are kept aside', async () => {
-    const sets = [...names(asideMax + 1).map((id) => setOf(id, 'aside')), setOf('snap', 'snapshot')];
+    const sets = [...names(oldCopiesMax + 1).map((id) => setOf(id, 'aside')), setOf('snap', 'snapshot')];
     await seedVolumes(buildVolume('data', 'a', { sets, epoch: 2 }));
     await refused('volume use data snap -y', 'keeps 101 old copies, and the limit is 100');
     const request = { params: volumeIdOf('data'), body: { set: 'n0' } };
-    expect(await scene.api.client.call('useVolumeSet', request, scene.api)).toHaveProperty('job');
+    expect(await fixture.api.client.call('useVolumeSet', request, fixture.api)).toHaveProperty('job');
     expect(volume('data')?.sets).toEqual(sets);
   });
 });

@@ -1,4 +1,4 @@
-/** Ways in which data could get lost or mixed without an operator's wish. */
+/** Ways in which data could get lost or mixed without an operator's request. */
 import { expect, test, vi } from 'vitest';
 import { copyWorld } from '../../../test/kit/images/copy-world.ts';
 import { volumeCell } from '../../../test/kit/volumes/volume-play.ts';

@@ -20,7 +20,7 @@ export const timeText = ({ io }: Cli, at: number): string =>
   formatTime(at, io.offsetMinutes(at)).slice(0, 19);
 
 /** With the times by the clock of the reader. */
-export const spoken = (cli: Cli, text: string): string =>
+export const withLocalTimes = (cli: Cli, text: string): string =>
   escapeText(withTimes(text, (at) => timeText(cli, at)));
 
 export const volumeIfAny = (cli: Cli, id: VolumeId) =>
@@ -32,10 +32,10 @@ export const volumeIfAny = (cli: Cli, id: VolumeId) =>
 /** Says how the job has ended. Returns whether it was done. */
 export async function isDone(cli: Cli, id: VolumeId, jobId: string, noun: string): Promise<boolean> {
   const { outcome, text } = await followJob(cli, id, jobId);
-  if (outcome === 'done') cli.note(spoken(cli, `${volumeText(id)}: ${text}.`));
+  if (outcome === 'done') cli.note(withLocalTimes(cli, `${volumeText(id)}: ${text}.`));
   else
     cli.warn(
-      spoken(
+      withLocalTimes(
         cli,
         `skep: the ${noun} of ${volumeText(id)} ${outcome === 'failed' ? 'failed' : 'was given up'}: ${text}`,
       ),

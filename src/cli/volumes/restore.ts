@@ -1,6 +1,6 @@
 /** `skep volume restore`. */
 import { Command } from 'commander';
-import { asideText, chosenBackup, imageWarnings, refuseOlderCell } from '../../api/volumes/backup-text.ts';
+import { chosenBackup, imageWarnings, oldCopyText, refuseOlderCell } from '../../api/volumes/backup-text.ts';
 import { withoutJob } from '../../api/volumes/volume-jobs.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -20,7 +20,7 @@ import {
   withSourceFlags,
 } from './backup-flags.ts';
 import { parseVolume, volumeArgument } from './find.ts';
-import { allowMissingOption, isDone, spoken, timeText, volumeIfAny, watchUsers } from './new-data.ts';
+import { allowMissingOption, isDone, timeText, volumeIfAny, watchUsers, withLocalTimes } from './new-data.ts';
 
 interface RestoreFlags extends SourceFlags {
   readonly allowMissing?: boolean;
@@ -78,7 +78,7 @@ async function restore(
       `Backup ${backup.id} of ${backup.volume} was made at ${timeText(cli, backup.at)}, ${age} ago.`,
     ),
   );
-  cli.warn(spoken(cli, asideText(volume, backup)));
+  cli.warn(withLocalTimes(cli, oldCopyText(volume, backup)));
   for (const warning of imageWarnings(backup, writers)) cli.warn(escapeText(`Warning: ${warning}`));
   await confirm(cli, `Restore it into ${volumeText(params)} on ${escapeText(cell)}?`);
   const body = { ...source, cell, backup: backup.id, allowMissing: flags.allowMissing };

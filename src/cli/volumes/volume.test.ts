@@ -1,17 +1,17 @@
 /** `skep volume` and the flags for mounts, against the API. No brain and no cell runs here. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildDesired, buildDrained } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { buildVolume, mountOf, nfs, volumeCell, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import { withoutValues } from '../../api/lrps/hidden-values.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 
-const scene = cliScene();
-const skep = (line: string) => scene.skep(line.split(' '));
-const state = () => scene.api.replica.state;
+const fixture = cliFixture();
+const skep = (line: string) => fixture.skep(line.split(' '));
+const state = () => fixture.api.replica.state;
 const mounts = (guid = 'db') => state().desired.get(guid as ProcessGuid)?.value.mounts;
-const seedVolumes = (...volumes: Volume[]) => scene.seed({ raw: volumeTexts(...volumes) });
+const seedVolumes = (...volumes: Volume[]) => fixture.seed({ raw: volumeTexts(...volumes) });
 const discards = () =>
   [...state().volumes.discards]
     .flatMap(([cell, sets]) => [...sets.keys()].map((id) => `${cell} ${id}`))
@@ -28,7 +28,7 @@ const set = (id: string, kind: 'aside' | 'standby', cellId: string, epoch = 1) =
 });
 
 const seedDb = (cellId = 'a') =>
-  scene.seed({
+  fixture.seed({
     desired: [buildDesired({ guid: 'db', mounts: [mountOf('data')] })],
     actual: [buildActual({ guid: 'db', cellId, state: 'RUNNING', routable: true })],
   });
@@ -39,7 +39,7 @@ async function refused(line: string, ...said: string[]): Promise<void> {
   expect(code).not.toBe(0);
 }
 
-beforeEach(() => scene.seed({ cells: [volumeCell('a', disk(20_480)), volumeCell('b', disk(9_000))] }));
+beforeEach(() => fixture.seed({ cells: [volumeCell('a', disk(20_480)), volumeCell('b', disk(9_000))] }));
 
 describe('mounts', () => {
   test('an update adds, replaces and removes them, and its plan says what becomes of the data', async () => {
@@ -68,7 +68,7 @@ describe('mounts', () => {
 
   test('a task has no volume for each instance', async () => {
     const body = { guid: 'job', image: 'img:1', mounts: [mountOf('data', { each: true })] };
-    await expect(scene.api.client.call('desireTask', { body }, scene.api)).rejects.toThrow(
+    await expect(fixture.api.client.call('desireTask', { body }, fixture.api)).rejects.toThrow(
       'a task has no instances',
     );
   });
@@ -101,7 +101,7 @@ describe('mounts', () => {
   ])('%s is refused', (line, ...said) => refused(line, ...said));
 
   test('an older cell is named', async () => {
-    await scene.seed({ cells: [volumeCell('old', { knows: ['definitions'] })] });
+    await fixture.seed({ cells: [volumeCell('old', { knows: ['definitions'] })] });
     for (const line of ['run db img:1 -v a:/x', 'task run t img:1 -v /srv:/x', 'volume create data'])
       await refused(line, 'cell old runs an older release');
   });
@@ -121,7 +121,7 @@ describe('mounts', () => {
   test('an update deletes only those VOLUMEs of the image that have no mount', async () => {
     const platform = { os: 'linux', arch: 'x64' };
     const volumes = ['/data/', '/data/tmp'];
-    scene.api.heldImage = { id: 'a', isFromRegistry: true, entrypoint: [], platform, volumes };
+    fixture.api.heldImage = { id: 'a', isFromRegistry: true, entrypoint: [], platform, volumes };
     await seedDb();
     expect(JSON.parse((await skep('update db -m 64 --plan -o json')).out).deletes).toEqual(['/data/tmp']);
   });
@@ -141,7 +141,7 @@ test('ls and show tell home, room, copy and users, and status what is wrong', as
   const shown = (await skep('volume show data')).out;
   expect(shown).toContain('Used by:     db at /data\nMounted by:  db/0');
   expect(shown).toContain('data@1  an old copy, on b');
-  await scene.seed({ cells: [volumeCell('a', disk(12))] });
+  await fixture.seed({ cells: [volumeCell('a', disk(12))] });
   const status = (await skep('status')).out;
   expect(status).toContain('volume data: the disk of its home a is full: 12M free');
   expect(status).toContain('old copies stay until you remove them: data@1 on b');
@@ -158,7 +158,7 @@ test('why offers the takeover with the age of the copy', async () => {
   };
   await seedDb();
   await seedVolumes(buildVolume('data', 'gone', { sets: [set('copy', 'standby', 'b')] }));
-  await scene.seed({ actual: [buildActual({ guid: 'db', placementError })] });
+  await fixture.seed({ actual: [buildActual({ guid: 'db', placementError })] });
   const text = (await skep('why db')).out.replace(/\s+/g, ' ');
   expect(text).toContain('take over the copy on b from 4 min ago: skep volume takeover data');
 });
@@ -166,7 +166,7 @@ test('why offers the takeover with the age of the copy', async () => {
 test('a lost cell can be forgotten although an instance waits for its volume', async () => {
   await seedDb();
   const actual = [buildActual({ guid: 'db', cellId: 'gone', state: 'RUNNING', presence: 'SUSPECT' })];
-  await scene.seed({
+  await fixture.seed({
     actual,
     roster: { v: 1, cells: { ['gone' as CellId]: { zone: 'default', lostAt: 1 } } },
   });
@@ -191,7 +191,7 @@ describe('create', () => {
     ['--opt type=none --opt o=bind --opt device=/srv/../etc', 'must be an absolute path'],
     ['--opt nonsense', '--opt takes NAME=VALUE'],
   ])('%s is refused', async (flags, said) => {
-    await scene.seed({ cells: [volumeCell('full', disk(3))], specs: [buildDrained('b')] });
+    await fixture.seed({ cells: [volumeCell('full', disk(3))], specs: [buildDrained('b')] });
     await refused(`volume create data ${flags}`, said);
     expect(state().volumes.all.size).toBe(0);
   });
@@ -219,7 +219,7 @@ describe('rm', () => {
       'The volume data stays. To delete its data: skep volume rm data',
     );
     await refused('volume rm data -y', 'used by db/0', 'when it has stopped');
-    await scene.seed({ actual: [buildActual({ guid: 'db' })] });
+    await fixture.seed({ actual: [buildActual({ guid: 'db' })] });
     await refused('volume rm data', 'deletes 1G of data on a', 'the copy on b from 4 min ago', '--yes');
     expect(discards()).toEqual([]);
     expect((await skep('volume rm data -y')).code).toBe(0);
@@ -242,7 +242,7 @@ describe('rm', () => {
     const found = [
       { id: 'stray', volumeId: 'gone', domain: 'default', name: 'data', epoch: 3, hasCounted: true },
     ];
-    await scene.seed({ cells: [volumeCell('b', disk(9_000, { found }))] });
+    await fixture.seed({ cells: [volumeCell('b', disk(9_000, { found }))] });
     expect((await skep('status')).out).toContain('skep volume rm data@stray');
     await skep('volume rm data@stray -y');
     expect(discards()).toEqual(['b stray']);

@@ -6,7 +6,7 @@ import type { Files, Wanted } from './files.ts';
 import type { Path } from './finding.ts';
 import { fillTree, type Scope } from './interpolate.ts';
 import { merge, settled } from './merge.ts';
-import { folderOf, isRemote, joinPath } from './paths.ts';
+import { directoryOf, isRemote, joinPath } from './paths.ts';
 import {
   at,
   itemsAt,
@@ -87,7 +87,10 @@ function included(entry: Node, path: Path, loading: Loading): Mapping | undefine
     const chain = [...includers, again?.file ?? '...'].join(' -> ');
     return report.giveUp(entry.place, `The files include each other without end: ${chain}.`);
   }
-  const base = joinPath('.', textAt(entry, 'project_directory') ?? folderOf(textAt(entry, 'path', 0) ?? ''));
+  const base = joinPath(
+    '.',
+    textAt(entry, 'project_directory') ?? directoryOf(textAt(entry, 'path', 0) ?? ''),
+  );
   const named = itemsAt(entry, 'env_file').map((node) => wantedAt(node, path, folder));
   const beside = { file: joinPath(folder, `${base}/.env`), place: entry.place, path, isOptional: true };
   const lookup = loading.files.lookup(named.length > 0 ? named : [beside], loading.lookup);
@@ -119,7 +122,7 @@ function withExtends(document: Mapping, file: string, loading: Loading): Mapping
     const wanted = wantedAt(node, path, folder);
     const known = sources.get(wanted.file);
     if (known) return known;
-    const documents = shaped(wanted, { ...loading, base: folderOf(textAt(node) ?? '') });
+    const documents = shaped(wanted, { ...loading, base: directoryOf(textAt(node) ?? '') });
     const source = {
       file: wanted.file,
       services: documents.length > 0 ? mappingAt(documents.reduce(merge), 'services') : undefined,

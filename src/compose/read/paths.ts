@@ -13,7 +13,7 @@ export function cleanPath(path: string): string {
 export const joinPath = (folder: string, path: string): string =>
   cleanPath(/^[/~]/.test(path) ? path : `${folder}/${path}`);
 
-export const folderOf = (path: string): string => cleanPath(`${path}/..`);
+export const directoryOf = (path: string): string => cleanPath(`${path}/..`);
 
 /** Addresses of Git repositories and registries. */
 export const isRemote = (path: string): boolean => /^([a-z][a-z\d+.-]*:\/\/|git@|github\.com\/)/.test(path);

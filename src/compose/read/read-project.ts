@@ -5,7 +5,7 @@ import { Files, givenFile } from './files.ts';
 import { isRefused } from './finding.ts';
 import { fillTree, type Lookup } from './interpolate.ts';
 import { load } from './load.ts';
-import { folderOf } from './paths.ts';
+import { directoryOf } from './paths.ts';
 import type { Project } from './project.ts';
 import type { Reading, ReadRequest, ReadResult, Sources } from './reading.ts';
 import { GivenUp, Report } from './report.ts';
@@ -41,7 +41,7 @@ export function readProjectName(request: ReadRequest): string | undefined {
 
 function begin(request: ReadRequest, report: Report) {
   const files = new Files(request.read, report);
-  const folder = folderOf(request.files[0] ?? '');
+  const folder = directoryOf(request.files[0] ?? '');
   const given = givenVariables(request, request.isChosen ? ['.', folder] : [folder], files);
   return { files, folder, given, name: projectName(request, files, given, report) };
 }

@@ -9,7 +9,7 @@ import { nameOf } from '../import/engine.ts';
 import { commandBack, type Engine, isIngress, joinsNetwork, type Old, type OldMount, pinOf } from './old.ts';
 import { entryOf, heldPorts, holdsData, mentions, returnsEarly, serviceFor, turnOf } from './order.ts';
 
-export interface Scene {
+export interface TakeOverFacts {
   readonly spec: ApplicationSpec;
   readonly engine: Engine;
   readonly own: readonly Old[];
@@ -32,15 +32,15 @@ export const titleOf = ({ names }: Old): string => names.join(', ');
 const refusal = (message: string, hint: string): SkepError =>
   new SkepError('InvalidStateTransition', message, { hint });
 
-const cellAt = ({ survey }: Scene, place: string) =>
+const cellAt = ({ survey }: TakeOverFacts, place: string) =>
   survey.cells.find(({ nodeId, hostname }) => nodeId === place || hostname === place);
 
-const hostAt = ({ engine }: Scene, place: string): string =>
+const hostAt = ({ engine }: TakeOverFacts, place: string): string =>
   engine.nodes.find(({ ID }) => ID === place)?.Description?.Hostname ?? place;
 
 /** Skep would take a volume for new, because it cannot see the host that has it. */
-export function refuseUnseenData(scene: Scene): void {
-  const { spec, own, empty, volumes } = scene;
+export function refuseUnseenData(facts: TakeOverFacts): void {
+  const { spec, own, empty, volumes } = facts;
   for (const old of own) {
     const entry = old.mounts
       .flatMap((mount) => entryOf(spec, mount) ?? [])
@@ -48,9 +48,9 @@ export function refuseUnseenData(scene: Scene): void {
         ({ name, driver }) =>
           !driver && !empty.includes(name) && !volumes.some((one) => one.name === name && !one.isNew),
       );
-    const place = old.places.find((one) => cellAt(scene, one) === undefined);
+    const place = old.places.find((one) => cellAt(facts, one) === undefined);
     if (entry === undefined || place === undefined) continue;
-    const host = hostAt(scene, place);
+    const host = hostAt(facts, place);
     throw refusal(
       `${titleOf(old)} has the Docker volume ${entry.adopt} on ${host}, and no cell of Skep answers there`,
       `install Skep on ${host}, or bring its cell back. To begin without that data: --empty ${entry.name}`,
@@ -59,8 +59,8 @@ export function refuseUnseenData(scene: Scene): void {
 }
 
 /** Throws unless each new service gets the data of the old one. */
-export function refuseTakeOver(scene: Scene, plan: ApplicationPlan): void {
-  const { own, survey, spec } = scene;
+export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): void {
+  const { own, survey, spec } = facts;
   for (const old of own.filter(({ isUp }) => isUp)) {
     const doomed = old.containers.find(({ HostConfig, State }) => HostConfig.AutoRemove && State.Running);
     if (doomed !== undefined)
@@ -75,10 +75,10 @@ export function refuseTakeOver(scene: Scene, plan: ApplicationPlan): void {
         'see the plan without --take-over',
       );
     for (const mount of old.mounts.filter(holdsData))
-      if (mount.isVolume) refuseVolume(scene, plan, old, mount);
-      else refuseFolder(scene, plan, old, mount);
+      if (mount.isVolume) refuseVolume(facts, plan, old, mount);
+      else refuseFolder(facts, plan, old, mount);
   }
-  const proxy = bypassOf(scene);
+  const proxy = bypassOf(facts);
   if (proxy !== undefined && !proxy.isMesh) throw refusal(proxy.text, proxy.hint);
   const ours = own.flatMap(({ names }) => names);
   for (const { cellId, volumes } of survey.cells) {
@@ -99,8 +99,8 @@ export function refuseTakeOver(scene: Scene, plan: ApplicationPlan): void {
 }
 
 /** Clients of a host that is no edge host would still get the old proxy, and that would find nothing behind it. */
-function bypassOf(scene: Scene) {
-  const { spec, others, engine, edgeHosts } = scene;
+function bypassOf(facts: TakeOverFacts) {
+  const { spec, others, engine, edgeHosts } = facts;
   const proxies =
     spec.routes.length === 0
       ? []
@@ -108,7 +108,7 @@ function bypassOf(scene: Scene) {
   for (const proxy of proxies) {
     const isMesh = proxy.service?.Spec.EndpointSpec?.Ports?.some(isIngress) === true;
     const places = isMesh ? engine.nodes.map(({ ID }) => ID) : proxy.places;
-    const hosts = places.map((place) => cellAt(scene, place)?.cellId ?? hostAt(scene, place)).sort();
+    const hosts = places.map((place) => cellAt(facts, place)?.cellId ?? hostAt(facts, place)).sort();
     const missed = hosts.filter((host) => !edgeHosts.includes(host));
     if (missed.length === 0) continue;
     return {
@@ -120,15 +120,15 @@ function bypassOf(scene: Scene) {
   return undefined;
 }
 
-function refuseVolume(scene: Scene, plan: ApplicationPlan, old: Old, mount: OldMount): void {
-  const entry = entryOf(scene.spec, mount);
-  if (entry === undefined) return refuseLeftData(scene, old, mount);
-  if (entry.driver !== undefined || scene.empty.includes(entry.name)) return;
+function refuseVolume(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mount: OldMount): void {
+  const entry = entryOf(facts.spec, mount);
+  if (entry === undefined) return refuseLeftData(facts, old, mount);
+  if (entry.driver !== undefined || facts.empty.includes(entry.name)) return;
   const adopts = plan.volumes.find(({ name }) => name === entry.name)?.adopts ?? [];
-  const records = scene.volumes.filter(
+  const records = facts.volumes.filter(
     ({ name, isNew }) => !isNew && (name === entry.name || name.startsWith(`${entry.name}.`)),
   );
-  const cells = old.places.map((place) => cellAt(scene, place)?.cellId);
+  const cells = old.places.map((place) => cellAt(facts, place)?.cellId);
   const homes = [
     ...adopts,
     ...records.flatMap(({ adopted, data }) => (adopted?.set === data ? adopted : [])),
@@ -141,19 +141,19 @@ function refuseVolume(scene: Scene, plan: ApplicationPlan, old: Old, mount: OldM
   );
 }
 
-function refuseFolder(scene: Scene, plan: ApplicationPlan, old: Old, mount: OldMount): void {
-  const { lrp } = serviceFor(scene.spec, old) ?? {};
+function refuseFolder(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mount: OldMount): void {
+  const { lrp } = serviceFor(facts.spec, old) ?? {};
   const next = lrp?.mounts?.find(({ path }) => path === mount.target);
   const isCarried = [...(lrp?.files ?? []), ...(lrp?.secrets ?? [])].some(
     ({ path }) => path === mount.target,
   );
-  if (next === undefined) return isCarried ? undefined : refuseLeftData(scene, old, mount);
-  const cells = old.places.map((place) => cellAt(scene, place));
+  if (next === undefined) return isCarried ? undefined : refuseLeftData(facts, old, mount);
+  const cells = old.places.map((place) => cellAt(facts, place));
   if (next.kind === 'volume') {
-    const isFilled = scene.spec.volumes.some(({ name, fill }) => name === next.volume && fill);
+    const isFilled = facts.spec.volumes.some(({ name, fill }) => name === next.volume && fill);
     const isHere =
-      old.service === undefined || cells.every((cell) => cell?.hostname === scene.engine.hostname);
-    return isFilled && isHere ? undefined : refuseLeftData(scene, old, mount);
+      old.service === undefined || cells.every((cell) => cell?.hostname === facts.engine.hostname);
+    return isFilled && isHere ? undefined : refuseLeftData(facts, old, mount);
   }
   const move = plan.services
     .find(({ name }) => name === old.key)
@@ -165,7 +165,11 @@ function refuseFolder(scene: Scene, plan: ApplicationPlan, old: Old, mount: OldM
   );
 }
 
-function refuseLeftData({ deletesData }: Scene, old: Old, { source, target, isVolume }: OldMount): void {
+function refuseLeftData(
+  { deletesData }: TakeOverFacts,
+  old: Old,
+  { source, target, isVolume }: OldMount,
+): void {
   if (deletesData) return;
   const where =
     source === ''
@@ -177,7 +181,7 @@ function refuseLeftData({ deletesData }: Scene, old: Old, { source, target, isVo
   );
 }
 
-function whenText({ spec }: Scene, old: Old): string {
+function whenText({ spec }: TakeOverFacts, old: Old): string {
   const ports = heldPorts(spec, old).join(', ');
   switch (turnOf(spec, old)) {
     case 'first':
@@ -192,7 +196,7 @@ function whenText({ spec }: Scene, old: Old): string {
 }
 
 /** Those that share nothing with Skep start first, so that clients find them when the routes go. */
-export function wayBack({ spec, own, since }: Scene): string[] {
+export function wayBack({ spec, own, since }: TakeOverFacts): string[] {
   const commands = (olds: readonly Old[]) =>
     olds.flatMap((old) => commandBack(old, since, returnsEarly(spec, old)) ?? []);
   const early = own.filter((old) => returnsEarly(spec, old));
@@ -201,11 +205,11 @@ export function wayBack({ spec, own, since }: Scene): string[] {
 }
 
 /** The volumes whose Docker volume no longer has the active copy. An old service would run on older data. */
-export const outgrown = ({ volumes }: Scene): Volume[] =>
+export const outgrown = ({ volumes }: TakeOverFacts): Volume[] =>
   volumes.filter(({ adopted, data }) => adopted !== undefined && adopted.set !== data);
 
-export function takeOverLines(scene: Scene): string[] {
-  const { spec, own, left } = scene;
+export function takeOverLines(facts: TakeOverFacts): string[] {
+  const { spec, own, left } = facts;
   const up = own.filter(({ isUp }) => isUp);
   const notes = (old: Old): string[] => [
     ...(joinsNetwork(old) ? ['At the latest it stops with the container whose network it has'] : []),
@@ -219,21 +223,21 @@ export function takeOverLines(scene: Scene): string[] {
   return [
     'Migration. Nothing old is removed, and if a new service fails, the old ones run again:',
     ...up.flatMap((old) => [
-      `  ${titleOf(old)} ${whenText(scene, old)}`,
+      `  ${titleOf(old)} ${whenText(facts, old)}`,
       ...notes(old).map((note) => `      ${note}`),
     ]),
     ...own.filter(({ isUp }) => !isUp).map((old) => `  ${titleOf(old)} does not run`),
     ...left.map((old) => `  ${titleOf(old)} runs on, because Skep does not run it`),
-    ...warningsOf(scene, up).map((text) => `Warning: ${text}`),
+    ...warningsOf(facts, up).map((text) => `Warning: ${text}`),
     `To roll back, until you remove the old ${spec.name}:`,
-    ...wayBack(scene).map((command) => `  ${command}`),
+    ...wayBack(facts).map((command) => `  ${command}`),
   ];
 }
 
-function warningsOf(scene: Scene, up: readonly Old[]): string[] {
-  const { spec, others } = scene;
+function warningsOf(facts: TakeOverFacts, up: readonly Old[]): string[] {
+  const { spec, others } = facts;
   // The routing mesh answers on every node, and clients may know only some of them.
-  const proxy = bypassOf(scene);
+  const proxy = bypassOf(facts);
   const callers = up.flatMap((old) => {
     const names = others
       .filter(
@@ -252,7 +256,7 @@ function warningsOf(scene: Scene, up: readonly Old[]): string[] {
       ? `if you roll back, Swarm may start the instances of ${titleOf(old)} on other nodes, with other or empty volumes.`
       : [],
   );
-  const older = outgrown(scene).map(
+  const older = outgrown(facts).map(
     (one) =>
       `if you roll back, you get older data: ${volumeText(one)} has left the Docker volume ${one.adopted?.name}.`,
   );

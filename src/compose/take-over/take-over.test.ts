@@ -8,7 +8,7 @@ import { newVolume } from '../../model/volume.ts';
 import type { Container, SwarmService } from '../import/engine.ts';
 import { findOld, type Old, restartedSpec, stoppedSpec, withJoiners } from './old.ts';
 import { turnOf, withOrder, withoutPorts } from './order.ts';
-import { refuseTakeOver, refuseUnseenData, type Scene, takeOverLines, wayBack } from './review.ts';
+import { refuseTakeOver, refuseUnseenData, type TakeOverFacts, takeOverLines, wayBack } from './review.ts';
 
 const file = `
 services:
@@ -38,11 +38,11 @@ const all = [
   oldService('traefik'),
 ];
 
-function sceneOf(
+function fixtureOf(
   services: readonly SwarmService[],
   containers: readonly Container[] = [],
   node: string | null = 'n',
-): Scene {
+): TakeOverFacts {
   const tasks = node === null ? [] : services.map((one) => oldTask(one, node));
   const engine = { services, tasks, nodes: [], containers, hostname: 'here' };
   const found = findOld(
@@ -64,27 +64,27 @@ function sceneOf(
   };
 }
 
-const turns = ({ own }: Scene) => Object.fromEntries(own.map((old) => [old.key, turnOf(spec, old)]));
+const turns = ({ own }: TakeOverFacts) => Object.fromEntries(own.map((old) => [old.key, turnOf(spec, old)]));
 const stopped = (old: Old) => ({ ...(old.service as SwarmService), Spec: stoppedSpec(old) ?? expect.fail() });
 
 test('each old service has its turn, and new ones wait for the data', () => {
-  const scene = sceneOf(all);
-  expect(turns(scene)).toEqual({ db: 'volume', files: 'first', web: 'last', agent: 'last', api: 'port' });
-  expect(turns(sceneOf([db], [], null))).toEqual({ db: 'first' });
-  const needs = withOrder(spec, project, scene.own).services.flatMap(({ name, dependsOn }) =>
+  const fixture = fixtureOf(all);
+  expect(turns(fixture)).toEqual({ db: 'volume', files: 'first', web: 'last', agent: 'last', api: 'port' });
+  expect(turns(fixtureOf([db], [], null))).toEqual({ db: 'first' });
+  const needs = withOrder(spec, project, fixture.own).services.flatMap(({ name, dependsOn }) =>
     dependsOn.map(({ service }) => `${name}>${service}`),
   );
   expect(needs.sort()).toEqual(['web>db', 'web>files', 'worker>db']);
-  expect(withoutPorts(spec, scene.own).services.find(({ name }) => name === 'api')?.lrp).toMatchObject({
+  expect(withoutPorts(spec, fixture.own).services.find(({ name }) => name === 'api')?.lrp).toMatchObject({
     service: { publish: [{ hostPort: 9090 }] },
     expose: [{ port: 80 }],
   });
-  expect(takeOverLines(scene)).toContain('  shop_traefik runs on, because Skep does not run it');
+  expect(takeOverLines(fixture)).toContain('  shop_traefik runs on, because Skep does not run it');
 });
 
 test('a stopped service remembers the way back, and a database returns to its node', () => {
-  const before = sceneOf(all);
-  const after = sceneOf(before.own.map(stopped), [], null);
+  const before = fixtureOf(all);
+  const after = fixtureOf(before.own.map(stopped), [], null);
   expect(after.own.filter((old) => old.isUp || stoppedSpec(old))).toEqual([]);
   expect(wayBack(after)).toEqual(wayBack(before));
   expect(
@@ -102,37 +102,39 @@ test('a stopped service remembers the way back, and a database returns to its no
 
 test('a container that had ended before the move is not started again', () => {
   const ended = (ms: number) => ({ State: { Running: false, FinishedAt: new Date(ms).toISOString() } });
-  const scene = sceneOf([], [oldContainer('web', ended(2_000)), oldContainer('worker', ended(5))]);
-  expect(wayBack(scene)).toEqual(['docker start shop-web-1', 'skep down shop --yes']);
+  const fixture = fixtureOf([], [oldContainer('web', ended(2_000)), oldContainer('worker', ended(5))]);
+  expect(wayBack(fixture)).toEqual(['docker start shop-web-1', 'skep down shop --yes']);
 });
 
 test('it refuses whatever would leave data behind, or let two write', () => {
   const plan = (more: object = {}) => ({ services: [], volumes: [], ...more }) as unknown as ApplicationPlan;
-  const refusing = (scene: Scene, more?: object) => () => refuseTakeOver(scene, plan(more));
-  expect(refusing(sceneOf(all))).not.toThrow();
-  expect(() => refuseUnseenData(sceneOf([db], [], 'far'))).toThrow('shop_data on far');
+  const refusing = (fixture: TakeOverFacts, more?: object) => () => refuseTakeOver(fixture, plan(more));
+  expect(refusing(fixtureOf(all))).not.toThrow();
+  expect(() => refuseUnseenData(fixtureOf([db], [], 'far'))).toThrow('shop_data on far');
   const Mounts = [{ Type: 'volume', Name: 'f00d', Destination: '/up', RW: true }];
-  const unnamed = sceneOf([], [oldContainer('web', { Mounts })]);
+  const unnamed = fixtureOf([], [oldContainer('web', { Mounts })]);
   expect(refusing(unnamed)).toThrow('keeps /up in the Docker volume f00d');
   expect(refusing({ ...unnamed, deletesData: true })).not.toThrow();
-  expect(refusing(sceneOf([], [oldContainer('web', { HostConfig: { AutoRemove: true } })]))).toThrow('--rm');
+  expect(refusing(fixtureOf([], [oldContainer('web', { HostConfig: { AutoRemove: true } })]))).toThrow(
+    '--rm',
+  );
   const services = [{ name: 'files', unplaced: [], moves: [{ to: 'b' }] }];
-  expect(refusing(sceneOf([files]), { services })).toThrow('the new one would run on b');
+  expect(refusing(fixtureOf([files]), { services })).toThrow('the new one would run on b');
   const volume = { ...newVolume({ domain: 'shop', name: 'data' }, 0, () => 'x'), isNew: false };
-  expect(refusing({ ...sceneOf([db]), volumes: [volume] })).toThrow('shop/data has other data');
+  expect(refusing({ ...fixtureOf([db]), volumes: [volume] })).toThrow('shop/data has other data');
   const Ports = [{ TargetPort: 80, PublishedPort: 80, PublishMode: 'host' }];
-  const behindProxy = sceneOf([oldService('traefik', {}, { EndpointSpec: { Ports } })]);
+  const behindProxy = fixtureOf([oldService('traefik', {}, { EndpointSpec: { Ports } })]);
   expect(refusing(behindProxy)).toThrow('takes clients on a, where Skep serves no routes');
   expect(refusing({ ...behindProxy, edgeHosts: ['a'] })).not.toThrow();
   const set = { id: 's', volumeId: 'v', domain: 'shop', name: 'data' };
   const volumes = [{ name: 'shop_data', isPlain: true, isAwaited: false, set, users: [{ name: 'backup' }] }];
   const survey = { cells: [{ cellId, hostname: 'here', nodeId: 'n', volumes }], silent: [] };
-  expect(refusing({ ...sceneOf([db]), survey })).toThrow('backup runs on the Docker volume');
+  expect(refusing({ ...fixtureOf([db]), survey })).toThrow('backup runs on the Docker volume');
 });
 
 test('a container with the network of another stops with it, and starts after it', () => {
   const ports = { '80/tcp': [{ HostPort: '8080' }] };
-  const scene = sceneOf(
+  const fixture = fixtureOf(
     [],
     [
       oldContainer('worker', { Id: 'w', HostConfig: { NetworkMode: 'container:a' } }),
@@ -140,9 +142,9 @@ test('a container with the network of another stops with it, and starts after it
       oldContainer('web'),
     ],
   );
-  const api = scene.own.filter(({ key }) => key === 'api');
-  expect(withJoiners(api, scene.own).map(({ key }) => key)).toEqual(['api', 'worker']);
-  expect(wayBack(scene)).toEqual([
+  const api = fixture.own.filter(({ key }) => key === 'api');
+  expect(withJoiners(api, fixture.own).map(({ key }) => key)).toEqual(['api', 'worker']);
+  expect(wayBack(fixture)).toEqual([
     'docker start shop-web-1',
     'skep down shop --yes && docker start shop-api-1 && docker start shop-worker-1',
   ]);

@@ -7,7 +7,7 @@ export interface BuildCell extends ConstrainedCell {
   readonly optionalTags: readonly string[];
 }
 
-export interface Processor {
+export interface Architecture {
   /** As cells name it: `x64`, `arm64`. Absent: there is no cell to ask. */
   readonly arch: string | undefined;
   /** Some cells that may run the service have another one, so the service must keep away from them. */
@@ -18,11 +18,11 @@ export interface Processor {
  * The CPU of most cells that may run the service.
  * @param pinned what the running service is bound to. It stays, so that a cell that comes or goes replaces nothing
  */
-export function processorFor(
+export function architectureFor(
   { arch, tags, constraints = [] }: PlacementRules,
   cells: readonly BuildCell[],
   pinned: string | undefined,
-): Processor {
+): Architecture {
   if (arch !== undefined) return { arch, isPinned: false };
   const conditions = constraints.flatMap((text) => parseConstraint(text) ?? []);
   const fit = cells.filter(

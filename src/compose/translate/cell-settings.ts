@@ -5,7 +5,7 @@ import { serviceNamesOf } from '../../model/application-names.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { type ContainerRight, isAllowed, rightsOf } from '../../model/container-rights.ts';
 import {
-  boundFolder,
+  boundDirectory,
   type HostPath,
   hostMountRefusal,
   isWithin,
@@ -78,7 +78,7 @@ function needsOf(project: Project, { services, volumes }: ApplicationSpec): Need
     folders: [
       ...allMounts(lrp).filter((mount) => mount.kind === 'host'),
       ...volumeMounts(lrp).flatMap(({ volume, readOnly }) => {
-        const bound = boundFolder({ driver: volumes.find((one) => one.name === volume)?.driver });
+        const bound = boundDirectory({ driver: volumes.find((one) => one.name === volume)?.driver });
         return bound === undefined ? [] : { ...bound, readOnly: bound.readOnly || readOnly };
       }),
     ],

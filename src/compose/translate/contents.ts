@@ -14,9 +14,9 @@ export class Contents {
    * Returns the name in the cluster: the application's, then `wish`. A number follows if other content has that name.
    * @param base64 undefined: the stored content stays
    */
-  add(kind: SecretKind, wish: string, base64: string | undefined): string {
+  add(kind: SecretKind, request: string, base64: string | undefined): string {
     for (let count = 1; ; count++) {
-      const name = `${this.#prefix}${wish}`.slice(0, 120) + (count === 1 ? '' : `_${count}`);
+      const name = `${this.#prefix}${request}`.slice(0, 120) + (count === 1 ? '' : `_${count}`);
       const taken = this.#all.get(`${kind} ${name}`);
       if (taken !== undefined && (taken.base64 !== base64 || taken.external)) continue;
       this.#all.set(`${kind} ${name}`, { kind, name, ...(base64 !== undefined && { base64 }) });

@@ -9,7 +9,7 @@ export interface Outside {
 
 type Values = Readonly<Record<string, string>>;
 
-export function outsideOf(dockerfile: string, args: Values): Outside {
+export function externalInputs(dockerfile: string, args: Values): Outside {
   const lines = dockerfile
     .replace(/^\uFEFF/, '')
     .split('\n')

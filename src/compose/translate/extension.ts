@@ -143,7 +143,7 @@ export const serviceExtensionSchema = z.strictObject({
 export type ServiceExtension = z.infer<typeof serviceExtensionSchema>;
 
 const backupSchema = z.strictObject(backupSettingsSchema.shape).partial().required({ target: true });
-export type BackupWish = z.infer<typeof backupSchema>;
+export type BackupExtension = z.infer<typeof backupSchema>;
 
 export const volumeExtensionSchema = z.strictObject({
   /** `true`: each instance has a volume of its own. `false`: all share one. */

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import {
+  directoryItem,
   fileItem,
-  folderItem,
   lineOf,
   specOf,
   translated,
 } from '../../../test/kit/applications/compose-apps.ts';
 import { exportApplication } from '../export/export.ts';
 
-const disk = { 'site.conf': fileItem('listen 80'), 'other.conf': fileItem('x'), conf: folderItem() };
+const disk = { 'site.conf': fileItem('listen 80'), 'other.conf': fileItem('x'), conf: directoryItem() };
 const reloading = (reload: string) =>
   translated(
     `services:

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
+  directoryItem,
   fileItem,
-  folderItem,
   lineOf,
   type More,
   specOf,
@@ -14,7 +14,7 @@ import { markedName } from './directory-names.ts';
 const fileWith = (keys: string, rest = ''): string => `services:\n  a: {image: a, ${keys}}\n${rest}`;
 const lrpOf = (keys: string, rest = '', more: More = {}) =>
   specOf(translated(fileWith(keys, rest), more)).services[0]?.lrp;
-const disk = { key: fileItem('x', { uid: 999, gid: 70, mode: 0o600 }), d: folderItem() };
+const disk = { key: fileItem('x', { uid: 999, gid: 70, mode: 0o600 }), d: directoryItem() };
 
 test.each<[string, object]>([
   ['volumes: ["./key:/k:ro"]', { uid: 999, gid: 70, mode: '0600' }],
@@ -62,7 +62,7 @@ test.each([
   ['./db/data', './db-data', 'db-data.folder'],
 ])('%s and %s each keep their volume when the other comes and goes', (first, second, usual) => {
   expect(new Set(namesOf(specOf(mounting([first, second])))).size).toBe(2);
-  for (const disk of [{}, { [first.slice(2)]: folderItem() }]) {
+  for (const disk of [{}, { [first.slice(2)]: directoryItem() }]) {
     const alone = specOf(mounting([first], { disk }));
     expect(namesOf(alone)).toEqual([usual]);
     const both = specOf(mounting([second, first], { disk, earlier: { volumes: [usual], spec: alone } }));
@@ -87,7 +87,7 @@ test('a volume that binds a relative path is that directory', () => {
     'compose.yml': `${fileWith('volumes: ["v:/v", "w:/w"]', 'volumes: {v: {driver_opts: {o: bind, device: ./d}}}')}\ninclude: [sub/c.yml]`,
     'sub/c.yml': 'volumes: {w: {driver_opts: {type: none, o: bind, device: ../d/w}}}',
   };
-  const { volumes, services } = specOf(translated(texts, { disk: { ...disk, 'd/w': folderItem() } }));
+  const { volumes, services } = specOf(translated(texts, { disk: { ...disk, 'd/w': directoryItem() } }));
   expect(volumes).toEqual([{ name: 'd.folder', fill: { folder: 'd', digest: 'one' } }]);
   expect(services[0]?.lrp.mounts).toEqual([
     { kind: 'volume', volume: 'd.folder', path: '/v' },

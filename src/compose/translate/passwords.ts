@@ -102,13 +102,13 @@ export class Passwords {
     return this.#partsOf(spot, (text) => this.#withoutPasswords(text, `${service}_${isStep ? inner : key}`));
   }
 
-  #withoutPasswords(text: string, wish: string): TextPart[] {
+  #withoutPasswords(text: string, request: string): TextPart[] {
     return this.#withoutSpelled(text).flatMap((piece): TextPart[] => {
       if (typeof piece !== 'string') return [piece];
       const passwords = piece.match(innerPassword) ?? [];
       return piece.split(innerPassword).flatMap((plain, at) => {
         const password = passwords[at];
-        return password === undefined ? [plain] : [plain, this.#store(wish, password, true)];
+        return password === undefined ? [plain] : [plain, this.#store(request, password, true)];
       });
     });
   }
@@ -125,8 +125,8 @@ export class Passwords {
       // Two env files may give one name two values.
       const file =
         from === 'env_file' ? spot.place.file.replace(/^.*\/|^\.env$/g, '').replace(/^\.(env$)?/, '') : '';
-      const wish = `${file && `${file}_`}${name}${whole ? '' : '_part'}`;
-      result.push(...ofText(plain), this.#store(wish, this.#isKept(part) ? undefined : part.text, false));
+      const request = `${file && `${file}_`}${name}${whole ? '' : '_part'}`;
+      result.push(...ofText(plain), this.#store(request, this.#isKept(part) ? undefined : part.text, false));
       plain = '';
     }
     return [...result, ...ofText(plain)];
@@ -145,9 +145,9 @@ export class Passwords {
   }
 
   /** The reference is the name of the secret without the application's, and can be the name of an environment variable. */
-  #store(wish: string, value: string | undefined, isHidden: boolean): TextPart {
+  #store(request: string, value: string | undefined, isHidden: boolean): TextPart {
     const { contents, project } = this.#job;
-    const variable = wish.replace(/\W/g, '_').replace(/^(?=\d)/, '_');
+    const variable = request.replace(/\W/g, '_').replace(/^(?=\d)/, '_');
     const name = contents.add('secret', variable, value === undefined ? undefined : base64Of(value));
     const ref = name.slice(project.name.length + 1);
     if (isHidden && value !== undefined) this.#hidden.set(value, ref);

@@ -1,8 +1,8 @@
 /** Plans the real files of ../shared/compose, and exports each result. */
 import { describe, expect, test } from 'vitest';
 import {
+  directoryItem,
   fileItem,
-  folderItem,
   lineOf,
   specOf,
   translated,
@@ -28,7 +28,7 @@ const diskOf = (reading: Reading) =>
   new Map(
     pathsOf(reading).map((path) => [
       path,
-      /[^./]\.\w+$|passwd|secret|Caddyfile/.test(path) ? fileItem(path) : folderItem(),
+      /[^./]\.\w+$|passwd|secret|Caddyfile/.test(path) ? fileItem(path) : directoryItem(),
     ]),
   );
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import {
+  directoryItem,
   fileItem,
-  folderItem,
   lineOf,
   type More,
   specOf,
@@ -271,8 +271,8 @@ test.each<[string, number[]]>([
 
 describe('data and files', () => {
   const disk: Record<string, DiskItem> = {
-    data: folderItem(),
-    'data/up': folderItem('two'),
+    data: directoryItem(),
+    'data/up': directoryItem('two'),
     'data/x.conf': fileItem('x'),
     'run.sh': fileItem('#!/bin/sh', { mode: 0o555 }),
     'tls.pem': fileItem('-----BEGIN EC PRIVATE KEY-----'),

@@ -101,7 +101,7 @@ function wholeQuorum({ servers }: ClusterFacts): Check {
 }
 
 /**
- * Each server uses its own clock for leases and waiting times, and the journal is in order only when the clocks agree.
+ * Each server uses its own clock for leases and waiting times, and the event log is in order only when the clocks agree.
  */
 function offsets({ offsetsMs }: ClusterFacts): Check[] {
   return offsetsMs.map(({ server, offsetMs, errorMs }) => {

@@ -5,7 +5,7 @@ import { spanOf } from '../../base/core/words.ts';
 import { splitPort } from '../../model/address.ts';
 
 /** The same as in store/members.ts, which this column must not import. */
-export interface StoreFigures {
+export interface StoreMetrics {
   readonly unhealthy: string;
   readonly version: string;
   readonly hasLeader: boolean;
@@ -19,8 +19,8 @@ export interface StoreFigures {
 const mib = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;
 
 /** The checks of one member. */
-export function etcdChecks(figures: StoreFigures): Check[] {
-  const { unhealthy, version, hasLeader, dbBytes, dbBytesInUse, quotaBytes, fsyncP99Ms, alarms } = figures;
+export function etcdChecks(metrics: StoreMetrics): Check[] {
+  const { unhealthy, version, hasLeader, dbBytes, dbBytesInUse, quotaBytes, fsyncP99Ms, alarms } = metrics;
   const isWell = unhealthy === '' && hasLeader;
   const why = hasLeader ? unhealthy : 'it knows no leader: most servers are down or cannot be reached';
   const filled = quotaBytes === 0 ? 0 : (dbBytes / quotaBytes) * 100;

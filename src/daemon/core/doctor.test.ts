@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Check } from '../../api/status/doctor-shapes.ts';
 import { type ClusterFacts, clusterChecks } from './doctor-cluster.ts';
-import { backupChecks, etcdChecks, reachChecks, type StoreFigures } from './doctor-store.ts';
+import { backupChecks, etcdChecks, reachChecks, type StoreMetrics } from './doctor-store.ts';
 
 const findings = (checks: readonly Check[]): Record<string, string> =>
   Object.fromEntries(
@@ -114,7 +114,7 @@ test('with an etcd of your own nobody knows the health of other servers, and tha
   expect(findings(clusterChecks({ ...well, servers, problems: [] }))).toEqual({});
 });
 
-const figures: StoreFigures = {
+const metrics: StoreMetrics = {
   unhealthy: '',
   version: '3.4.23',
   hasLeader: true,
@@ -125,7 +125,7 @@ const figures: StoreFigures = {
   alarms: [],
 };
 
-test.each<[string, Partial<StoreFigures>, Record<string, string>]>([
+test.each<[string, Partial<StoreMetrics>, Record<string, string>]>([
   ['well', {}, {}],
   ['no leader', { hasLeader: false }, { etcd: 'bad', 'etcd.alarms': 'unknown' }],
   ['unhealthy', { unhealthy: 'RAFT NO LEADER' }, { etcd: 'bad', 'etcd.alarms': 'unknown' }],
@@ -134,7 +134,7 @@ test.each<[string, Partial<StoreFigures>, Record<string, string>]>([
   ['a slow log', { fsyncP99Ms: 64 }, { 'etcd.fsync': 'warn' }],
   ['hardly used', { fsyncP99Ms: undefined }, {}],
 ])('etcd: %s', (_what, change, wanted) => {
-  expect(findings(etcdChecks({ ...figures, ...change }))).toEqual(wanted);
+  expect(findings(etcdChecks({ ...metrics, ...change }))).toEqual(wanted);
 });
 
 test('backups: late, none, off, broken', () => {

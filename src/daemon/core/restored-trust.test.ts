@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import type { Authorities } from '../../model/auth.ts';
+import type { CaSet } from '../../model/auth.ts';
 import { restoredTrust } from './restored-trust.ts';
 
 const pair = (name: string) => ({
   cluster: { certificate: `<${name}>\n`, key: name },
   store: { certificate: `store ${name}`, key: name },
 });
-const before: Authorities = { v: 1, clusterId: 'c', at: 0, ...pair('old') };
+const before: CaSet = { v: 1, clusterId: 'c', at: 0, ...pair('old') };
 const spread = { ...before, trust: 1, other: pair('new'), otherIsOlder: false };
 const reissue = { ...before, ...pair('new'), trust: 2, other: pair('old'), otherIsOlder: true };
 const host = (epoch: number, ca: string, clusterId = 'c') => ({ clusterId, epoch, ca });

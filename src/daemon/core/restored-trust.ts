@@ -1,5 +1,5 @@
 /** Decides which CAs a restored cluster has. The hosts do not go back with the store, so the CAs must not either. */
-import type { Authorities, AuthorityKeys, Trust } from '../../model/auth.ts';
+import type { CaKeys, CaSet, Trust } from '../../model/auth.ts';
 
 /** What the restoring host has in its own files. */
 export interface HostTrust {
@@ -16,17 +16,17 @@ export interface HostTrust {
 export type TrustNote = 'open' | 'replaced';
 
 interface RestoredTrust {
-  readonly authorities: Authorities;
+  readonly authorities: CaSet;
   /** Present when the records in the backup must be replaced. */
   readonly trust?: Trust;
   readonly note?: TrustNote;
 }
 
-export function restoredTrust(backup: Authorities, host: HostTrust | undefined, now: number): RestoredTrust {
+export function restoredTrust(backup: CaSet, host: HostTrust | undefined, now: number): RestoredTrust {
   const { other, otherIsOlder: _older, ...rest } = backup;
   const asItWas: RestoredTrust = { authorities: backup, ...(other && { note: 'open' }) };
   if (host?.clusterId !== backup.clusterId || host.epoch <= (backup.trust ?? 0)) return asItWas;
-  const isTrusted = ({ certificate }: AuthorityKeys): boolean => host.ca.includes(certificate.trim());
+  const isTrusted = ({ certificate }: CaKeys): boolean => host.ca.includes(certificate.trim());
   const [kept, second] = [backup, ...(other ? [other] : [])].filter(({ cluster }) => isTrusted(cluster));
   if (kept === undefined) return { authorities: backup, note: 'replaced' };
   if (other === undefined || second !== undefined) return asItWas;

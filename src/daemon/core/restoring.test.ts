@@ -18,8 +18,8 @@ test.each([
   ['a broken record', broken, 'skep-1', no, '/b holds records that cannot be read: k1 (no JSON)'],
   ['two broken records', twice, 'skep-1', { ...no, force: true }, 'k1 (no JSON) and 1 more'],
   ['broken records left out', twice, 'skep-1', { ...no, skipCorrupt: true }, undefined],
-])('%s', (_, file, known, wishes, why) => {
-  const check = (): void => checkBackup(file, known, wishes);
+])('%s', (_, file, known, options, why) => {
+  const check = (): void => checkBackup(file, known, options);
   if (why === undefined) expect(check).not.toThrow();
   else expect(check).toThrow(why);
 });

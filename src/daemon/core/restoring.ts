@@ -15,7 +15,7 @@ export interface BackupFacts {
   readonly corrupt: readonly { readonly key: string; readonly reason: string }[];
 }
 
-export interface RestoreWishes {
+export interface RestoreOptions {
   /** Restore even if the data directory belongs to another cluster. */
   readonly force: boolean;
   /** Leave out records that cannot be read. */
@@ -29,7 +29,7 @@ export interface RestoreWishes {
 export function checkBackup(
   { path, header, corrupt }: BackupFacts,
   known: string | undefined,
-  { force, skipCorrupt }: RestoreWishes,
+  { force, skipCorrupt }: RestoreOptions,
 ): void {
   const [first] = corrupt;
   if (first !== undefined && !skipCorrupt) {

@@ -1,12 +1,12 @@
 /** How a host gets its place in the mesh: it founds the mesh, joins it, or restores its cluster. */
-import { checkRange, type MeshWish, wayToMove } from '../../api/mesh/mesh-joining.ts';
+import { checkRange, type MeshJoinRequest, wayToMove } from '../../api/mesh/mesh-joining.ts';
 import type { MeshList } from '../../api/mesh/mesh-list.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { withPort } from '../../model/address.ts';
 import type { MeshHost } from '../../model/mesh.ts';
 import { endpointOf, nextAddress } from '../../model/mesh-range.ts';
 import type { AgentConfig } from '../core/agent-config.ts';
-import { PkiFolder } from '../pki-files.ts';
+import { PkiDirectory } from '../pki-files.ts';
 import { otherServers } from '../serving-file.ts';
 import { interfaceText, type MeshPlace, peersText, rulesText } from './core/texts.ts';
 import { hostRoutes, meshDevice } from './device.ts';
@@ -19,7 +19,7 @@ export const ownEndpoint = ({ mesh }: AgentConfig): string | undefined =>
 export async function prepareMesh(config: AgentConfig): Promise<void> {
   const { mesh, name, dataDir } = config;
   const files = new MeshFiles(dataDir);
-  if (new PkiFolder(dataDir).readHost() !== undefined) {
+  if (new PkiDirectory(dataDir).readHost() !== undefined) {
     if ((mesh === undefined) === (files.place() === undefined)) return;
     throw mesh === undefined ? meshStays(name) : noMeshLater(name);
   }
@@ -48,7 +48,7 @@ const meshStays = (name: string): SkepError =>
   });
 
 /** What a joining host asks for. Undefined: it is not set up for a mesh. */
-export async function meshWish(config: AgentConfig): Promise<MeshWish | undefined> {
+export async function meshJoinRequest(config: AgentConfig): Promise<MeshJoinRequest | undefined> {
   if (config.mesh === undefined) return undefined;
   const publicKey = new MeshFiles(config.dataDir).publicKey();
   return { publicKey, endpoint: ownEndpoint(config), routes: await hostRoutes() };
@@ -113,7 +113,7 @@ export async function restoreMesh(
   const range = hosts[0]?.range;
   if (config.mesh === undefined || range === undefined) return config;
   const files = new MeshFiles(config.dataDir);
-  const isMember = new PkiFolder(config.dataDir).readHost()?.clusterId === clusterId;
+  const isMember = new PkiDirectory(config.dataDir).readHost()?.clusterId === clusterId;
   let place = isMember ? files.place() : undefined;
   if (place === undefined) {
     checkRange(config.name, range, await hostRoutes());

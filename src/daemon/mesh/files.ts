@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { meshListSchema } from '../../api/mesh/mesh-list.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { renameDurablySync, syncFolderSync, writeDurably, writeDurablySync } from '../../base/durable.ts';
+import { renameDurablySync, syncDirectorySync, writeDurably, writeDurablySync } from '../../base/durable.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { meshEndpointSchema, meshRangeSchema } from '../../model/mesh.ts';
 import type { MeshPlace } from './core/texts.ts';
@@ -119,7 +119,7 @@ const textOf = (path: string): string | undefined =>
   existsSync(path) ? readFileSync(path, 'utf8') : undefined;
 
 function makeFolder(path: string): void {
-  if (mkdirSync(path, { recursive: true, mode: 0o700 }) !== undefined) syncFolderSync(dirname(path));
+  if (mkdirSync(path, { recursive: true, mode: 0o700 }) !== undefined) syncDirectorySync(dirname(path));
 }
 
 function writeSync(path: string, text: string): void {

@@ -5,7 +5,7 @@
 
 import { isOlderList, type MeshList, meshListSchema } from '../../api/mesh/mesh-list.ts';
 import type { MeshReport } from '../../api/mesh/mesh-report.ts';
-import { type Nap, nap, pause, toNextBeat } from '../../base/clock.ts';
+import { pause, toNextBeat, type WakeableSleep, wakeableSleep } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { withPort } from '../../model/address.ts';
 import type { BaseContext } from '../context.ts';
@@ -37,8 +37,8 @@ export class MeshKeeper {
   readonly #peers: MeshPeers;
   readonly #servers: MeshServers;
   readonly #sizes: PacketSizes;
-  readonly #rest: Nap;
-  readonly #registering: Nap;
+  readonly #rest: WakeableSleep;
+  readonly #registering: WakeableSleep;
   readonly #troubles = new Map<'interface' | 'record', string>();
   readonly #listeners = new Set<(list: MeshList) => void>();
   #list: MeshList;
@@ -57,8 +57,8 @@ export class MeshKeeper {
     this.#list = list;
     this.#peers = new MeshPeers(paths, log);
     this.#sizes = new PacketSizes({ address: place.address, clock, signal });
-    this.#rest = nap(clock, signal);
-    this.#registering = nap(clock, signal);
+    this.#rest = wakeableSleep(clock, signal);
+    this.#registering = wakeableSleep(clock, signal);
     this.#servers = new MeshServers({
       ...options,
       name: config.name,

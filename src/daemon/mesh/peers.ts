@@ -1,5 +1,5 @@
 /** What this host knows of its paths to the others: it probes them, and chooses relays and endpoints. */
-import type { Sight } from '../../api/mesh/mesh-list.ts';
+import type { PeerView } from '../../api/mesh/mesh-list.ts';
 import type { PeerReport } from '../../api/mesh/mesh-report.ts';
 import type { Log } from '../../base/log.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -59,7 +59,7 @@ export class MeshPeers {
   /** The peers that the interface should have now. */
   choose(
     hosts: readonly MeshHost[],
-    sights: ReadonlyMap<string, Sight>,
+    sights: ReadonlyMap<string, PeerView>,
     device: DeviceState | undefined,
     monotonic: number,
   ): Peer[] {

@@ -2,7 +2,7 @@
  * This host's talk with the servers about the mesh. It keeps one question open with each. It asks through the tunnel,
  * and at the server's outer address while the tunnel does not work. So a list of any age can be replaced.
  */
-import { type MeshList, type Sight, syncHoldMs } from '../../api/mesh/mesh-list.ts';
+import { type MeshList, type PeerView, syncHoldMs } from '../../api/mesh/mesh-list.ts';
 import type { MeshReport } from '../../api/mesh/mesh-report.ts';
 import { type Clock, pause } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
@@ -39,7 +39,7 @@ export class MeshServers {
   readonly #options: MeshServersOptions;
   readonly #asked = new Set<string>();
   /** Of the servers that answer. The newest news come last. */
-  readonly #sights = new Map<string, readonly Sight[]>();
+  readonly #sights = new Map<string, readonly PeerView[]>();
   /** Where a server has answered last, outside the tunnel or on this host. */
   #outside: string | undefined;
   #again = new AbortController();
@@ -53,7 +53,7 @@ export class MeshServers {
   }
 
   /** A server that has just started has no reports, so those of another one count more. */
-  sights(): ReadonlyMap<string, Sight> {
+  sights(): ReadonlyMap<string, PeerView> {
     const all = [...this.#sights.values()].flat();
     const ordered = [...all.filter(({ isFresh }) => !isFresh), ...all.filter(({ isFresh }) => isFresh)];
     return new Map(ordered.map((sight) => [sight.name, sight]));

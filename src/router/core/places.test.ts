@@ -124,8 +124,8 @@ describe('the containers of a network are all bound to their addresses, or none 
   const mac = '06:00:00:00:00:01';
   const older = openRoom(shop, [resident('old', 2)], 0);
   const bound = openRoom(shop, [{ ...resident('first', 2), mac: '06:00:00:00:00:02' }], 0);
-  const guestOf = (room: Room, wish: Parameters<typeof enter>[3]) =>
-    enter(room, 'new', 0, wish)?.guests.get('new');
+  const guestOf = (room: Room, request: Parameters<typeof enter>[3]) =>
+    enter(room, 'new', 0, request)?.guests.get('new');
 
   test('a newcomer is bound in an empty network, and among bound ones', () => {
     for (const room of [openRoom(shop, [], 0), bound]) expect(guestOf(room, { mac })?.mac).toBe(mac);

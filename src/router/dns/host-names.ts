@@ -9,7 +9,7 @@ import { messageOf } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
-import type { HostTrouble } from '../../model/host-trouble.ts';
+import type { HostProblem } from '../../model/host-problem.ts';
 import { serviceZone } from '../../model/service.ts';
 import { type Asker, type PlainNames, plainNames, viewOf, viewProbe } from '../core/name-views.ts';
 import { nameServerConf, nameServers, resolvConf } from '../core/names.ts';
@@ -25,9 +25,9 @@ import {
   startFailure,
   systemdNameServer,
 } from './name-server.ts';
-import { NamesFolder } from './names-folder.ts';
+import { NamesDirectory } from './names-directory.ts';
 import { ResolvFiles } from './resolv-files.ts';
-import { letPass, openFolder, putText, readText } from './text-file.ts';
+import { letPass, openDirectory, putText, readText } from './text-file.ts';
 import { ViewServers } from './view-servers.ts';
 
 export interface HostNamesOptions {
@@ -65,7 +65,7 @@ interface Watched {
 
 export class HostNames implements Names {
   readonly #options: HostNamesOptions;
-  readonly #names: NamesFolder;
+  readonly #names: NamesDirectory;
   readonly #servers: readonly Watched[];
   readonly #views: ViewServers;
   readonly #resolv: ResolvFiles;
@@ -81,14 +81,14 @@ export class HostNames implements Names {
   #asked = 0;
   #keepsOldNames: Promise<boolean> | undefined;
   #diskFailure: string | undefined;
-  #troubles: readonly HostTrouble[] = [];
+  #troubles: readonly HostProblem[] = [];
   #changed: () => void = () => undefined;
   #portsChanged: () => void = () => undefined;
 
   constructor(options: HostNamesOptions) {
     this.#options = options;
     const { folder, clock, log, rng, signal } = options;
-    this.#names = new NamesFolder(join(folder, 'names'));
+    this.#names = new NamesDirectory(join(folder, 'names'));
     this.#tellHost =
       options.etcHosts === undefined ? undefined : keepEtcHosts(options.etcHosts, join(folder, 'names'));
     const make = isUnderSystemd() ? systemdNameServer : detachedNameServer;
@@ -127,7 +127,7 @@ export class HostNames implements Names {
     return this.#loop.done;
   }
 
-  get troubles(): readonly HostTrouble[] {
+  get troubles(): readonly HostProblem[] {
     return this.#troubles;
   }
 
@@ -157,7 +157,7 @@ export class HostNames implements Names {
   async resolvConf(asker: Asker, range: string): Promise<string> {
     const { instanceGuid, application, resolver, isOnHost } = asker;
     const host = (await readText(this.#options.hostConf ?? '/etc/resolv.conf')) ?? '';
-    await openFolder(this.#options.folder);
+    await openDirectory(this.#options.folder);
     return await this.#resolv.write(instanceGuid, resolvConf(application, range, host, resolver, isOnHost));
   }
 
@@ -214,8 +214,8 @@ export class HostNames implements Names {
 
   async #openFolders(): Promise<void> {
     const { folder } = this.#options;
-    await openFolder(folder);
-    await openFolder(join(folder, 'dns'));
+    await openDirectory(folder);
+    await openDirectory(join(folder, 'dns'));
     // The name servers are no root, and the data directory may be closed to others.
     await letPass(dirname(folder));
   }

@@ -31,7 +31,7 @@ export async function readText(path: string): Promise<string | undefined> {
 }
 
 /** Makes a directory that everybody may read. */
-export async function openFolder(path: string): Promise<void> {
+export async function openDirectory(path: string): Promise<void> {
   await mkdir(path, { recursive: true });
   await chmod(path, 0o755);
 }

@@ -35,8 +35,8 @@ export interface AddressKeeperOptions extends KeepalivedOptions {
   readonly log: Log;
 }
 
-const wishSchema = z.object({ duties: z.array(addressDutySchema), proxy: proxyUseSchema });
-type Wish = z.infer<typeof wishSchema>;
+const requestSchema = z.object({ duties: z.array(addressDutySchema), proxy: proxyUseSchema });
+type Wish = z.infer<typeof requestSchema>;
 
 const pace = { everyMs: 1_000, debounceMs: 0, maxDelayMs: 0 };
 /** Somebody may have flushed the rules or changed the interfaces. */
@@ -65,7 +65,7 @@ export class AddressKeeper implements Addresses {
     this.#options = options;
     this.#keepalived = new Keepalived(options);
     this.#wishFile = join(options.folder, 'duties.json');
-    this.#wish = readWish(this.#wishFile);
+    this.#wish = readRequest(this.#wishFile);
     this.take(this.#wish.duties, undefined);
   }
 
@@ -95,11 +95,11 @@ export class AddressKeeper implements Addresses {
   #startLoop(): Loop {
     const end = new AbortController();
     const pass = async (): Promise<void> => {
-      const wish = this.#wish;
-      const isDone = await this.#pass(wish);
-      if (!isDone || wish.duties.length > 0) return;
+      const request = this.#wish;
+      const isDone = await this.#pass(request);
+      if (!isDone || request.duties.length > 0) return;
       await rm(this.#options.folder, { recursive: true, force: true });
-      if (wish !== this.#wish) return;
+      if (request !== this.#wish) return;
       this.#loop = undefined;
       end.abort();
     };
@@ -107,11 +107,11 @@ export class AddressKeeper implements Addresses {
     return startLoop({ ...this.#options, ...pace, name: 'addresses', signal, pass });
   }
 
-  /** Returns whether keepalived follows the wish. */
-  async #pass(wish: Wish): Promise<boolean> {
-    const { duties, proxy } = wish;
+  /** Returns whether keepalived follows the request. */
+  async #pass(request: Wish): Promise<boolean> {
+    const { duties, proxy } = request;
     const { own, clock, signal } = this.#options;
-    const unsaved = await failureOf(this.#save(wish));
+    const unsaved = await failureOf(this.#save(request));
     if (this.#network === undefined || clock.monotonic() >= this.#renewAt) {
       this.#network = await hostNetwork(own, signal);
       this.#rules = undefined;
@@ -131,10 +131,10 @@ export class AddressKeeper implements Addresses {
     return failure === undefined;
   }
 
-  async #save(wish: Wish): Promise<void> {
-    if (wish.duties.length === 0) return;
+  async #save(request: Wish): Promise<void> {
+    if (request.duties.length === 0) return;
     await mkdir(this.#options.folder, { recursive: true });
-    await this.#options.putText(this.#wishFile, JSON.stringify(wish));
+    await this.#options.putText(this.#wishFile, JSON.stringify(request));
   }
 
   async #load(rules: string): Promise<void> {
@@ -186,9 +186,9 @@ export class AddressKeeper implements Addresses {
 const failureOf = (work: Promise<unknown>): Promise<string | undefined> =>
   work.then(() => undefined, messageOf);
 
-function readWish(path: string): Wish {
+function readRequest(path: string): Wish {
   try {
-    return wishSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    return requestSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
   } catch {
     return { duties: [], proxy: { ports: [], speaksHttp: true } };
   }

@@ -1,14 +1,14 @@
 /**
- * Which cells are lost, and journal lines about cells that came, went or changed. A new leader learns from the journal
+ * Which cells are lost, and events about cells that came, went or changed. A new leader learns from the event log
  * which cells were reported, so no line is repeated or missing.
  */
 import { plural } from '../../base/core/text.ts';
 import type { CellPresence } from '../../model/cell.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import { presenceKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { event } from './journal.ts';
+import { event } from './brain-events.ts';
 
 /** Whether the presence of the cell has ended. A cell whose presence cannot be read is not lost, and is left alone. */
 export function isLost(state: ClusterState, cellId: CellId | undefined): boolean {
@@ -22,10 +22,10 @@ export function missingCells(state: ClusterState): CellId[] {
   return [...holding].filter((cellId) => isLost(state, cellId));
 }
 
-/** The cells that the journal reported as joined, with their presence then. Undefined: that is not known. */
+/** The cells that the event log reported as joined, with their presence then. Undefined: that is not known. */
 export type KnownCells = Map<CellId, CellPresence | undefined>;
 
-export function knownFromJournal(state: ClusterState): KnownCells {
+export function knownFromEvents(state: ClusterState): KnownCells {
   const known: KnownCells = new Map();
   let oldest: Millis | undefined;
   for (const { type, subject, at } of state.events.values()) {
@@ -41,8 +41,8 @@ export function knownFromJournal(state: ClusterState): KnownCells {
 }
 
 /** Lines for what changed since `known`, which is then updated. */
-export function cellEvents(known: KnownCells, state: ClusterState, now: Millis): JournalEvent[] {
-  const events: JournalEvent[] = [];
+export function cellEvents(known: KnownCells, state: ClusterState, now: Millis): ClusterEvent[] {
+  const events: ClusterEvent[] = [];
   for (const cellId of known.keys()) {
     if (!isLost(state, cellId)) continue;
     known.delete(cellId);

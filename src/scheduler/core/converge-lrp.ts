@@ -5,10 +5,10 @@ import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
 import { checksPatienceMs } from '../../model/healthcheck-pace.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
+import { takesOver } from '../../model/instance-problem.ts';
 import { andLost, type MoveCause } from '../../model/move-cause.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { containersOf, stopTimeMs } from '../../model/sidecar-use.ts';
-import { takesOver } from '../../model/trouble.ts';
 import { nextDefinition, runsOnce } from '../../store/core/definitions.ts';
 import { actualKey } from '../../store/core/keys.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
@@ -22,12 +22,12 @@ import { isMisbound, whyLeaves } from './every-cell.ts';
 import { leaving } from './updates/leaving.ts';
 import { isRouted, type Moment, stopGently, waitsForImage } from './updates/replacement.ts';
 import { renewal, suspectIsRenewed } from './updates/rollout.ts';
-import { volumeVerdict } from './volumes/converge-volumes.ts';
+import { volumeDecision } from './volumes/converge-volumes.ts';
 import { tieOf, writtenAlone, writtenBy } from './volumes/storage.ts';
 
 type Actual = Versioned<ActualLrp>;
 
-export interface IndexVerdict {
+export interface IndexConvergence {
   readonly decisions: readonly LrpDecision[];
   /** It is UNCLAIMED and needs a place. */
   readonly unclaimed: boolean;
@@ -35,8 +35,8 @@ export interface IndexVerdict {
   readonly dueAt?: Millis | undefined;
 }
 
-const nothing: IndexVerdict = { decisions: [], unclaimed: false };
-const decided = (...decisions: LrpDecision[]): IndexVerdict => ({ decisions, unclaimed: false });
+const nothing: IndexConvergence = { decisions: [], unclaimed: false };
+const decided = (...decisions: LrpDecision[]): IndexConvergence => ({ decisions, unclaimed: false });
 
 const isAlive = (lrp: ActualLrp): boolean => lrp.state === 'CLAIMED' || lrp.state === 'RUNNING';
 
@@ -56,7 +56,7 @@ export function convergeIndex(
   guid: ProcessGuid,
   index: number,
   desired: DesiredLrp | undefined,
-): IndexVerdict {
+): IndexConvergence {
   const { state } = context;
   if (state.corrupt.size > 0 && slotNames.some((slot) => state.corrupt.has(actualKey(guid, index, slot))))
     return nothing;
@@ -65,7 +65,7 @@ export function convergeIndex(
   if (!isWanted(desired, index)) {
     return dismiss(context, slots, whyUnwanted(state, slots, desired));
   }
-  const stored = volumeVerdict(context, slots, desired);
+  const stored = volumeDecision(context, slots, desired);
   if (stored !== undefined) {
     return {
       ...nothing,
@@ -96,7 +96,7 @@ function whyUnwanted(state: ClusterState, slots: ActualSlots, desired: DesiredLr
 const slotNames = ['ordinary', 'suspect', 'evacuating'] as const;
 
 /** Joins the verdicts about several records of one index. */
-function together(...verdicts: readonly IndexVerdict[]): IndexVerdict {
+function together(...verdicts: readonly IndexConvergence[]): IndexConvergence {
   const dueAt = Math.min(...verdicts.map((verdict) => verdict.dueAt ?? Infinity));
   return {
     decisions: verdicts.flatMap(({ decisions }) => decisions),
@@ -106,14 +106,14 @@ function together(...verdicts: readonly IndexVerdict[]): IndexVerdict {
 }
 
 /** No LRP asks for it. It stops only if its domain is up to date, because the LRP may not have arrived yet. */
-function orphan(context: ConvergeContext, slots: ActualSlots): IndexVerdict {
+function orphan(context: ConvergeContext, slots: ActualSlots): IndexConvergence {
   const domain = (slots.ordinary ?? slots.suspect ?? slots.evacuating)?.value.domain;
   if (domain === undefined || !context.state.domains.has(domain)) return nothing;
   return dismiss(context, slots, { code: 'unknown' });
 }
 
 /** Removes all records of an index that should have none. */
-function dismiss(context: ConvergeContext, slots: ActualSlots, because: MoveCause): IndexVerdict {
+function dismiss(context: ConvergeContext, slots: ActualSlots, because: MoveCause): IndexConvergence {
   const { suspect } = slots;
   const verdicts = [slots.ordinary, slots.evacuating].flatMap((record) =>
     record === undefined ? [] : [dismissOne(context, record, because)],
@@ -122,7 +122,7 @@ function dismiss(context: ConvergeContext, slots: ActualSlots, because: MoveCaus
   return together(...verdicts);
 }
 
-function dismissOne(context: ConvergeContext, record: Actual, because: MoveCause): IndexVerdict {
+function dismissOne(context: ConvergeContext, record: Actual, because: MoveCause): IndexConvergence {
   const { cellId, retire } = record.value;
   if (!isAlive(record.value)) return decided({ kind: 'delete', record, because });
   if (isLost(context.state, cellId)) {
@@ -137,13 +137,13 @@ function dismissOne(context: ConvergeContext, record: Actual, because: MoveCause
 }
 
 /**
- * A retired instance must stop in time. If it does not, the journal says so, because an operator can look at the cell.
+ * A retired instance must stop in time. If it does not, the event log says so, because an operator can look at the cell.
  */
 function stopping(
   { state, now }: ConvergeContext,
   record: Actual | undefined,
   desired: DesiredLrp | undefined,
-): IndexVerdict {
+): IndexConvergence {
   const retire = record?.value.retire;
   if (record === undefined || retire === undefined || retire.overdueAt !== undefined) return nothing;
   if (!isAlive(record.value) || isLost(state, record.value.cellId)) return nothing;
@@ -160,7 +160,7 @@ function missing(
   slots: ActualSlots,
   desired: DesiredLrp,
   index: number,
-): IndexVerdict {
+): IndexConvergence {
   const { state } = context;
   const { suspect } = slots;
   if (suspect !== undefined && !isLost(state, suspect.value.cellId)) {
@@ -174,7 +174,7 @@ function missing(
 }
 
 /** An index that needs an instance and has a record. */
-function wanted(context: ConvergeContext, slots: ActualSlots, desired: DesiredLrp): IndexVerdict {
+function wanted(context: ConvergeContext, slots: ActualSlots, desired: DesiredLrp): IndexConvergence {
   const { state, now } = context;
   const { suspect } = slots;
   const ordinary = slots.ordinary as Actual;
@@ -219,7 +219,7 @@ function completedBefore(state: ClusterState, record: Actual): LrpDecision | und
 }
 
 /** An instance that starts or runs on a cell that is not lost. */
-function onCell(context: ConvergeContext, slots: ActualSlots, desired: DesiredLrp): IndexVerdict {
+function onCell(context: ConvergeContext, slots: ActualSlots, desired: DesiredLrp): IndexConvergence {
   const record = slots.ordinary as Actual;
   if (record.value.retire !== undefined) return stopping(context, record, desired);
   const { decision, dueAt } = drained(context, slots);
@@ -233,7 +233,7 @@ function onCell(context: ConvergeContext, slots: ActualSlots, desired: DesiredLr
   return { ...nothing, dueAt: dueAt ?? renewed.dueAt };
 }
 
-function onLostCell(context: ConvergeContext, slots: ActualSlots, suspectIsBack: boolean): IndexVerdict {
+function onLostCell(context: ConvergeContext, slots: ActualSlots, suspectIsBack: boolean): IndexConvergence {
   const { suspect } = slots;
   const ordinary = slots.ordinary as Actual;
   const { cellId: lostCell, retire } = ordinary.value;
@@ -268,7 +268,7 @@ function recover(suspect: Actual, ordinary: Actual | undefined): LrpDecision {
   return { kind: 'recover', suspect, ordinary, because };
 }
 
-function crashed(record: Actual, now: Millis): IndexVerdict {
+function crashed(record: Actual, now: Millis): IndexConvergence {
   const { crashCount, since } = record.value;
   const dueAt = nextStartOf(record.value);
   if (dueAt === undefined) return nothing;
@@ -280,7 +280,7 @@ function crashed(record: Actual, now: Millis): IndexVerdict {
  * A claimed instance must start in time. It gets more time when its LRP allows a longer start, because the image is
  * pulled first, and when its image is slow to pull: another cell would have to begin again.
  */
-function claimed({ state, now }: ConvergeContext, record: Actual, desired: DesiredLrp): IndexVerdict {
+function claimed({ state, now }: ConvergeContext, record: Actual, desired: DesiredLrp): IndexConvergence {
   const containers = containersOf<Pick<DesiredLrp, 'startTimeoutMs' | 'healthcheck'>>(desired);
   if (containers.some(({ startTimeoutMs }) => startTimeoutMs === 0) || record.value.retire !== undefined)
     return nothing;

@@ -17,7 +17,7 @@ import type { TaskDecision } from './decision.ts';
 import { cutShort, drainOf } from './drain.ts';
 import { whyNotOn } from './volumes/converge-volumes.ts';
 
-export interface TaskVerdict {
+export interface TaskConvergence {
   readonly decision?: TaskDecision | undefined;
   /** It is PENDING and needs a place. */
   readonly pending: boolean;
@@ -25,7 +25,7 @@ export interface TaskVerdict {
   readonly dueAt?: Millis | undefined;
 }
 
-export function convergeTask(context: ConvergeContext, task: Versioned<Task>): TaskVerdict {
+export function convergeTask(context: ConvergeContext, task: Versioned<Task>): TaskConvergence {
   const { now } = context;
   // The loop that sends callbacks deletes it.
   if (awaitsCallback(task.value)) return { pending: false };
@@ -64,13 +64,13 @@ export function surplusFailures({ state, now }: Pick<ConvergeContext, 'state' | 
   });
 }
 
-function pending({ state, now }: ConvergeContext, task: Versioned<Task>): TaskVerdict {
+function pending({ state, now }: ConvergeContext, task: Versioned<Task>): TaskConvergence {
   const { cellId, createdAt, updatedAt } = task.value;
   const expiresAt = createdAt + defaults.taskPendingExpiryMs;
   if (expiresAt <= now) return { decision: fail(task, 'task-expired'), pending: false };
   if (task.value.inside !== undefined) return pendingInside(state, task, expiresAt);
   if (cellId === undefined) return { pending: true, dueAt: expiresAt };
-  const elsewhere = (because: MoveCause, lostCell?: CellId): TaskVerdict => ({
+  const elsewhere = (because: MoveCause, lostCell?: CellId): TaskConvergence => ({
     decision: { kind: 'unassignTask', task, because, lostCell },
     pending: false,
     dueAt: expiresAt,
@@ -86,7 +86,11 @@ function pending({ state, now }: ConvergeContext, task: Versioned<Task>): TaskVe
 }
 
 /** No other cell can take it. */
-function pendingInside(state: ConvergeContext['state'], task: Versioned<Task>, dueAt: Millis): TaskVerdict {
+function pendingInside(
+  state: ConvergeContext['state'],
+  task: Versioned<Task>,
+  dueAt: Millis,
+): TaskConvergence {
   const { cellId } = task.value;
   if (!isLost(state, cellId)) return { pending: false, dueAt };
   return { decision: { ...fail(task, 'task-cell-lost'), lostCell: cellId }, pending: false };
@@ -108,7 +112,11 @@ function judgedAt({ state, now }: ConvergeContext, { cellId, inside }: Task, lim
   return Math.max(limitAt + (waits ? cellFirstMs : 0), ...reported);
 }
 
-function withinLimit(context: ConvergeContext, task: Versioned<Task>, verdict: TaskVerdict): TaskVerdict {
+function withinLimit(
+  context: ConvergeContext,
+  task: Versioned<Task>,
+  verdict: TaskConvergence,
+): TaskConvergence {
   const { state, now } = context;
   const { startedAt, timeLimitMs } = task.value;
   if (startedAt === undefined || timeLimitMs === undefined || verdict.decision !== undefined) return verdict;
@@ -119,7 +127,7 @@ function withinLimit(context: ConvergeContext, task: Versioned<Task>, verdict: T
 }
 
 /** A running task never moves. It runs to its end, or until the drain of its cell reaches its deadline. */
-function running({ state, now, paused }: ConvergeContext, task: Versioned<Task>): TaskVerdict {
+function running({ state, now, paused }: ConvergeContext, task: Versioned<Task>): TaskConvergence {
   const { cellId } = task.value;
   if (isLost(state, cellId)) {
     // The cell may come back, and the task may still run there.
@@ -156,7 +164,7 @@ function lost(task: Versioned<Task>): TaskDecision {
   return { ...fail(task, 'task-lost'), lostCell: task.value.cellId };
 }
 
-function deleteAt(task: Versioned<Task>, dueAt: Millis, now: Millis, code: MoveCode): TaskVerdict {
+function deleteAt(task: Versioned<Task>, dueAt: Millis, now: Millis, code: MoveCode): TaskConvergence {
   if (dueAt > now) return { pending: false, dueAt };
   return { decision: { kind: 'deleteTask', task, because: { code } }, pending: false };
 }

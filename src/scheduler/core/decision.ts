@@ -1,6 +1,6 @@
 /**
- * The decisions of the converger: what to change, and why. mutations.ts turns them into writes, and journal.ts into
- * lines of the journal.
+ * The decisions of the converger: what to change, and why. mutations.ts turns them into writes, and brain-events.ts into
+ * lines of the event log.
  */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -18,7 +18,7 @@ import type { Versioned } from '../../store/core/versioned.ts';
 type Actual = Versioned<ActualLrp>;
 
 interface Because {
-  /** Decisions about one LRP with equal causes share one line of the journal. */
+  /** Decisions about one LRP with equal causes share one line of the event log. */
   readonly because: MoveCause;
   /** The decision depends on this cell being lost. The write checks that it still is. */
   readonly lostCell?: CellId | undefined;
@@ -58,7 +58,7 @@ export type LrpDecision = Because &
     | { readonly kind: 'welcomeBack'; readonly record: Actual }
     /** Its LRP runs one instance on every cell from now on, or not any more. So it belongs to its cell, or to none. */
     | { readonly kind: 'bind'; readonly record: Actual }
-    /** The cell did not stop it in time. The journal says so once, and the cell is asked again. */
+    /** The cell did not stop it in time. The event log says so once, and the cell is asked again. */
     | { readonly kind: 'remind'; readonly record: Actual }
     /** The cell came back, or its drain was cancelled, before a replacement ran. The old instance counts again. */
     | { readonly kind: 'recover'; readonly suspect: Actual; readonly ordinary: Actual | undefined }

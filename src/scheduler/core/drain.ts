@@ -8,7 +8,7 @@ import { runsOnce } from '../../store/core/definitions.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots, Versioned } from '../../store/core/versioned.ts';
 import type { LrpDecision } from './decision.ts';
-import { progressOf, type ReplacementVerdict } from './updates/replacement.ts';
+import { progressOf, type ReplacementHealth } from './updates/replacement.ts';
 import { tieOf, writtenBy } from './volumes/storage.ts';
 
 // A cell can be drained a few instances at a time. Whose turn it is follows from the records alone, so every leader
@@ -72,7 +72,7 @@ export function cutShort({ force, deadlineAt }: Drain, cellId: CellId, now: Mill
 }
 
 /** What the ordinary instance of an index needs, when its cell is being drained. */
-export function drained({ state, now, turns }: DrainContext, slots: ActualSlots): ReplacementVerdict {
+export function drained({ state, now, turns }: DrainContext, slots: ActualSlots): ReplacementHealth {
   const record = slots.ordinary;
   const cellId = record?.value.cellId;
   if (record === undefined || cellId === undefined || record.value.retire !== undefined) return {};

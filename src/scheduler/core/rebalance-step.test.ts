@@ -18,7 +18,7 @@ import { fullScope } from './scope.ts';
 const web = 'web' as ProcessGuid;
 const count = 8;
 
-/** All instances on c1, and the wish that all of them be on c2. */
+/** All instances on c1, and the request that all of them be on c2. */
 function world(): MutableState {
   const moves = Array.from({ length: count }, (_, index) => ({
     guid: web,

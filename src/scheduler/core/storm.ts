@@ -4,7 +4,7 @@
  */
 import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import {
   hasTimeToReturn,
@@ -16,8 +16,8 @@ import {
 } from '../../model/roster.ts';
 import { holdsWork } from '../../store/core/claims.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { event } from './brain-events.ts';
 import { isLost } from './cell-watch.ts';
-import { event } from './journal.ts';
 
 /**
  * Lost cells whose instances are not replaced yet: they are part of a storm, or had no time to connect after a restore.
@@ -122,10 +122,10 @@ const settled = (member: RosterMember): RosterMember =>
 const isOlder = (member: RosterMember, ms: number, now: Millis): boolean =>
   member.lostAt !== undefined && now - member.lostAt > ms;
 
-/** Journal lines about storms that began, grew or ended. */
-export function stormEvents(before: Roster | undefined, after: Roster, now: Millis): JournalEvent[] {
+/** Events about storms that began, grew or ended. */
+export function stormEvents(before: Roster | undefined, after: Roster, now: Millis): ClusterEvent[] {
   const known = new Map(stormsOf(before).map((storm) => [storm.zone, storm]));
-  const events: JournalEvent[] = [];
+  const events: ClusterEvent[] = [];
   for (const storm of stormsOf(after)) {
     if ((known.get(storm.zone)?.lost.length ?? 0) < storm.lost.length) {
       events.push(event('brain.storm', now, storm.zone, stormText(storm)));

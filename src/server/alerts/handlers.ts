@@ -12,7 +12,7 @@ import { type ApiContext, type Call, currentState, type Handler, type HandlerInp
 import { serverHealth } from '../quorum/server-health.ts';
 import { readCertificates } from '../routes/https/chain.ts';
 import { sealedPut } from '../routes/https/sealed.ts';
-import { latestState, nounOf, put, write } from '../write.ts';
+import { decodeRecord, latestState, put, write } from '../write.ts';
 import { type AlertTarget, SendError } from './channels/sender.ts';
 import { withHealth } from './core/health.ts';
 import { ownMessage } from './core/messages.ts';
@@ -123,7 +123,7 @@ const addAlertChannel: Handler<'addAlertChannel'> = async (context, { body }, ca
       const hint = 'remove one: skep alert rm NAME';
       throw new SkepError('InvalidRequest', `a cluster has at most ${channelsMax} channels`, { hint });
     }
-    const id = nounOf('alertChannel', record)?.id ?? randomName(context.rng);
+    const id = decodeRecord('alertChannel', record)?.id ?? randomName(context.rng);
     const added = { addedAt: context.clock.now(), addedBy: call.actor };
     const channel: AlertChannel = { v: 1, name, id, kind, shown, applications, severity, ...added };
     const before = alertStateIn(stateRecord);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { AlertWorld, fullDisk, urlOf } from '../../../test/kit/alerts/alert-world.ts';
-import { crashedOn, lrp } from '../../../test/kit/alerts/troubled-cluster.ts';
+import { crashedOn, lrp } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { type ClusterRecords, clusterRecords } from '../../../test/kit/builders.ts';
 import { restoredKey } from '../../store/core/keys.ts';
 import { operations } from '../http/operations.ts';

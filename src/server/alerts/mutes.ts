@@ -9,7 +9,7 @@ import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { hasOlderHost, refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { isMuted, mutesInForce } from './core/audience.ts';
 import { alertStateOf, mutesKey } from './records.ts';
 
@@ -20,11 +20,11 @@ export const auditEvents = (
   subject: string,
   message: string,
   type: 'alert.changed' | 'alert.sent' = 'alert.changed',
-  cause?: Parameters<typeof journal>[2]['cause'],
+  cause?: Parameters<typeof putEvent>[2]['cause'],
 ): Put[] =>
   hasOlderHost(context.replica.state, capabilities.alerts)
     ? []
-    : [journal(context, call, { type, subject, message, cause })];
+    : [putEvent(context, call, { type, subject, message, cause })];
 
 export const isApplication = (state: ClusterState, name: string): boolean =>
   state.applications.has(name) || [...state.desired.values()].some(({ value }) => value.domain === name);
@@ -47,7 +47,7 @@ function isKnown(state: ClusterState, target: string): boolean {
 }
 
 const mutesIn = ({ clock }: ApiContext, record: StoredRecord | undefined): Mute[] =>
-  mutesInForce(nounOf('alertMutes', record)?.mutes ?? [], clock.now());
+  mutesInForce(decodeRecord('alertMutes', record)?.mutes ?? [], clock.now());
 
 const muteAlerts: Handler<'muteAlerts'> = async (context, { body: { forMs, ...given } }, call) => {
   const state = await currentState(context, call.signal);

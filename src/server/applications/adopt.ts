@@ -17,7 +17,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { surveyCells } from '../volumes/survey.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { withParts } from './refusals.ts';
 import { isForEach, recordsOf } from './volumes.ts';
 
@@ -107,12 +107,12 @@ export async function adoptVolumes(
   const draw = (): string => randomName(context.rng);
   for (const adoption of adoptions) {
     const { name, cellId, volume } = adoption;
-    const wished = { id: draw(), volumeId: draw(), domain, name };
-    const params = { volume: volume.name, set: wished };
+    const requested = { id: draw(), volumeId: draw(), domain, name };
+    const params = { volume: volume.name, set: requested };
     const set = await askCell(context, cellId, 'adoptVolume', params, call.signal, adoptDeadlineMs);
-    const [key, subject] = [volumeKey(wished), volumeText(wished)];
+    const [key, subject] = [volumeKey(requested), volumeText(requested)];
     await write(context, call, [key, discardKey(cellId, set.id)], ([record, discard]) => {
-      const before = nounOf('volume', record);
+      const before = decodeRecord('volume', record);
       if (before?.data === set.id) return { result: undefined };
       if (discard !== undefined || volumeText(set) !== subject || (before && before.isNew !== true))
         throw new SkepError('ResourceConflict', `volume ${subject} has just changed, so it was not adopted`, {
@@ -121,7 +121,7 @@ export async function adoptVolumes(
       const { standby, backup } = before ?? {};
       const next = { ...recordOf(adoption, domain, set, context.clock.now()), standby, backup };
       const message = `adopted the Docker volume ${foundText(adoption)}`;
-      const line = journal(context, call, { type: 'volume.created', subject, message, cellId });
+      const line = putEvent(context, call, { type: 'volume.created', subject, message, cellId });
       return { puts: [put(key, next), line], result: undefined };
     });
   }

@@ -13,11 +13,11 @@ import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop } from '../leader-loop.ts';
 import { removeSecret } from '../secrets/handlers.ts';
 import { recallUpdate } from '../updates/steer-update.ts';
-import { foldersWithData } from '../volumes/image-data.ts';
-import { journal, put, write } from '../write.ts';
+import { directoriesWithData } from '../volumes/image-data.ts';
+import { put, putEvent, write } from '../write.ts';
 import { afterReturns, afterSteps, failureOf } from './after-steps.ts';
 import { announceVolumes, beginStep, guardEarly } from './begin-step.ts';
-import { type Applying, guidOf, isGoing, ownLrp, readRevision } from './records.ts';
+import { type Applying, guidOf, isApplying, ownLrp, readRevision } from './records.ts';
 import { applySchedules } from './schedules.ts';
 import { nextSteps } from './steps.ts';
 import { hasReturned } from './watched.ts';
@@ -37,7 +37,7 @@ export const applier = leaderLoop({
   maxDelayMs: 200,
   isNeeded: ({ applications }) => applications.size > 0,
   wakesOn: ({ applications, definitions }, state) =>
-    applications || (definitions && [...state.applications.values()].some(({ value }) => isGoing(value))),
+    applications || (definitions && [...state.applications.values()].some(({ value }) => isApplying(value))),
   begin(context, { call }) {
     const revisions: Revisions = new Map();
     return async () => {
@@ -49,7 +49,7 @@ export const applier = leaderLoop({
 
 /** One application that fails holds up no other. The error makes the loop try again. */
 async function advanceAll(context: ApiContext, revisions: Revisions, call: Call): Promise<void> {
-  const going = [...context.replica.state.applications.values()].filter(({ value }) => isGoing(value));
+  const going = [...context.replica.state.applications.values()].filter(({ value }) => isApplying(value));
   for (const id of revisions.keys())
     if (!going.some(({ value }) => value.apply.id === id)) revisions.delete(id);
   const outcomes = await Promise.allSettled(
@@ -111,7 +111,7 @@ async function advance(
   );
   const returned = short.filter((step) => hasReturned(applying(), step));
   const next = afterSteps(afterReturns(application, returned), short, clock.now());
-  if (!isGoing(next)) await end(context, next, call);
+  if (!isApplying(next)) await end(context, next, call);
   else if (JSON.stringify(next) !== JSON.stringify(application))
     await write(context, call, [], () => ({
       puts: [put(applicationKey(next.name), next)],
@@ -129,7 +129,7 @@ async function withDataWarning(
   const guid = guidOf(application, step.name);
   const lrp = guid && ownLrp(context.replica.state, application.name, guid);
   // If no cell answers now, the plan of the first update still asks.
-  const folders = lrp ? await foldersWithData(context, lrp, signal).catch(() => []) : [];
+  const folders = lrp ? await directoriesWithData(context, lrp, signal).catch(() => []) : [];
   if (folders.length === 0) return step;
   return {
     ...step,
@@ -168,7 +168,7 @@ async function end(context: ApiContext, application: Application, call: Call): P
   await write(context, call, [], () => ({
     puts: [
       ...(forgets ? [] : [put(key, { ...application, secrets })]),
-      journal(context, call, { type: 'application.ended', subject: name, message }),
+      putEvent(context, call, { type: 'application.ended', subject: name, message }),
     ],
     deletes: forgets ? [key, ...history.map(({ number }) => revisionKey(name, number))] : [],
     result: undefined,

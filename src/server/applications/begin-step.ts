@@ -138,8 +138,8 @@ async function changeService(
       { params: { guid }, query: {}, body: { annotation: lrp.annotation, routes: lrp.routes } },
       call,
     );
-  const wish = updateFor(state, desired, { service, imageDigest, ownRoutes: application.routes }, now);
-  const { definition, id } = await beginUpdate(context, desired, { ...wish, message }, call);
+  const request = updateFor(state, desired, { service, imageDigest, ownRoutes: application.routes }, now);
+  const { definition, id } = await beginUpdate(context, desired, { ...request, message }, call);
   if (id === undefined) await repeat(context, desired, application.apply.at, call);
   return definition;
 }

@@ -53,8 +53,8 @@ export function compareRoutes(
   application: Application | undefined,
   target: Revision,
 ): RouteChange[] {
-  const changes = target.routes.flatMap((wished): RouteChange[] => {
-    const route = withKnownPorts(state, target, wished);
+  const changes = target.routes.flatMap((requested): RouteChange[] => {
+    const route = withKnownPorts(state, target, requested);
     const name = routeName(route);
     const before = state.edge.routes.get(name)?.value;
     if (before === undefined) {

@@ -21,7 +21,7 @@ import type { Replacing } from '../context.ts';
 import { refuseWatch } from '../images/watch/findings.ts';
 import { pinSecrets } from '../secrets/pin.ts';
 import { refuseReached } from '../services/service-refusals.ts';
-import { wishedOf } from '../updates/update-wish.ts';
+import { requestedUpdate } from '../updates/update-request.ts';
 import { admitMounts } from '../volumes/admit.ts';
 import type { Kept } from './kept.ts';
 import { ownLrp } from './records.ts';
@@ -119,8 +119,19 @@ function compareService(
     ];
     return { ...known, action: 'create', differences, next };
   }
-  const wish = updateFor(after, before, { service, imageDigest, ownRoutes: application?.routes ?? [] }, now);
-  const { next, isDone, atOnce } = wishedOf(after, before, activeRollout(state, lrp.guid), wish, now);
+  const request = updateFor(
+    after,
+    before,
+    { service, imageDigest, ownRoutes: application?.routes ?? [] },
+    now,
+  );
+  const { next, isDone, atOnce } = requestedUpdate(
+    after,
+    before,
+    activeRollout(state, lrp.guid),
+    request,
+    now,
+  );
   const differences = lrpDifferences(before, next, service);
   if (isPaused(state, before) && !isDone)
     differences.push({ field: 'update', before: 'paused', after: 'continues' });
@@ -129,7 +140,7 @@ function compareService(
   const repeats = isReplaced ? [] : repeatsOf(state, before);
   differences.push(...policyDifferences(comparing.current, service), ...repeats);
   const action = isChanged ? 'update' : repeats.length > 0 ? 'repeat' : 'keep';
-  const { stopFirst, noOverlap, canary } = wish;
+  const { stopFirst, noOverlap, canary } = request;
   const update = isReplaced ? { update: { atOnce, stopFirst, noOverlap, canary } } : {};
   return { ...known, action, differences, before, next, ...update };
 }

@@ -8,7 +8,7 @@ import { askCell } from '../ask-cell.ts';
 import { currentState, type Handler } from '../context.ts';
 import { storeSecret } from '../secrets/handlers.ts';
 import { surveyCells } from '../volumes/survey.ts';
-import { journal, write } from '../write.ts';
+import { putEvent, write } from '../write.ts';
 
 const readDeadlineMs = 15_000;
 
@@ -29,9 +29,9 @@ const importSecret: Handler<'importSecret'> = async (context, { params: { name }
     });
   if (!state.cells.has(cellId))
     throw new SkepError('ResourceNotFound', `there is no cell ${cellId}, or it is away`);
-  // The journal has the try before anything is read.
+  // The event log has the try before anything is read.
   const message = `asked to read a secret of Swarm from container ${where.container.slice(0, 12)} on ${cellId}`;
-  const line = journal(context, call, { type: 'secret.imported', subject: name, message, cellId });
+  const line = putEvent(context, call, { type: 'secret.imported', subject: name, message, cellId });
   await write(context, call, [], () => ({ puts: [line], result: undefined }));
   const base64 = await askCell(context, cellId, 'swarmSecret', where, call.signal, readDeadlineMs);
   const value = async () => Buffer.from(base64, 'base64');

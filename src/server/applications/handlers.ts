@@ -17,7 +17,7 @@ import { followView } from '../follow/core/view.ts';
 import { followKey, followWarnings, pausePuts } from '../follow/records.ts';
 import { prepareFor } from '../limits/prepare-for.ts';
 import { routeViewer } from '../routes/view.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { adoptVolumes } from './adopt.ts';
 import { runningBasis } from './basis.ts';
 import { askedFor, withoutKeptVolumes } from './kept.ts';
@@ -28,10 +28,10 @@ import { type Prepared, specOf } from './prepare.ts';
 import { existingApplication, ownLrp, readRevision } from './records.ts';
 import { withLiveSchedules } from './schedules.ts';
 import { storeSecrets } from './secrets.ts';
-import { applicationRow, applicationView, type Seeing } from './view.ts';
+import { applicationRow, applicationView, type ViewContext } from './view.ts';
 import { settleVolumes } from './volumes.ts';
 
-async function seeingOf(context: ApiContext, { signal, caller }: Call): Promise<Seeing> {
+async function seeingOf(context: ApiContext, { signal, caller }: Call): Promise<ViewContext> {
   const state = await currentState(context, signal);
   const now = context.clock.now();
   const view = routeViewer(state, now, context.dispatcher.edge?.reports());
@@ -143,7 +143,7 @@ export async function applyCommit(
     call,
     [applicationKey(name), followKey(name)],
     ([record, follow]) => {
-      const stored = nounOf('application', record);
+      const stored = decodeRecord('application', record);
       if (!basis.startsWith(runningBasis(state, stored, target))) throw changedMeanwhile(name);
       const next = afterApply(prepared, author, { message: body.message, from: body.to, commit });
       const surplus = (application?.history ?? []).filter(
@@ -153,7 +153,7 @@ export async function applyCommit(
         puts: [
           put(applicationKey(name), next),
           { key: revisionKey(name, target.number), value: encode('revision', target) },
-          journal(context, call, { type: 'application.applied', subject: name, message: appliedText(next) }),
+          putEvent(context, call, { type: 'application.applied', subject: name, message: appliedText(next) }),
           ...(body.to === undefined ? [] : pausePuts(context, call, follow, 'rollback')),
         ],
         deletes: surplus.map(({ number }) => revisionKey(name, number)),
@@ -190,13 +190,13 @@ const removeApplication: Handler<'removeApplication'> = async (
     call,
     [applicationKey(name), followKey(name)],
     ([record, follow]) => {
-      const application = nounOf('application', record) ?? existingApplication(state, name);
+      const application = decodeRecord('application', record) ?? existingApplication(state, name);
       const { services, routes, apply } = application;
       if (apply.kind === 'down' && !query.forget && services.length + routes.length === 0)
         return { result: undefined };
       const next = afterDown(application, authorOf(context, call), query.forget);
       const message = `is taken down${query.forget ? ' and forgotten' : ''}; its volumes stay`;
-      const line = journal(context, call, { type: 'application.removed', subject: name, message });
+      const line = putEvent(context, call, { type: 'application.removed', subject: name, message });
       return {
         puts: [put(applicationKey(name), next), line, ...pausePuts(context, call, follow, 'down')],
         result: next.apply.id,

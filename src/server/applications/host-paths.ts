@@ -5,13 +5,13 @@ import { meets, parseConstraint } from '../../model/constraint.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { hostMountRefusal, isWithin, systemPath } from '../../model/host-mounts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { hostFoldersOf } from '../../store/core/volumes.ts';
+import { hostDirectoriesOf } from '../../store/core/volumes.ts';
 import type { ServiceChange } from './compare-services.ts';
 
 /** A cordoned cell counts too, because the data may lie there. */
 function cellsFor(state: ClusterState, lrp: DesiredLrp): string[] {
   const constraints = (lrp.placement.constraints ?? []).flatMap((text) => parseConstraint(text) ?? []);
-  const paths = hostFoldersOf(state, lrp);
+  const paths = hostDirectoriesOf(state, lrp);
   return [...state.cells.values()].flatMap(({ value: presence }) => {
     const labels = cellLabels(presence, state.cellSpecs.get(presence.cellId)?.value);
     const cell = { ...presence, labels, isServer: presence.serving?.is };
@@ -28,7 +28,7 @@ export function hostPathWarnings(state: ClusterState, services: readonly Service
   const users = services.flatMap((change) => {
     const { next } = change;
     if (next === undefined || next.everyCell) return [];
-    return hostFoldersOf(state, next).map((path) => ({ ...path, change, lrp: next }));
+    return hostDirectoriesOf(state, next).map((path) => ({ ...path, change, lrp: next }));
   });
   const written = users.filter(({ readOnly, source }) => !readOnly && !systemPath.test(source));
   return [...new Set(written.map(({ source }) => source))].flatMap((path) => {

@@ -10,7 +10,7 @@ import type { Revision } from '../../model/application-record.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { type CellId } from '../../model/ids.ts';
-import { plainFolder, volumeAbove, writesAlone } from '../../model/image-data.ts';
+import { plainDirectory, volumeAbove, writesAlone } from '../../model/image-data.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { mountsSchema } from '../../model/mount.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
@@ -54,14 +54,16 @@ export async function compareKeepingData(
   const declared = await Promise.all(
     wished.services.map(async (service, at): Promise<Declared> => {
       const had = kept[at] ?? [];
-      const apart = asked[at]?.filter((folder) => !staysBelow(comparing, service, plainFolder(folder), had));
+      const apart = asked[at]?.filter(
+        (folder) => !staysBelow(comparing, service, plainDirectory(folder), had),
+      );
       if (apart === undefined || !isAnew[at]) return apart;
       const joined: string[] = [];
-      for (const path of unkept(apart, service.lrp).map(plainFolder)) {
+      for (const path of unkept(apart, service.lrp).map(plainDirectory)) {
         if (hasOwn(comparing, service, path, had)) continue;
         if (await hasJoined(context, wished, service, path, signal)) joined.push(path);
       }
-      return apart.filter((folder) => !joined.includes(plainFolder(folder)));
+      return apart.filter((folder) => !joined.includes(plainDirectory(folder)));
     }),
   );
   const taken = new Set(
@@ -75,7 +77,7 @@ export async function compareKeepingData(
   const target = withMounts(wished, mounts);
   const isSame = JSON.stringify(mounts) === JSON.stringify(kept);
   const missed = wished.services.map((service, at) =>
-    missedData(service, (asked[at] ?? []).map(plainFolder), lrpBefore(comparing, service), adoptions),
+    missedData(service, (asked[at] ?? []).map(plainDirectory), lrpBefore(comparing, service), adoptions),
   );
   const services = (isSame ? first : compareServices({ ...comparing, target })).map((change, at) => {
     const told = (change.action === 'create' ? (mounts[at] ?? []) : []).map(({ path, volume }) => ({

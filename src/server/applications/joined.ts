@@ -4,7 +4,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
-import { plainFolder, volumeAbove } from '../../model/image-data.ts';
+import { plainDirectory, volumeAbove } from '../../model/image-data.ts';
 import { unmounted, volumeText } from '../../model/volume-use.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
@@ -34,7 +34,7 @@ export async function hasJoined(
   const presence = state.cells.get(home)?.value;
   if (presence !== undefined && !keepsImageData(presence)) return false;
   const text = volumeText(volume);
-  const below = path.slice(plainFolder(mount.path).length + 1);
+  const below = path.slice(plainDirectory(mount.path).length + 1);
   const place = { setId: volume.data, subpath: mount.subpath, below };
   const { owner } = await askCell(context, home, 'dataOwner', place, signal, deadlineMs).catch(
     (cause: unknown) => {

@@ -54,8 +54,8 @@ test('it changes the service and what that depends on, and nothing of the others
   const world = await ApplicationWorld.begin();
   await world.up(shop(1));
   const worker = world.lrp('worker');
-  const wish = { spec: shop(2), only: ['web'] };
-  expect(await world.plan(wish)).toMatchObject({
+  const request = { spec: shop(2), only: ['web'] };
+  expect(await world.plan(request)).toMatchObject({
     secrets: [{ name: 'shop_both' }],
     volumes: [],
     warnings: [
@@ -64,7 +64,7 @@ test('it changes the service and what that depends on, and nothing of the others
       expect.stringContaining('the route worker1.test stays'),
     ],
   });
-  expect(stepsOf(await world.up(wish))).toEqual([
+  expect(stepsOf(await world.up(request))).toEqual([
     'db update done',
     'web update done',
     'web2.test create done',
@@ -77,7 +77,7 @@ test('it changes the service and what that depends on, and nothing of the others
     'web2.test shop_web',
     'worker1.test shop_worker',
   ]);
-  expect((await world.plan(wish)).hasChanges).toBe(false);
+  expect((await world.plan(request)).hasChanges).toBe(false);
 
   await world.up(shop(2));
   expect(images(world)).toEqual(['db:2', 'web:2', 'worker:2']);
@@ -134,17 +134,17 @@ test('a service whose profile is off keeps its routes and secrets, until somebod
   const spec = buildShop([buildService('web', { expose })], {
     routes: [{ host: 'both.test', targets: to('web') }],
   });
-  const wish = { spec, keep: ['worker'] };
-  expect(stepsOf(await world.up(wish))).toEqual([
+  const request = { spec, keep: ['worker'] };
+  expect(stepsOf(await world.up(request))).toEqual([
     'web update done',
     'db remove done',
     'web1.test remove done',
   ]);
   expect(routes(world)).toEqual(['both.test shop_web,shop_worker', 'worker1.test shop_worker']);
-  expect((await world.plan(wish)).hasChanges).toBe(false);
+  expect((await world.plan(request)).hasChanges).toBe(false);
   expect((await world.plan({ to: 2 })).hasChanges).toBe(false);
   for (const name of ['worker1.test', 'both.test']) await world.call('removeRoute', { query: { name } });
   await world.call('removeLrp', { params: { guid: 'shop_worker' as ProcessGuid }, query: {} });
-  expect((await world.plan(wish)).differences).toMatchObject([{ field: 'service worker' }]);
-  expect((await world.up(wish)).services.map(({ name }) => name)).toEqual(['web']);
+  expect((await world.plan(request)).differences).toMatchObject([{ field: 'service worker' }]);
+  expect((await world.up(request)).services.map(({ name }) => name)).toEqual(['web']);
 });

@@ -15,7 +15,7 @@ import { routeName, routeSpecSchema } from '../../model/route.ts';
 import { secretText, usesOf, usesOfOne } from '../../model/secret-use.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { isGoing, ownLrp } from './records.ts';
+import { isApplying, ownLrp } from './records.ts';
 import type { ComparedSecret } from './secrets.ts';
 
 /** What an apply does not touch. */
@@ -196,7 +196,7 @@ export function keptWarnings(
   const left = [...(only ? routes : [])]
     .filter((name) => !file.routes.some((route) => routeName(route) === name))
     .map((name) => `the route ${name} stays, although the files do not have it`);
-  const open = (application && isGoing(application) ? application.apply.steps : [])
+  const open = (application && isApplying(application) ? application.apply.steps : [])
     .filter(({ state, action }) => state === 'waiting' && action !== 'keep')
     .filter(({ kind, name }) => only !== undefined && (kind === 'route' || !chosen.includes(name)))
     .map(({ kind, name }) => `this ends the apply in progress, which has not reached ${kind} ${name}`);

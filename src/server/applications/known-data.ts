@@ -16,8 +16,8 @@ import type { ApiContext, Call } from '../context.ts';
 import { startingEmpty } from '../volumes/admit.ts';
 import { entryOf } from '../volumes/docker-names.ts';
 import { knownData, newVolumesOf } from '../volumes/known.ts';
-import { type Known, knownRefusal } from '../volumes/known-text.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { type KnownDataMatch, knownRefusal } from '../volumes/known-text.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { findAdoptions } from './adopt.ts';
 
 /** Known data says more than a refusal to adopt, so it comes first. */
@@ -54,12 +54,13 @@ export async function admitVolumesOf(
   const lrps = services.map(({ lrp }) => lrp);
   const ids = newVolumesOf(state, domain, lrps).filter(({ name }) => !entryOf(volumes, name)?.driver);
   // The Docker volume is that very data, or the operator prefers it.
-  const isAdopted = ({ wanted, data }: Known): boolean =>
+  const isAdopted = ({ wanted, data }: KnownDataMatch): boolean =>
     adoptions.some(
       ({ name, volume: { set } }) =>
         name === wanted.name && (set === undefined ? Object.hasOwn(adopt, name) : set.id === data.id),
     );
-  const isEmpty = ({ wanted }: Known): boolean => empty.includes(entryOf(volumes, wanted.name)?.name ?? '');
+  const isEmpty = ({ wanted }: KnownDataMatch): boolean =>
+    empty.includes(entryOf(volumes, wanted.name)?.name ?? '');
   const known = (await knownData(context, ids, signal, volumes)).filter((one) => !isAdopted(one));
   const open = known.filter((one) => !isEmpty(one));
   if (open.length > 0)
@@ -75,11 +76,11 @@ export async function admitVolumesOf(
 /** A volume without a name below a mount has no name in Docker to compare. It often holds the database itself. */
 function mountedInside(
   state: ClusterState,
-  { wanted, data: { domain } }: Known,
+  { wanted, data: { domain } }: KnownDataMatch,
   lrps: readonly Revision['services'][number]['lrp'][],
   ids: readonly VolumeId[],
   entries: Revision['volumes'],
-): Known[] {
+): KnownDataMatch[] {
   const inner = lrps.flatMap((lrp) => {
     const mounts = volumeMounts(lrp);
     const outer = mounts.filter(({ volume }) => volume === wanted.name);
@@ -102,10 +103,10 @@ export async function noteEmptied(context: ApiContext, call: Call, ids: readonly
     const key = volumeKey(id);
     await write(context, call, [key], ([record]) => {
       const volume =
-        nounOf('volume', record) ?? newVolume(id, context.clock.now(), () => randomName(context.rng));
+        decodeRecord('volume', record) ?? newVolume(id, context.clock.now(), () => randomName(context.rng));
       if (volume.isNew !== true) return { result: undefined };
       const line = { type: 'volume.created', subject: volumeText(id), message: 'is to start empty' } as const;
-      return { puts: [put(key, startingEmpty(volume)), journal(context, call, line)], result: undefined };
+      return { puts: [put(key, startingEmpty(volume)), putEvent(context, call, line)], result: undefined };
     });
   }
 }

@@ -12,7 +12,7 @@ import { imageOutlook } from '../images/images.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { sortedRoutes } from '../routes/list.ts';
 import { endedJobWarnings } from '../schedules/inside.ts';
-import { foldersAtStake, leavingNotes } from '../volumes/image-data.ts';
+import { directoriesAtStake, leavingNotes } from '../volumes/image-data.ts';
 import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import type { ServiceChange } from './compare-services.ts';
 import { unkept } from './image-volumes.ts';
@@ -85,7 +85,7 @@ async function outlookOf(
       ...awayEdgeWarnings(context.replica.state, before.guid),
       ...endedJobWarnings(context.replica.state, before.guid),
     ],
-    deletes: unkept(foldersAtStake(context.replica.state, before, deletes), before),
+    deletes: unkept(directoriesAtStake(context.replica.state, before, deletes), before),
   };
 }
 

@@ -73,17 +73,17 @@ export interface Prepared {
   readonly basis: string;
 }
 
-/** Throws what speaks against the wish. It changes nothing. */
+/** Throws what speaks against the request. It changes nothing. */
 export async function prepare(
   context: ApiContext,
   name: string,
-  wish: Wish,
+  request: Wish,
   signal: AbortSignal,
 ): Promise<Prepared> {
-  const { state, application, current } = await standing(context, name, wish, signal);
-  const { spec: file, earlier, updated } = await wished(context, name, wish, signal);
+  const { state, application, current } = await standing(context, name, request, signal);
+  const { spec: file, earlier, updated } = await requested(context, name, request, signal);
   refuseForm(state, name, file);
-  const narrowing = { state, application, current, only: wish.only, keep: wish.keep };
+  const narrowing = { state, application, current, only: request.only, keep: request.keep };
   const { spec, kept } = withKept(file, narrowing);
   const guids = guidsOf(application, spec);
   refuseOwned(state, spec, guids);
@@ -95,11 +95,11 @@ export async function prepare(
   );
   const secrets = await compareSecrets(context, spec, [...running.values()], earlier, signal);
   refuseOwnedSecrets(state, name, secrets);
-  const images = { last: lastImages(current, running, updated), kept, pull: wish.pull };
+  const images = { last: lastImages(current, running, updated), kept, pull: request.pull };
   const digests = earlier?.digests ?? (await digestsOf(context, spec, images, signal));
   const known = asHostsKnowIt(state, await withWholeSidecars(context, spec, images, signal), running);
   const asked = revisionOf(known.spec, (current?.number ?? 0) + 1, { running, secrets, digests, kept });
-  const adoptions = await adoptionsFor(context, withoutKeptVolumes(asked, kept), wish, signal);
+  const adoptions = await adoptionsFor(context, withoutKeptVolumes(asked, kept), request, signal);
   const withVolumes = withParts(state, {
     volumes: withAdopted(volumesAfter(state, asked), name, adoptions),
   });
@@ -110,9 +110,9 @@ export async function prepare(
     compare: (target) => compareSparing(context, { ...comparing, target }, adoptions, signal),
     play: (changes) => play(context, withVolumes, changes, { signal }),
   });
-  const emptied = await admitVolumesOf(context, target, wish, adoptions, signal);
+  const emptied = await admitVolumesOf(context, target, request, adoptions, signal);
   const routes = compareRoutes(state, application, target).filter((one) => !kept.routes.has(one.name));
-  const compared = { current, services, refill: wish.refill, adoptions, now };
+  const compared = { current, services, refill: request.refill, adoptions, now };
   const volumes = compareVolumes(state, application, target, compared).filter(
     (one) => !kept.volumes.has(one.name),
   );
@@ -142,7 +142,7 @@ export async function prepare(
     services.some((one) => one.action !== 'keep' || one.differences.length > 0) ||
     secrets.some(({ change }) => change !== undefined) ||
     routes.length + volumes.length + differences.length + emptied.length > 0;
-  if (!hasChanges) warnings.push(...idleWarnings(state, services, wish.only));
+  if (!hasChanges) warnings.push(...idleWarnings(state, services, request.only));
   const basis = `${seen}-${plannedBasis(services, adoptions, schedules)}`;
   const changes = { services, routes, schedules, secrets, volumes, adoptions, emptied, differences };
   return { state: withVolumes, application, target, kept, ...changes, warnings, hasChanges, basis };
@@ -171,7 +171,7 @@ async function standing(context: ApiContext, name: string, { to }: Wish, signal:
 const emptyWarning = (id: VolumeId): string =>
   `volume ${volumeText(id)} starts empty. Its data from the earlier cluster stays on the disk`;
 
-async function wished(
+async function requested(
   context: ApiContext,
   name: string,
   { spec, to }: Wish,

@@ -51,7 +51,7 @@ export function isOwnRoute(route: Route, isListed: boolean, guids: ReadonlySet<s
   return isListed ? route.targets.some(isOwn) : route.targets.every(isOwn);
 }
 
-export const isGoing = ({ apply }: Application): boolean => apply.endedAt === undefined;
+export const isApplying = ({ apply }: Application): boolean => apply.endedAt === undefined;
 
 export interface Applying {
   readonly state: ClusterState;

@@ -87,8 +87,11 @@ describe('in an application', () => {
 
   test('a file takes no schedule that somebody added, and gives no right to enter containers', async () => {
     const { world } = await begin();
-    const wish = { spec: shop({ in: true }) };
-    const input = { params: { name: 'shop' }, body: { ...wish, basis: (await world.plan(wish)).basis } };
+    const request = { spec: shop({ in: true }) };
+    const input = {
+      params: { name: 'shop' },
+      body: { ...request, basis: (await world.plan(request)).basis },
+    };
     await expect(world.call('applyApplication', input, operator)).rejects.toThrow('may not enter containers');
     await expect(world.plan(shop({ cron: '0 0 31 2 *' }))).rejects.toThrow('never comes');
     await world.call('setSchedule', { ...own, body: { cron: 'hourly', job: like } });

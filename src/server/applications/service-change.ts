@@ -1,6 +1,6 @@
 /** What must happen to the LRP of one service. The plan and the apply both ask here, so they agree. */
 
-import { updateWishSchema } from '../../api/updates/update-shapes.ts';
+import { updateRequestSchema } from '../../api/updates/update-shapes.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import { withinRange } from '../../model/autoscale.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -12,7 +12,7 @@ import { changedFields } from '../../model/same-meaning.ts';
 import { lrpAt, runsOnce } from '../../store/core/definitions.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { type PinnedWish, wishedOf } from '../updates/update-wish.ts';
+import { type PinnedRequest, requestedUpdate } from '../updates/update-request.ts';
 
 interface Target {
   readonly service: ApplicationService;
@@ -36,15 +36,15 @@ export function updateFor(
   desired: DesiredLrp,
   { service, imageDigest, ownRoutes }: Target,
   now: number,
-): PinnedWish {
+): PinnedRequest {
   const { lrp } = service;
   const fields = definedFields.filter((field) => field !== 'imageDigest');
   const defined = definedBy(lrp);
   const change = Object.fromEntries(fields.map((field) => [field, defined[field] ?? null])) as UpdatedFields;
   const isChosen = lrp.everyCell === true || (lrp.autoscale !== undefined && !isStopped(desired));
   const instances = lrp.autoscale === undefined ? lrp.instances : withinRange(lrp.autoscale, 1);
-  const wish: PinnedWish = {
-    ...updateWishSchema.parse(service.update),
+  const request: PinnedRequest = {
+    ...updateRequestSchema.parse(service.update),
     timeoutMs: timeoutOf(service),
     change,
     imageDigest,
@@ -63,10 +63,10 @@ export function updateFor(
   const before = from === undefined ? undefined : lrpAt(state, desired, from);
   if (
     before === undefined ||
-    changedFields(before, wishedOf(state, desired, undefined, wish, now).next).length > 0
+    changedFields(before, requestedUpdate(state, desired, undefined, request, now).next).length > 0
   )
-    return wish;
-  return { ...wish, change: undefined, to: from, canary: undefined };
+    return request;
+  return { ...request, change: undefined, to: from, canary: undefined };
 }
 
 /** Whether an update of the LRP waits for an operator after a problem. */

@@ -10,9 +10,15 @@ import { neverRan } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedIndexes, wantedInstances } from '../../model/desired-lrp.ts';
 import { imagesToRun } from '../../model/image-name.ts';
+import {
+  type IndexRecords,
+  instanceProblemOf,
+  instanceProblems,
+  isTurn,
+  serves,
+} from '../../model/instance-problem.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { phaseOf } from '../../model/rollout.ts';
-import { type IndexRecords, isTurn, serves, troubleOf, troubles } from '../../model/trouble.ts';
 import { activeRollout, takesPart } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { valuesOf } from '../views/source.ts';
@@ -29,13 +35,16 @@ export function serviceHealth(state: ClusterState, desired: DesiredLrp, now: num
   let worst: LrpSituation['worst'];
   for (const [index, slots] of state.actual.get(desired.guid) ?? []) {
     const own = valuesOf(slots);
-    const trouble = troubleOf(own);
+    const trouble = instanceProblemOf(own);
     records += 1;
     serving += Number(serves(own));
     completed += Number(own.ordinary?.state === 'COMPLETED');
     if (trouble === undefined) continue;
     if (trouble === worst?.trouble) worst = { ...worst, count: worst.count + 1 };
-    else if (worst === undefined || troubles.indexOf(trouble) < troubles.indexOf(worst.trouble))
+    else if (
+      worst === undefined ||
+      instanceProblems.indexOf(trouble) < instanceProblems.indexOf(worst.trouble)
+    )
       worst = { trouble, index, count: 1, records: own };
   }
   const wanted = wantedInstances(desired);

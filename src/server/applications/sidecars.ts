@@ -6,7 +6,7 @@ import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { Defined } from '../../model/definition.ts';
 import { type DesiredLrp } from '../../model/desired-lrp.ts';
 import { instanceName } from '../../model/ids.ts';
-import { plainFolder, volumeAbove } from '../../model/image-data.ts';
+import { plainDirectory, volumeAbove } from '../../model/image-data.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { type Mount, mountsSchema } from '../../model/mount.ts';
 import type { Sidecar } from '../../model/sidecar.ts';
@@ -64,7 +64,7 @@ function withImageVolumes(
   );
   const isNew = before === undefined && sidecar.completes !== 'must';
   const fresh = isNew
-    ? declared.map(plainFolder).filter((path) => volumeAbove(sidecar, path) === undefined)
+    ? declared.map(plainDirectory).filter((path) => volumeAbove(sidecar, path) === undefined)
     : [];
   const more = unkept([...had, ...fresh], sidecar).map(mountAt);
   const mounts = [...(sidecar.mounts ?? []), ...more];

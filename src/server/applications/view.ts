@@ -6,7 +6,7 @@ import type {
   ApplicationView,
 } from '../../api/applications/application-shapes.ts';
 import type { RouteView } from '../../api/routes/edge-routes.ts';
-import { routeTrouble } from '../../api/routes/route-text.ts';
+import { routeProblemText } from '../../api/routes/route-text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { withPort } from '../../model/address.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
@@ -17,13 +17,13 @@ import { activeRollout, rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { recordsOf } from '../rows.ts';
 import { failureOf, isOver } from './after-steps.ts';
-import { type Applying, guidOf, isGoing, mustComplete, ownLrp } from './records.ts';
+import { type Applying, guidOf, isApplying, mustComplete, ownLrp } from './records.ts';
 import { type ServiceHealth, serviceHealth } from './service-health.ts';
 import { obstacleOf } from './steps.ts';
 import { volumesIn } from './volumes.ts';
 import { updateOf, watchedUntil } from './watched.ts';
 
-export interface Seeing {
+export interface ViewContext {
   readonly state: ClusterState;
   readonly now: number;
   followOf(name: string): ApplicationRow['follow'];
@@ -36,23 +36,23 @@ const severities = ['bad', 'warn', 'ok', 'idle'] as const;
 
 function stateOf(application: Application): ApplicationRow['state'] {
   const { kind, steps } = application.apply;
-  if (isGoing(application)) return kind === 'down' ? 'stopping' : 'changing';
+  if (isApplying(application)) return kind === 'down' ? 'stopping' : 'changing';
   return failureOf(steps) !== undefined ? 'failed' : kind === 'down' ? 'down' : 'up';
 }
 
 function healthOf(
-  { state, now }: Seeing,
+  { state, now }: ViewContext,
   application: Application,
   lrp: DesiredLrp | undefined,
 ): ServiceHealth {
   if (lrp !== undefined) return serviceHealth(state, lrp, now);
   const none = { wanted: 0, ready: 0, completed: 0 };
-  return isGoing(application)
+  return isApplying(application)
     ? { ...none, health: 'idle', why: '' }
     : { ...none, health: 'bad', why: 'does not exist' };
 }
 
-export function applicationRow(seeing: Seeing, application: Application): ApplicationRow {
+export function applicationRow(seeing: ViewContext, application: Application): ApplicationRow {
   const { name, apply, history, middlewares } = application;
   const lrps = application.services.map((one) => ({
     service: one.name,
@@ -114,10 +114,10 @@ function verdictOf(
       health === 'bad' || health === 'warn' ? [{ health, why: `${service}: ${why}` }] : [],
     ),
     ...(failure === undefined ? [] : [{ health: 'warn' as const, why: failure }]),
-    ...(isGoing(application) ? [{ health: 'ok' as const, why: progressText(state, application) }] : []),
+    ...(isApplying(application) ? [{ health: 'ok' as const, why: progressText(state, application) }] : []),
     ...routes.flatMap((route) => {
-      const trouble = isGoing(application) ? undefined : routeTrouble(route);
-      return trouble === undefined ? [] : [{ health: 'warn' as const, why: `${route.name}: ${trouble}` }];
+      const problem = isApplying(application) ? undefined : routeProblemText(route);
+      return problem === undefined ? [] : [{ health: 'warn' as const, why: `${route.name}: ${problem}` }];
     }),
     { health: services.some(({ health }) => health === 'ok') ? 'ok' : 'idle', why: '' },
   ];
@@ -127,7 +127,7 @@ function verdictOf(
 }
 
 export function applicationView(
-  seeing: Seeing,
+  seeing: ViewContext,
   application: Application,
   revision: Revision,
 ): ApplicationView {
@@ -165,7 +165,7 @@ export function applicationView(
 }
 
 function serviceView(
-  seeing: Seeing,
+  seeing: ViewContext,
   application: Application,
   { name, guid }: Application['services'][number],
 ): ApplicationServiceView {

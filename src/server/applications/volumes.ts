@@ -19,7 +19,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { ensureVolume } from '../volumes/admit.ts';
 import { changeVolumes } from '../volumes/change.ts';
-import { journal, put, write } from '../write.ts';
+import { put, putEvent, write } from '../write.ts';
 import type { ServiceChange } from './compare-services.ts';
 import { withParts } from './refusals.ts';
 
@@ -206,7 +206,7 @@ async function create(
   await write(context, call, [key], ([record]) => {
     if (record !== undefined) return { result: undefined };
     const volume = newVolume(id, context.clock.now(), () => randomName(context.rng));
-    const line = journal(context, call, {
+    const line = putEvent(context, call, {
       type: 'volume.created',
       subject: volumeText(id),
       message: `created for the application ${id.domain}`,

@@ -6,9 +6,9 @@
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Handler } from '../context.ts';
-import { journal, write } from '../write.ts';
+import { putEvent, write } from '../write.ts';
 import { byOf, issueCertificate, makerOf, personal } from './issue.ts';
-import { allCertificates, certificateKey, expiredKeys, putJson, readAuthorities } from './records.ts';
+import { allCertificates, certificateKey, expiredKeys, putJson, readCaSet } from './records.ts';
 import { serversOf } from './tokens.ts';
 
 const challenge: Handler<'challenge'> = async (context, _input, call) => {
@@ -35,7 +35,7 @@ const enter: Handler<'enter'> = async (context, { body }, call) => {
       hint: 'your certificate already works on every server',
     });
   }
-  const authorities = await readAuthorities(context, call.signal);
+  const authorities = await readCaSet(context, call.signal);
   const name = `${caller.name.replace(/[^a-zA-Z0-9]+/g, '-')}.${context.server}` as CellId;
   const { certificate, record } = await issueCertificate(context, makerOf(context), authorities, {
     name,
@@ -50,7 +50,7 @@ const enter: Handler<'enter'> = async (context, { body }, call) => {
   await write(context, call, [], () => ({
     puts: [
       putJson(certificateKey(record.serial), record),
-      journal(context, call, { type: 'auth.certificate', subject: name, message }),
+      putEvent(context, call, { type: 'auth.certificate', subject: name, message }),
     ],
     deletes: expiredKeys(old, context.clock.now()),
     result: undefined,

@@ -3,7 +3,7 @@
 import type { IssuedHost } from '../../api/auth/auth-shapes.ts';
 import { type CertificateMaker, type Issued, validityFrom } from '../../base/certificates.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { type Authorities, type CertificateRecord, lifeMs } from '../../model/auth.ts';
+import { type CaSet, type CertificateRecord, lifeMs } from '../../model/auth.ts';
 import type { Role } from '../../model/identity.ts';
 import { identityUri } from '../../model/identity.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -24,7 +24,7 @@ export interface Wanted {
 export async function issueCertificate(
   { clock }: Pick<ApiContext, 'clock'>,
   maker: CertificateMaker,
-  authorities: Authorities,
+  authorities: CaSet,
   wanted: Wanted,
 ): Promise<{ readonly certificate: string; readonly record: CertificateRecord }> {
   const now = clock.now();
@@ -62,7 +62,7 @@ export interface HostWanted {
 export async function issueHost(
   context: Pick<ApiContext, 'clock'>,
   maker: CertificateMaker,
-  authorities: Authorities,
+  authorities: CaSet,
   wanted: HostWanted,
 ): Promise<{ readonly answer: IssuedHost; readonly record: CertificateRecord }> {
   const { addresses, storeRequest } = wanted;
@@ -90,7 +90,7 @@ export async function issueHost(
 
 /** The answer for a user: the certificate, the CAs to trust, the servers, and when it ends. */
 export function personal(
-  authorities: Authorities,
+  authorities: CaSet,
   { certificate, record }: { readonly certificate: string; readonly record: CertificateRecord },
   { servers, renews }: { readonly servers: string[]; readonly renews: boolean },
 ) {

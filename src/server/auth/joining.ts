@@ -8,11 +8,11 @@ import { admit, checkRenewal, FailedJoins, renewalOf, rolesFor } from '../../api
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
-import { authoritiesKey, keyOf, revokedKey } from '../../store/core/keys.ts';
+import { caSetKey, keyOf, revokedKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call, Handler, HandlerInput } from '../context.ts';
 import { meshTurn, placeInMesh } from '../mesh/admit.ts';
-import { meshListOf } from '../mesh/desk.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { meshListOf } from '../mesh/reports.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { byOf, issueHost, makerOf } from './issue.ts';
 import { replacedPuts } from './leave.ts';
 import {
@@ -23,7 +23,7 @@ import {
   parseHost,
   parseToken,
   putJson,
-  readAuthorities,
+  readCaSet,
   recordPuts,
   tokenKey,
 } from './records.ts';
@@ -55,7 +55,7 @@ const join: Handler<'join'> = async (context, { body }, call) => {
 async function letIn(context: ApiContext, body: JoinBody, call: Call): Promise<IssuedHost> {
   const { bbs, clock } = context;
   const { name, role, tokenId, secret } = body;
-  const keys = [tokenKey(tokenId), hostKey(name), authoritiesKey];
+  const keys = [tokenKey(tokenId), hostKey(name), caSetKey];
   const { records } = await bbs.read(keys, { signal: call.signal });
   const maker = makerOf(context);
   const keyHash = await maker.keyHash(body.request);
@@ -68,7 +68,7 @@ async function letIn(context: ApiContext, body: JoinBody, call: Call): Promise<I
   decide(records);
   const place = placeInMesh(context, body);
   const addresses = place ? [...new Set([place.address, ...body.addresses])] : body.addresses;
-  const authorities = await readAuthorities(context, call.signal);
+  const authorities = await readCaSet(context, call.signal);
   const old = await allCertificates(context, call.signal);
   const wanted = {
     ...body,
@@ -86,7 +86,7 @@ async function letIn(context: ApiContext, body: JoinBody, call: Call): Promise<I
     if (placeInMesh(context, body)?.address !== place?.address)
       throw new SkepError('Busy', 'another host joined at the same moment, and got this address');
     const inMesh = place ? [put(keyOf('meshHost', { name }), place)] : [];
-    const line = journal(context, call, { type: 'auth.join', subject: name, message });
+    const line = putEvent(context, call, { type: 'auth.join', subject: name, message });
     return {
       puts: [
         ...(used === undefined ? [] : [putJson(tokenKey(used.id), used)]),
@@ -101,7 +101,7 @@ async function letIn(context: ApiContext, body: JoinBody, call: Call): Promise<I
   return place ? { ...answer, mesh: meshListOf(context.replica.state) } : answer;
 }
 
-/** Also writes the refusal to the journal. If that fails, the refusal still counts. */
+/** Also writes the refusal to the event log. If that fails, the refusal still counts. */
 async function tellRefusal(
   context: ApiContext,
   call: Call,
@@ -111,7 +111,7 @@ async function tellRefusal(
   const message = `${body.name} was refused as a ${body.role}: ${refusal.message}`;
   context.log.warn('auth.join_refused', { name: body.name, from: call.actor, reason: refusal.message });
   try {
-    const line = journal(context, call, { type: 'auth.join', subject: body.name, message });
+    const line = putEvent(context, call, { type: 'auth.join', subject: body.name, message });
     await write(context, call, [], () => ({ puts: [line], result: undefined }));
   } catch (error) {
     context.log.warn('api.journal_failed', { subject: body.name, reason: messageOf(error) });
@@ -126,7 +126,7 @@ const renewCertificate: Handler<'renewCertificate'> = async (context, { body }, 
   }
   const { clock } = context;
   const { storeRequest } = body;
-  const authorities = await readAuthorities(context, call.signal);
+  const authorities = await readCaSet(context, call.signal);
   const old = await allCertificates(context, call.signal);
   const { roles, left } = renewalOf(caller, storeRequest !== undefined, old, clock.now());
   const wanted = { ...body, name, roles, storeRequest, by: byOf(call) };
@@ -135,14 +135,14 @@ const renewCertificate: Handler<'renewCertificate'> = async (context, { body }, 
     left.length > 0
       ? `${name} has the certificate of a cell: ${record.serial}; of ${left.map(({ serial }) => serial).join(', ')}: revoked for use as a server, and etcd refuses it`
       : `${name} renewed its certificate: ${record.serial}`;
-  const fixed = [hostKey(name), revokedKey(caller.serial ?? ''), authoritiesKey];
+  const fixed = [hostKey(name), revokedKey(caller.serial ?? ''), caSetKey];
   const keys = [...fixed, ...left.map(({ serial }) => revokedKey(serial))];
   await write(context, call, keys, ([, revoked, current, ...others]) => {
     assertUnchanged(current, authorities);
     const now = clock.now();
     // From the store itself, because this server's copy may not have the revocation yet.
-    checkRenewal(name, nounOf('revoked', revoked), storeRequest !== undefined, now);
-    const line = journal(context, call, { type: 'auth.certificate', subject: name, message });
+    checkRenewal(name, decodeRecord('revoked', revoked), storeRequest !== undefined, now);
+    const line = putEvent(context, call, { type: 'auth.certificate', subject: name, message });
     return {
       puts: [...recordPuts(record), ...replacedPuts(left, others, { by: byOf(call), now }), line],
       deletes: expiredKeys(old, now),

@@ -9,7 +9,7 @@ import { type CertificateRecord, certificateSchema, lifeMs, type Revocation } fr
 import type { Comparison, Put, StoredRecord } from '../../store/bbs.ts';
 import { certificatePrefix, revokedKey } from '../../store/core/keys.ts';
 import type { ApiContext } from '../context.ts';
-import { nounOf, put } from '../write.ts';
+import { decodeRecord, put } from '../write.ts';
 import { hostKey, read } from './records.ts';
 
 /** What one transaction writes together with the end of the removal. */
@@ -61,7 +61,7 @@ export function replacedPuts(
   { by, now }: { readonly by: string; readonly now: number },
 ): Put[] {
   return held.flatMap((record, place) => {
-    const before = nounOf('revoked', records[place]);
+    const before = decodeRecord('revoked', records[place]);
     if (before !== undefined && before.cellUntil === undefined) return [];
     const cellUntil = Math.min(now + lifeMs.replaced, before?.cellUntil ?? record.notAfter);
     return [leavingPut(record, { at: before?.at ?? now, by: before?.by ?? by, cellUntil })];

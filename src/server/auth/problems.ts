@@ -13,7 +13,7 @@ function expiry(endsAt: Millis, lateMs: number, now: Millis) {
   return { words, severity, since: endsAt - lateMs } as const;
 }
 
-export function authorityProblems(endsAt: Millis | undefined, now: Millis): FoundProblem[] {
+export function caProblems(endsAt: Millis | undefined, now: Millis): FoundProblem[] {
   const found = expiry(endsAt ?? Infinity, certificateLateMs.authority, now);
   if (found === undefined) return [];
   const short = `the cluster's CA ${found.words}`;

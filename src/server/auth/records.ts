@@ -2,16 +2,16 @@
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
 import {
-  type Authorities,
-  authoritiesSchema,
+  type CaSet,
   type CertificateRecord,
+  caSetSchema,
   certificateSchema,
   tokenSchema,
   userSchema,
 } from '../../model/auth.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
 import {
-  authoritiesKey,
+  caSetKey,
   certificatePrefix,
   hostPrefix,
   revokedKey,
@@ -70,12 +70,9 @@ export async function listRecords<S extends z.ZodType>(
 }
 
 /** The CAs with their keys. They are read for each signature and never kept. */
-export async function readAuthorities(
-  { bbs }: Pick<ApiContext, 'bbs'>,
-  signal: AbortSignal,
-): Promise<Authorities> {
-  const { records } = await bbs.read([authoritiesKey], { signal });
-  const found = read(authoritiesSchema, records[0]);
+export async function readCaSet({ bbs }: Pick<ApiContext, 'bbs'>, signal: AbortSignal): Promise<CaSet> {
+  const { records } = await bbs.read([caSetKey], { signal });
+  const found = read(caSetSchema, records[0]);
   if (found !== undefined) return found;
   throw new SkepError(
     'InvalidRequest',
@@ -90,8 +87,8 @@ export async function readAuthorities(
  * Throws `Busy` when the CAs changed since they were read. Otherwise the server could hand out a certificate of
  * a CA that is no longer valid.
  */
-export function assertUnchanged(record: StoredRecord | undefined, { trust }: Authorities): void {
-  if (read(authoritiesSchema, record)?.trust === trust) return;
+export function assertUnchanged(record: StoredRecord | undefined, { trust }: CaSet): void {
+  if (read(caSetSchema, record)?.trust === trust) return;
   throw new SkepError('Busy', 'the CAs of the cluster have just changed', {
     hint: 'try again',
   });

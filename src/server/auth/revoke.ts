@@ -2,16 +2,16 @@
  * Lists and revokes certificates. Every server follows the revocations and ends the connections of these certificates.
  */
 import { SkepError } from '../../base/core/errors.ts';
-import { type Authorities, type CertificateRecord, standingOf, userSchema } from '../../model/auth.ts';
+import { type CaSet, type CertificateRecord, remainingAccess, userSchema } from '../../model/auth.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Put } from '../../store/bbs.ts';
 import { keyOf, revokedKey, userPrefix } from '../../store/core/keys.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { refuseCuttingOff } from '../quorum/core/quorum-refusals.ts';
 import { removeServer, seenServers } from '../quorum/servers.ts';
-import { journal, put, write } from '../write.ts';
+import { put, putEvent, write } from '../write.ts';
 import { makerOf } from './issue.ts';
-import { allCertificates, hostKey, listRecords, readAuthorities } from './records.ts';
+import { allCertificates, hostKey, listRecords, readCaSet } from './records.ts';
 
 const isHost = ({ roles }: CertificateRecord): boolean => roles.includes('cell') || roles.includes('server');
 
@@ -36,7 +36,7 @@ export function revocationPuts(
 const listCertificates: Handler<'listCertificates'> = async (context, _input, call) => {
   const certificates = await allCertificates(context, call.signal);
   const users = await listRecords(context, userPrefix, userSchema, call.signal);
-  const authorities = await readAuthorities(context, call.signal);
+  const authorities = await readCaSet(context, call.signal);
   const { revoked } = await currentState(context, call.signal);
   const renewing = new Set(users.filter(({ renews }) => renews === true).map(({ name }) => name));
   const hash = (pem: string): string => Buffer.from(makerOf(context).certificateHash(pem)).toString('hex');
@@ -45,7 +45,7 @@ const listCertificates: Handler<'listCertificates'> = async (context, _input, ca
   const now = context.clock.now();
   const rows = certificates.map((row) => {
     const revocation = revoked.get(row.serial)?.value;
-    const isCell = revocation !== undefined && standingOf(revocation, now) === 'cell';
+    const isCell = revocation !== undefined && remainingAccess(revocation, now) === 'cell';
     const revokedAt = isCell ? undefined : revocation?.at;
     const renewsAt = row.issuedAt + ((row.notAfter - row.issuedAt) * 2) / 3;
     const isRenewed = isHost(row) || renewing.has(row.name);
@@ -76,7 +76,7 @@ function newestOf(certificates: readonly CertificateRecord[]): ReadonlyMap<strin
 }
 
 function authorityNames(
-  { cluster, other, otherIsOlder }: Authorities,
+  { cluster, other, otherIsOlder }: CaSet,
   hash: (pem: string) => string,
 ): ReadonlyMap<string, 'current' | 'older' | 'newer'> {
   const signing = hash(cluster.certificate);
@@ -118,7 +118,7 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
       });
     }
     const message = `revoked ${serials.length === 1 ? 'certificate' : 'certificates'} ${serials.join(', ')} of ${first.name}`;
-    const line = journal(context, call, { type: 'auth.certificate', subject: first.name, message });
+    const line = putEvent(context, call, { type: 'auth.certificate', subject: first.name, message });
     const endsHost = newest !== undefined && serials.includes(newest);
     return {
       puts: [...revocationPuts(context, call, found), line],

@@ -6,8 +6,8 @@ import { validityFrom } from '../../base/certificates.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import {
-  type Authorities,
-  authoritiesSchema,
+  type CaSet,
+  caSetSchema,
   lifeMs,
   type Trust,
   tokenSchema,
@@ -15,10 +15,10 @@ import {
   trustSchema,
 } from '../../model/auth.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
-import { authoritiesKey, tokenPrefix, trustConfirmationPrefix, trustKey } from '../../store/core/keys.ts';
+import { caSetKey, tokenPrefix, trustConfirmationPrefix, trustKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { journal, put, write } from '../write.ts';
+import { put, putEvent, write } from '../write.ts';
 import {
   abortRotation,
   beginReissue,
@@ -32,17 +32,17 @@ import {
   type TrustStep,
 } from './core/rotation.ts';
 import { byOf, makerOf } from './issue.ts';
-import { allCertificates, listRecords, putJson, read, readAuthorities, tokenKey } from './records.ts';
+import { allCertificates, listRecords, putJson, read, readCaSet, tokenKey } from './records.ts';
 import { userCertificatesOf } from './revoke.ts';
 
-const stepKeys = [authoritiesKey, trustKey];
+const stepKeys = [caSetKey, trustKey];
 
 /** The two records that a step depends on. */
 function decided([authorities, trust]: readonly (StoredRecord | undefined)[]): {
-  readonly authorities: Authorities;
+  readonly authorities: CaSet;
   readonly trust: Trust | undefined;
 } {
-  const found = read(authoritiesSchema, authorities);
+  const found = read(caSetSchema, authorities);
   if (found !== undefined) return { authorities: found, trust: read(trustSchema, trust) };
   throw new SkepError('ResourceNotFound', 'the store holds no CAs', {
     hint: 'this cluster runs without TLS',
@@ -50,7 +50,7 @@ function decided([authorities, trust]: readonly (StoredRecord | undefined)[]): {
 }
 
 const stepPuts = ({ authorities, trust }: TrustStep) => [
-  putJson(authoritiesKey, authorities),
+  putJson(caSetKey, authorities),
   put(trustKey, trust),
 ];
 
@@ -107,7 +107,7 @@ const abortRotationHandler: Handler<'abortRotation'> = async (context, _input, c
 const finishRotation: Handler<'finishRotation'> = async (context, { body: { force } }, call) => {
   const state = await currentState(context, call.signal);
   const hosts = await trustHosts(context, state, call.signal);
-  const pin = pinOf(context, (await readAuthorities(context, call.signal)).cluster.certificate);
+  const pin = pinOf(context, (await readCaSet(context, call.signal)).cluster.certificate);
   const tokens = (await listRecords(context, tokenPrefix, tokenSchema, call.signal)).filter(
     (token) => token.pin !== pin,
   );
@@ -217,7 +217,7 @@ export const pinOf = (context: ApiContext, certificate: string): string =>
 const namesOf = (hosts: readonly TrustHost[]): string => hosts.map(({ name }) => name).join(', ');
 
 const line = (context: ApiContext, call: Call, message: string) =>
-  journal(context, call, { type: 'auth.rotation', subject: 'authorities', message });
+  putEvent(context, call, { type: 'auth.rotation', subject: 'authorities', message });
 
 function notYet(trust: Trust | undefined): SkepError {
   const why =

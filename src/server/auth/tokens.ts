@@ -7,9 +7,9 @@ import { type JoinToken, tokenSchema } from '../../model/auth.ts';
 import { tokenPrefix } from '../../store/core/keys.ts';
 import type { ApiContext, Handler } from '../context.ts';
 import { outerServers } from '../mesh/outer-addresses.ts';
-import { journal, write } from '../write.ts';
+import { putEvent, write } from '../write.ts';
 import { byOf, makerOf } from './issue.ts';
-import { listRecords, putJson, readAuthorities, tokenKey } from './records.ts';
+import { listRecords, putJson, readCaSet, tokenKey } from './records.ts';
 
 const hashOf = (secret: string): string => createHash('sha256').update(secret).digest('hex');
 
@@ -19,9 +19,7 @@ export function hasSecret({ secretHash }: JoinToken, secret: string): boolean {
 }
 
 export const createToken: Handler<'createToken'> = async (context, { body }, call) => {
-  const pin = makerOf(context).certificateHash(
-    (await readAuthorities(context, call.signal)).cluster.certificate,
-  );
+  const pin = makerOf(context).certificateHash((await readCaSet(context, call.signal)).cluster.certificate);
   const { clock, rng } = context;
   const secret = newTokenSecret(rng);
   const now = clock.now();
@@ -43,7 +41,7 @@ export const createToken: Handler<'createToken'> = async (context, { body }, cal
   await write(context, call, [tokenKey(token.id)], () => ({
     puts: [
       putJson(tokenKey(token.id), token),
-      journal(context, call, { type: 'auth.token', subject: token.id, message }),
+      putEvent(context, call, { type: 'auth.token', subject: token.id, message }),
     ],
     deletes: expired,
     result: undefined,
@@ -68,7 +66,7 @@ const revokeToken: Handler<'revokeToken'> = async (context, { params: { id } }, 
         hint: '`skep token ls` lists them',
       });
     }
-    const line = journal(context, call, { type: 'auth.token', subject: id, message: `revoked token ${id}` });
+    const line = putEvent(context, call, { type: 'auth.token', subject: id, message: `revoked token ${id}` });
     return { puts: [line], deletes: [tokenKey(id)], result: undefined };
   });
   return { revision };

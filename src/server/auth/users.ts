@@ -9,11 +9,11 @@ import { capabilities } from '../../model/capabilities.ts';
 import { limitedRoles, type Role } from '../../model/identity.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
-import { authoritiesKey, revokedKey, userPrefix } from '../../store/core/keys.ts';
+import { caSetKey, revokedKey, userPrefix } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { currentState, type Handler, type HandlerInput } from '../context.ts';
 import { outerServers } from '../mesh/outer-addresses.ts';
-import { journal, write } from '../write.ts';
+import { putEvent, write } from '../write.ts';
 import { byOf, issueCertificate, makerOf, personal } from './issue.ts';
 import {
   allCertificates,
@@ -23,7 +23,7 @@ import {
   listRecords,
   parseUser,
   putJson,
-  readAuthorities,
+  readCaSet,
   userKey,
 } from './records.ts';
 import { isOfUser, revocationPuts } from './revoke.ts';
@@ -43,7 +43,7 @@ function rolesOf({ role, console, application }: HandlerInput<'addUser'>['body']
 
 const addUser: Handler<'addUser'> = async (context, { body }, call) => {
   const { name, role, console, application, ttlMs } = body;
-  const authorities = await readAuthorities(context, call.signal);
+  const authorities = await readCaSet(context, call.signal);
   const roles = rolesOf(body);
   if (application !== undefined)
     refuseOlderHosts(await currentState(context, call.signal), capabilities.applicationUsers);
@@ -70,7 +70,7 @@ const addUser: Handler<'addUser'> = async (context, { body }, call) => {
   };
   const old = await allCertificates(context, call.signal);
   const message = `added user ${name}: ${roles.join('+')}${application === undefined ? '' : ` of ${application}`}, certificate ${record.serial}`;
-  await write(context, call, [userKey(name), authoritiesKey], ([found, current]) => {
+  await write(context, call, [userKey(name), caSetKey], ([found, current]) => {
     assertUnchanged(current, authorities);
     const known = parseUser(found);
     if (known !== undefined && known.expiresAt > now) {
@@ -79,7 +79,7 @@ const addUser: Handler<'addUser'> = async (context, { body }, call) => {
         hint: `take another name, or first: skep user revoke ${name}`,
       });
     }
-    const line = journal(context, call, { type: 'auth.user', subject: name, message });
+    const line = putEvent(context, call, { type: 'auth.user', subject: name, message });
     return {
       puts: [putJson(userKey(name), user), putJson(certificateKey(record.serial), record), line],
       deletes: expiredKeys(old, now),
@@ -112,7 +112,7 @@ const revokeUser: Handler<'revokeUser'> = async (context, { params: { name } }, 
         hint: '`skep user ls` lists them',
       });
     }
-    const line = journal(context, call, {
+    const line = putEvent(context, call, {
       type: 'auth.user',
       subject: name,
       message: `revoked user ${name}`,
@@ -138,10 +138,10 @@ const renewUser: Handler<'renewUser'> = async (context, { body }, call) => {
     throw new SkepError('Unauthenticated', 'only a user with a certificate can renew it');
   }
   const name = caller.name as CellId;
-  const keys = [userKey(name), revokedKey(serial), authoritiesKey];
+  const keys = [userKey(name), revokedKey(serial), caSetKey];
   const old = await allCertificates(context, call.signal);
   const held = old.find((one) => one.serial === serial);
-  const authorities = await readAuthorities(context, call.signal);
+  const authorities = await readCaSet(context, call.signal);
   const { records } = await context.bbs.read(keys, { signal: call.signal });
   const user = checked(records, name);
   const now = context.clock.now();
@@ -165,7 +165,7 @@ const renewUser: Handler<'renewUser'> = async (context, { body }, call) => {
       puts: [
         putJson(userKey(name), { ...known, expiresAt }),
         putJson(certificateKey(record.serial), record),
-        journal(context, call, { type: 'auth.certificate', subject: name, message }),
+        putEvent(context, call, { type: 'auth.certificate', subject: name, message }),
       ],
       deletes: expiredKeys(old, now),
       result: undefined,

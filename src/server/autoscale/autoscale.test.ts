@@ -1,7 +1,7 @@
-/** Autoscaling as operators meet it, with a leader whose clock and figures the test makes. */
+/** Autoscaling as operators meet it, with a leader whose clock and metrics the test makes. */
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { buildActual, builtAt } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { silentLog } from '../../base/log.ts';
 import { systemRng } from '../../base/node/system-rng.ts';
@@ -13,23 +13,23 @@ import type { EdgeReport } from '../routes/feed.ts';
 import { put } from '../write.ts';
 import { autoscaler } from './loop.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 const guid = 'web' as ProcessGuid;
-const web = () => scene.api.replica.state.desired.get(guid)?.value;
-const skep = (line: string) => scene.skep(line.split(' '));
+const web = () => fixture.api.replica.state.desired.get(guid)?.value;
+const skep = (line: string) => fixture.skep(line.split(' '));
 const elect = (server: string) =>
-  scene.api.seed({ puts: [put(leaderKey, { v: 1, server, raftTerm: 1, since: 1 })] });
+  fixture.api.seed({ puts: [put(leaderKey, { v: 1, server, raftTerm: 1, since: 1 })] });
 
 beforeEach(async () => {
   const route = routeSchema.parse({ v: 1, host: 'shop.test', targets: [{ guid, port: 80 }], at: 1, by: '' });
   const edge = edgeSettingsSchema.parse({ v: 1, hosts: ['e1', 'e2'] });
-  await scene.api.seed({ puts: [put(routeKey('shop.test'), route), put(edgeSettingsKey, edge)] });
+  await fixture.api.seed({ puts: [put(routeKey('shop.test'), route), put(edgeSettingsKey, edge)] });
   await elect('host-b');
 });
 
 async function lead(flags: string) {
   expect(await skep(`run web app -d ${flags}`)).toMatchObject({ code: 0 });
-  await scene.seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'c-1', routable: true })] });
+  await fixture.seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'c-1', routable: true })] });
   const clock = virtualClock(builtAt);
   const reports = new Map<CellId, EdgeReport>();
   const listeners = new Set<() => void>();
@@ -44,7 +44,7 @@ async function lead(flags: string) {
   };
   const cell = { cpuPercent: 0, isConnected: true };
   const dispatcher = { edge: { reports: () => reports, onReport }, isConnected: () => cell.isConnected };
-  const { bbs, replica } = scene.api;
+  const { bbs, replica } = fixture.api;
   const tools = { clock, rng: systemRng, log: silentLog, figures: { of: () => cell } };
   const end = new AbortController();
   const context = { ...tools, bbs, replica, dispatcher, server: 'host-b' } as unknown as ApiContext;
@@ -138,7 +138,7 @@ test('an update changes only the named part of the policy, which older releases 
     downAfterMs: 60_000,
     sleepAfterMs: 900_000,
   });
-  const { records } = await scene.api.bbs.read([desiredKey(guid)], scene.api);
+  const { records } = await fixture.api.bbs.read([desiredKey(guid)], fixture.api);
   expect(JSON.parse(records[0]?.value ?? '')).toMatchObject({ v: 2, instances: 2, generation: 1 });
 });
 

@@ -30,9 +30,9 @@ function* awakeText(seen: Situation): Generator<string> {
   const fewest = withinRange(policy, 1);
   const notFewer = whyNotFewer(seen);
   const isPartial = seen.unmeasured + seen.silentEdges.length > 0;
-  const figures = loadText(policy, load);
+  const metrics = loadText(policy, load);
   yield `it follows the load with ${policy.min}..${policy.max} instances`;
-  if (figures !== '') yield `now ${isPartial ? 'at least ' : ''}${figures}`;
+  if (metrics !== '') yield `now ${isPartial ? 'at least ' : ''}${metrics}`;
   if (load.open > 0) yield `open requests: ${load.open}`;
   if (instancesFor(policy, load) > instances * upAbove) {
     if (unplaced > 0) yield `it needs more, but ${unplaced} already found no place`;

@@ -11,8 +11,8 @@ import { rolloutKey } from '../../store/core/keys.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
-import { goingOn } from '../updates/update-wish.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { openRollout } from '../updates/update-request.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { lookEveryMs, type Step, stepAutoscale, type Watch } from './core/autoscale-step.ts';
 import { situationOf, trafficOf } from './situation.ts';
 
@@ -75,11 +75,14 @@ async function take(
   const { guid } = lrp;
   try {
     await write(context, call, [key, rolloutKey(guid)], ([record, rollout]) => {
-      if (record?.revision !== revision || (to < lrp.instances && goingOn(nounOf('rollout', rollout))))
+      if (
+        record?.revision !== revision ||
+        (to < lrp.instances && openRollout(decodeRecord('rollout', rollout)))
+      )
         return { result: undefined };
       const at = context.clock.now();
       const next = { ...updateLrp(lrp, { instances: to }, at), autoscaled: { at, text } };
-      const line = journal(context, call, { type: 'lrp.changed', subject: guid, message: text });
+      const line = putEvent(context, call, { type: 'lrp.changed', subject: guid, message: text });
       return { puts: [put(key, next), line], result: undefined };
     });
   } catch (error) {

@@ -10,7 +10,7 @@ import type { ApiContext } from '../context.ts';
 import { recordsOf } from '../rows.ts';
 import type { Situation } from './core/autoscale-step.ts';
 
-/** Until then, figures include the start of the program, and other instances still report the load that it took over. */
+/** Until then, metrics include the start of the program, and other instances still report the load that it took over. */
 const warmUpMs = 2 * usageEveryMs;
 
 interface Visits {

@@ -35,7 +35,7 @@ const url = 'https://ci.test/done?key=hunter2';
 type Answer = number | 'silence' | 'refused';
 
 /** @param answers of the receiver, in turn. The last one is repeated */
-async function scene(answers: Answer[], cells: CellPresence[] = [knowingCell('a'), knowingCell('b')]) {
+async function fixture(answers: Answer[], cells: CellPresence[] = [knowingCell('a'), knowingCell('b')]) {
   const server = new CellRequests();
   const { bbs, replica, clock, life } = server;
   onTestFinished(() => life.abort());
@@ -98,7 +98,7 @@ async function scene(answers: Answer[], cells: CellPresence[] = [knowingCell('a'
 }
 
 test.each([200, 204])('[diego 61, 69] after status %i the task is deleted', async (status) => {
-  const { ended, posts, task, events } = await scene([status]);
+  const { ended, posts, task, events } = await fixture([status]);
   await ended({ result: 'r', annotation: 'note', exitCode: 0, env: [{ name: 'A', value: 'private' }] });
   expect(posts).toMatchObject([{ cellId: 'b', url, state: 'RESOLVING' }]);
   const times = { created_at: 5_000_000, exit_code: 0 };
@@ -119,7 +119,7 @@ test.each([200, 204])('[diego 61, 69] after status %i the task is deleted', asyn
 });
 
 test('[diego 63] 503 is tried again', async () => {
-  const { ended, posts, task, clock } = await scene([503, 200]);
+  const { ended, posts, task, clock } = await fixture([503, 200]);
   await ended();
   await clock.advance(2_000);
   expect([posts.length, task()]).toEqual([2, undefined]);
@@ -135,7 +135,7 @@ test.each<[Answer, number]>([
 ])(
   '[diego 58, 64] %s gets %i tries in a round, further rounds, and is given up aloud',
   async (answer, tries) => {
-    const { ended, posts, task, clock, replica, events, desire } = await scene([answer]);
+    const { ended, posts, task, clock, replica, events, desire } = await fixture([answer]);
     await ended({ result: 'kept' });
     await clock.advanceUntil(() => task()?.callbackError !== undefined, 60_000);
     await clock.advance(25_000);
@@ -156,7 +156,7 @@ test.each<[Answer, number]>([
 );
 
 test.each([308, 401, 404, 500])('[diego 62] %i is given up at once, and the task stays', async (status) => {
-  const { ended, posts, task } = await scene([status]);
+  const { ended, posts, task } = await fixture([status]);
   await ended();
   expect(posts).toHaveLength(1);
   expect(task()).toMatchObject({
@@ -166,7 +166,7 @@ test.each([308, 401, 404, 500])('[diego 62] %i is given up at once, and the task
 });
 
 test('[diego 59] a round that a dead leader has left is repeated, however old the task is', async () => {
-  const { ended, posts, task, clock } = await scene([200]);
+  const { ended, posts, task, clock } = await fixture([200]);
   await ended({ state: 'RESOLVING', firstCompletedAt: 0 });
   await clock.advance(25_000);
   expect([posts.length, task()?.state]).toEqual([0, 'RESOLVING']);
@@ -175,7 +175,7 @@ test('[diego 59] a round that a dead leader has left is repeated, however old th
 });
 
 test('[diego 65] nothing is sent while RESOLVING cannot be stored', async () => {
-  const { ended, posts, clock, context, bbs } = await scene([200]);
+  const { ended, posts, clock, context, bbs } = await fixture([200]);
   const commit = () => Promise.reject(new Error('the disk is full'));
   Object.assign(context, { bbs: { read: bbs.read.bind(bbs), commit } });
   await ended();
@@ -187,7 +187,7 @@ test('[diego 65] nothing is sent while RESOLVING cannot be stored', async () => 
 });
 
 test('a late answer does not delete another task of the same name', async () => {
-  const { ended, task, clock, settled, context, call, desire } = await scene(['silence', 200]);
+  const { ended, task, clock, settled, context, call, desire } = await fixture(['silence', 200]);
   await ended();
   await settled(operations.deleteTask(context, { params: { guid } }, call));
   await desire();
@@ -196,7 +196,7 @@ test('a late answer does not delete another task of the same name', async () => 
 });
 
 test('[diego 47] a cancelled task is reported, with the secret that its URL names', async () => {
-  const { desire, posts, settled, context, call } = await scene([200]);
+  const { desire, posts, settled, context, call } = await fixture([200]);
   const secret = {
     params: { name: 'ci' },
     query: { kind: 'secret' },
@@ -211,7 +211,7 @@ test('[diego 47] a cancelled task is reported, with the secret that its URL name
 });
 
 test('[diego 67] a task that fits nowhere is reported by another cell, with its own rules', async () => {
-  const { desire, posts, task, clock } = await scene([200]);
+  const { desire, posts, task, clock } = await fixture([200]);
   await desire({ memoryMb: 1_000_000, domain: 'shop', service: { egress: [] } });
   await clock.advanceUntil(() => task() === undefined, 3_600_000);
   expect(posts).toMatchObject([
@@ -225,7 +225,7 @@ test('[diego 67] a task that fits nowhere is reported by another cell, with its 
 test('without its own cell, one that its placement allows sends it, and never one that is reserved', async () => {
   const reserved = { ...knowingCell('a'), requiredTags: ['bank'], optionalTags: ['ssd'] };
   const cells = [reserved, knowingCell('c'), { ...knowingCell('d'), optionalTags: ['ssd'] }];
-  const { ended, posts, broken, task, clock } = await scene([200], cells);
+  const { ended, posts, broken, task, clock } = await fixture([200], cells);
   const more = { placement: placementSchema.parse({ tags: ['ssd'] }) };
   await ended(more);
   broken.add('d');
@@ -252,7 +252,7 @@ test.each<[string, Partial<TaskInput>, CellPresence?]>([
   ['static busybox', {}, without('step-tools')],
   ['older release', {}, without('callbacks')],
 ])('a callback is refused: %s', async (said, more, cell = knowingCell('a')) => {
-  const { message } = await refusal((await scene([], [cell])).desire(more));
+  const { message } = await refusal((await fixture([], [cell])).desire(more));
   expect(message).toContain(said);
   expect(message).not.toContain('hunter2');
 });

@@ -16,7 +16,7 @@ import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop } from '../leader-loop.ts';
 import { readValue } from '../secrets/values.ts';
-import { type Decision, journal, nounOf, put, write } from '../write.ts';
+import { type Decision, decodeRecord, put, putEvent, write } from '../write.ts';
 import { sendersOf } from './senders.ts';
 
 /** Each one is a container on some cell. */
@@ -67,7 +67,7 @@ async function round(context: ApiContext, task: Task, term: Call): Promise<void>
   /** False: somebody has removed the task, and another one may have its name. */
   const change = async (decide: (now: Task) => Omit<Decision<true>, 'result'>): Promise<boolean> => {
     const { result } = await write<boolean>(context, call, [key], ([record]) => {
-      const now = nounOf('task', record);
+      const now = decodeRecord('task', record);
       return now?.createdAt === task.createdAt && awaitsCallback(now)
         ? { ...decide(now), result: true }
         : { result: false };
@@ -85,13 +85,13 @@ async function round(context: ApiContext, task: Task, term: Call): Promise<void>
   await change((now) => {
     if (next === 'delivered') {
       const message = `its callback was sent, and ${text}`;
-      return { deletes: [key], puts: [journal(context, call, { type: 'task.deleted', ...about, message })] };
+      return { deletes: [key], puts: [putEvent(context, call, { type: 'task.deleted', ...about, message })] };
     }
     const at = clock.now();
     const failed: Task = { ...now, state: 'COMPLETED', updatedAt: at, callbackError: clipReason(text) };
     if (next === 'again') return { puts: [put(key, failed)] };
     const message = `its callback was given up: ${failed.callbackError}`;
-    const event = journal(context, call, { type: 'task.callback', ...about, message });
+    const event = putEvent(context, call, { type: 'task.callback', ...about, message });
     return { puts: [put(key, { ...failed, callbackGaveUpAt: at }), event] };
   });
 }

@@ -11,7 +11,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
 import { planOf } from '../status/questions.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 
 const getSettings: Handler<'getSettings'> = async (context, _input, call) => {
   const state = await currentState(context, call.signal);
@@ -22,7 +22,7 @@ const getSettings: Handler<'getSettings'> = async (context, _input, call) => {
 const updateSettings: Handler<'updateSettings'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
   const { revision, result } = await write(context, call, [settingsKey], ([record]) => {
-    const before = nounOf('settings', record) ?? defaultBrainSettings;
+    const before = decodeRecord('settings', record) ?? defaultBrainSettings;
     if (body.serviceRange !== undefined && body.serviceRange !== before.serviceRange)
       refuseOtherRange(state, before.serviceRange);
     if (body.networks !== undefined) refuseOlderHosts(state, capabilities.definitions, 'shared networks');
@@ -32,7 +32,7 @@ const updateSettings: Handler<'updateSettings'> = async (context, { body }, call
     const message = `set ${Object.entries(body)
       .map(([name, value]) => `${name} to ${value}`)
       .join(', ')}`;
-    const line = journal(context, call, { type: 'brain.settings', subject: 'brain', message });
+    const line = putEvent(context, call, { type: 'brain.settings', subject: 'brain', message });
     return { puts: [put(settingsKey, settings), line], result: settings };
   });
   return { revision, settings: result };
@@ -69,7 +69,7 @@ const rebalance: Handler<'rebalance'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
   const plan = await planOf(context, state, { kind: 'rebalance', maxMoves: body.maxMoves }, call);
   const { revision } = await write(context, call, [rebalanceKey], ([record]) => {
-    const before = nounOf('rebalance', record);
+    const before = decodeRecord('rebalance', record);
     if (before !== undefined) {
       const message = `a rebalance is under way: ${before.moves.length} of ${before.asked} moves are left`;
       const hint = '`skep status` shows how far it is, `skep rebalance --stop` ends it';
@@ -81,7 +81,11 @@ const rebalance: Handler<'rebalance'> = async (context, { body }, call) => {
       { by: call.actor, at: context.clock.now() },
     );
     if (next.moves.length === 0) return { result: undefined };
-    const line = journal(context, call, { type: 'brain.rebalance', subject: 'brain', message: plan.summary });
+    const line = putEvent(context, call, {
+      type: 'brain.rebalance',
+      subject: 'brain',
+      message: plan.summary,
+    });
     return { puts: [put(rebalanceKey, next), line], result: undefined };
   });
   return { revision, plan };
@@ -93,11 +97,11 @@ const rebalance: Handler<'rebalance'> = async (context, { body }, call) => {
  */
 const stopRebalance: Handler<'stopRebalance'> = async (context, _input, call) => {
   const { revision, result } = await write(context, call, [rebalanceKey], ([record]) => {
-    const before = nounOf('rebalance', record);
+    const before = decodeRecord('rebalance', record);
     if (before === undefined) return { result: { left: 0, asked: 0 } };
     const left = before.moves.length;
     const message = `the rebalance is stopped: ${left} of ${before.asked} moves were left`;
-    const line = journal(context, call, { type: 'brain.rebalance', subject: 'brain', message });
+    const line = putEvent(context, call, { type: 'brain.rebalance', subject: 'brain', message });
     return { puts: [line], deletes: [rebalanceKey], result: { left, asked: before.asked } };
   });
   return { revision, ...result };

@@ -16,11 +16,11 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { keptForVolumes } from '../../store/core/volumes.ts';
 import { awayCells } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { usageField } from '../figures.ts';
+import { usageField } from '../live-metrics.ts';
 import { noSuchCell } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { cellView } from '../rows.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 
 // Removes a lost cell from the list. If it comes back, it joins again.
 
@@ -43,14 +43,14 @@ const forgetCell: Handler<'forgetCell'> = async (context, { params: { id } }, ca
   }
   const specKey = cellSpecKey(id);
   const { revision } = await write(context, call, [rosterKey, specKey], ([rosterRecord, spec]) => {
-    const roster = nounOf('roster', rosterRecord);
+    const roster = decodeRecord('roster', rosterRecord);
     const isMember = roster?.cells[id] !== undefined;
     if (!isMember && spec === undefined) throw noSuchCell(state, id);
     const { [id]: _gone, ...cells } = roster?.cells ?? {};
     return {
       puts: [
         ...(isMember ? [put(rosterKey, { v: 1, cells })] : []),
-        journal(context, call, {
+        putEvent(context, call, {
           type: 'cell.forgotten',
           subject: id,
           message: 'was removed from the list of lost cells',
@@ -192,14 +192,14 @@ export async function changeSpec(
   if (!isKnown(state, cellId)) throw noSuchCell(state, cellId);
   const key = cellSpecKey(cellId);
   const { revision } = await write(context, call, [key], ([record]) => {
-    const change = decide(nounOf('cellSpec', record) ?? { v: 1, cellId });
+    const change = decide(decodeRecord('cellSpec', record) ?? { v: 1, cellId });
     if (change === undefined) return { result: undefined };
     const { spec, type, message } = change;
     const isEmpty = (spec.cordon ?? spec.drain ?? spec.labels) === undefined;
     return {
       puts: [
         ...(isEmpty ? [] : [put(key, spec)]),
-        journal(context, call, { type, subject: cellId, message, cellId }),
+        putEvent(context, call, { type, subject: cellId, message, cellId }),
       ],
       deletes: isEmpty && record !== undefined ? [key] : [],
       result: undefined,

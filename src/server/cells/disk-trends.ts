@@ -3,7 +3,7 @@ import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import type { Figures } from '../figures.ts';
+import type { LiveMetrics } from '../live-metrics.ts';
 import { diskSampleMs, diskSamplesMax, fullIn } from './core/disk-trend.ts';
 
 interface Trend {
@@ -17,13 +17,13 @@ export class DiskTrends {
   readonly #hosts = new Map<CellId, Record<(typeof disks)[number], Trend>>();
 
   /** Call it every `diskSampleMs`. */
-  sample({ cells }: ClusterState, figures: Pick<Figures, 'ofHost'>, now: Millis): void {
+  sample({ cells }: ClusterState, metrics: Pick<LiveMetrics, 'ofHost'>, now: Millis): void {
     for (const cellId of cells.keys())
       if (!this.#hosts.has(cellId))
         this.#hosts.set(cellId, { containers: { samples: [] }, volumes: { samples: [] } });
     for (const [cellId, { containers, volumes }] of this.#hosts) {
       const { freeMb = Number.NaN, totalMb = Number.NaN } = cells.get(cellId)?.value.volumeDisk ?? {};
-      add(containers, figures.ofHost(cellId)?.diskPercent ?? Number.NaN, now);
+      add(containers, metrics.ofHost(cellId)?.diskPercent ?? Number.NaN, now);
       add(volumes, 100 - (100 * freeMb) / totalMb, now);
       if (!cells.has(cellId) && containers.samples.every(Number.isNaN)) this.#hosts.delete(cellId);
     }

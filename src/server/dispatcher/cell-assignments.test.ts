@@ -7,17 +7,17 @@ import { encode } from '../../store/core/codec.ts';
 import { MutableState } from '../../store/core/fold.ts';
 import { actualKey, desiredKey, taskKey } from '../../store/core/keys.ts';
 import type { Change } from '../../store/core/records.ts';
-import { ToldAssignments } from './cell-assignments.ts';
+import { AssignmentTracker } from './cell-assignments.ts';
 import type { AssignmentDifference } from './core/assignments.ts';
 
 const web = 'web' as ProcessGuid;
 const cell = 'cell-1' as CellId;
 let state: MutableState;
-let told: ToldAssignments;
+let told: AssignmentTracker;
 
 beforeEach(() => {
   state = new MutableState();
-  told = new ToldAssignments(cell);
+  told = new AssignmentTracker(cell);
 });
 
 const put = (key: string, value: string): Change => ({

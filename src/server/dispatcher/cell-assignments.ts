@@ -3,14 +3,14 @@
  * last definition that it was told.
  */
 
-import type { ToldVolumes } from '../../api/volumes/volume-protocol.ts';
+import type { AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import { definitionOf } from '../../model/desired-lrp.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { parseKey, strayEndKey, taskKey } from '../../store/core/keys.ts';
 import { secretsStamp } from '../../store/core/secrets.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
-import { volumesFor } from '../volumes/told.ts';
+import { volumesFor } from '../volumes/cell-view.ts';
 import {
   type AssignmentDifference,
   type AssignmentItem,
@@ -19,7 +19,7 @@ import {
 } from './core/assignments.ts';
 
 /** What this server has told one cell so far. */
-export class ToldAssignments {
+export class AssignmentTracker {
   readonly #cellId: CellId;
   #items = new Map<string, AssignmentItem>();
   #idByKey = new Map<string, string>();
@@ -42,7 +42,7 @@ export class ToldAssignments {
   }
 
   /** The volumes of the cell, if they have changed. Call it after the assignments. */
-  tellVolumes(state: ClusterState): ToldVolumes | undefined {
+  tellVolumes(state: ClusterState): AssignedVolumes | undefined {
     const volumes = volumesFor(state, this.#cellId, this.#items.values());
     const before = this.#volumes;
     this.#volumes = JSON.stringify(volumes);

@@ -18,10 +18,10 @@ import { lrpOf } from '../../store/core/definitions.ts';
 import { type ActualSlot, actualKey, desiredKey, straysKey, taskKey } from '../../store/core/keys.ts';
 import { neededImages } from '../../store/core/needed-images.ts';
 import { keepsStrays as isRestoredLately } from '../../store/core/restore-plan.ts';
-import { type CellContext, journalPuts, type Slot, slotOf } from '../cell-report.ts';
+import { type CellContext, eventPuts, type Slot, slotOf } from '../cell-report.ts';
 import { lastCopies } from '../images/holders.ts';
 import { waitsForStray } from '../volumes/later-writers.ts';
-import type { CellLine } from './cell-journal.ts';
+import type { CellLine } from './cell-events.ts';
 
 const slots: readonly ActualSlot[] = ['ordinary', 'suspect', 'evacuating'];
 
@@ -158,9 +158,7 @@ async function keepStrays(
     puts: [{ key, value: encode('strays', after) }],
   };
   const lines = [...keptLines(restored, before, kept), ...endedLines(endings, before, cellId)];
-  const told = lines
-    .flatMap((line) => journalPuts(context, line))
-    .map((put) => ({ compare: [], puts: [put] }));
+  const told = lines.flatMap((line) => eventPuts(context, line)).map((put) => ({ compare: [], puts: [put] }));
   const [outcome] = await context.bbs.commit([decision, ...told], { signal: context.signal });
   if (outcome?.committed === true) return kept;
   throw new SkepError(

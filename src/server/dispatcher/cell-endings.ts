@@ -7,7 +7,7 @@ import { complete, endingOf } from '../../model/one-shot.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { actualKey } from '../../store/core/keys.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
-import { type CellContext, type Decision, journalPuts } from '../cell-report.ts';
+import { type CellContext, type Decision, eventPuts } from '../cell-report.ts';
 import { put } from '../write.ts';
 import { briefCause } from './crash-line.ts';
 
@@ -61,6 +61,6 @@ export function endingDecision(
     { key: record.key, revision: record.revision },
     ...(isSuspect ? [{ key, revision: 0 }] : []),
   ];
-  const puts = [put(key, next), ...journalPuts(context, line)];
+  const puts = [put(key, next), ...eventPuts(context, line)];
   return { kind: 'write', mutation: { compare, puts, deletes: isSuspect ? [record.key] : [] } };
 }

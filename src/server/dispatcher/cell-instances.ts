@@ -9,8 +9,8 @@ import { withPort } from '../../model/address.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { type InstanceGuid, instanceName, type ProcessGuid } from '../../model/ids.ts';
 import { cellWithData } from '../../model/image-data.ts';
+import { takesOver } from '../../model/instance-problem.ts';
 import { isStray } from '../../model/restored.ts';
-import { takesOver } from '../../model/trouble.ts';
 import type { Put } from '../../store/bbs.ts';
 import { encode } from '../../store/core/codec.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
@@ -21,14 +21,14 @@ import {
   type CellContext,
   corruptRefusal,
   type Decision,
-  journalPuts,
+  eventPuts,
   type Report,
   type Slot,
   settleReport,
   slotOf,
 } from '../cell-report.ts';
 import { endingDecision } from './cell-endings.ts';
-import type { CellLine } from './cell-journal.ts';
+import type { CellLine } from './cell-events.ts';
 import { briefCause } from './crash-line.ts';
 
 interface InstanceRef {
@@ -130,11 +130,11 @@ function decideStarted(
   if (before.state !== 'RUNNING') {
     const line = { type: 'instance.running', subject: name, message: runsWhere(move.next) } as const;
     const isUnready = !params.routable && hasReadinessEvents(context);
-    puts.push(...journalPuts(context, isUnready ? { ...line, cause: { code: 'unready' } } : line));
+    puts.push(...eventPuts(context, isUnready ? { ...line, cause: { code: 'unready' } } : line));
   } else if (move.next.crashCount !== before.crashCount) {
     const message = `its cell restarted it: ${move.next.crashReason ?? 'it ended'}`;
     const cause = briefCause(params.crashCause ?? move.next.crashCause, move.next, { isRestarted: true });
-    puts.push(...journalPuts(context, { type: 'instance.crashed', subject: name, message, cause }));
+    puts.push(...eventPuts(context, { type: 'instance.crashed', subject: name, message, cause }));
   } else if (changesReadiness(before, move.next) && hasReadinessEvents(context)) {
     const { routable, checkOutput = 'its readiness check fails' } = move.next;
     const line = routable
@@ -144,17 +144,17 @@ function decideStarted(
           message: `is not ready: ${checkOutput}`,
           cause: { code: 'unready', reason: checkOutput },
         } as const);
-    puts.push(...journalPuts(context, { ...line, subject: name }));
+    puts.push(...eventPuts(context, { ...line, subject: name }));
   }
   const endedSidecars = move.next.endedSidecars?.filter((one) => !before.endedSidecars?.includes(one));
   if (endedSidecars?.length) {
     const message = `${endedSidecarsText({ endedSidecars })}; the other containers continue`;
-    puts.push(...journalPuts(context, { type: 'instance.running', subject: name, message }));
+    puts.push(...eventPuts(context, { type: 'instance.running', subject: name, message }));
   }
   const compare = [{ key: ordinary.key, revision: ordinary.revision }];
   if (suspect === undefined) return { kind: 'write', mutation: { compare, puts } };
   const message = `replaced: the one on ${suspect.value.cellId} is not needed any more`;
-  puts.push(...journalPuts(context, { type: 'instance.retired', subject: name, message }));
+  puts.push(...eventPuts(context, { type: 'instance.retired', subject: name, message }));
   compare.push({ key: suspect.key, revision: suspect.revision });
   return { kind: 'write', mutation: { compare, puts, deletes: [suspect.key] } };
 }
@@ -218,7 +218,7 @@ export function reportCrashed(context: CellContext, params: CellRequestParams<'c
     const message = params.reason;
     const cause = briefCause(params.crashCause, ordinary.value);
     const event = { type: 'instance.crashed', subject: name, message, cause } as const;
-    const puts = [{ key: ordinary.key, value: encode('actual', move.next) }, ...journalPuts(context, event)];
+    const puts = [{ key: ordinary.key, value: encode('actual', move.next) }, ...eventPuts(context, event)];
     const compare = [{ key: ordinary.key, revision: ordinary.revision }];
     return { kind: 'write', mutation: { compare, puts } };
   });
@@ -256,7 +256,7 @@ function killedLine({ killedAfterMs: afterMs }: CellRequestParams<'stopped'>): T
 }
 
 function removal(context: CellContext, subject: string, record: Versioned<ActualLrp>, told?: Told): Decision {
-  const puts = told === undefined ? [] : journalPuts(context, { ...told, subject });
+  const puts = told === undefined ? [] : eventPuts(context, { ...told, subject });
   const compare = [{ key: record.key, revision: record.revision }];
   const { value, key } = record;
   if ((value.home ?? value.completed ?? cellWithData(value)) === undefined || value.presence !== 'ORDINARY') {

@@ -11,7 +11,7 @@ import {
   type MeasureOrder,
   type ServerMessage,
 } from '../../api/cells/cell-protocol.ts';
-import { type FiguresMessage, figuresMessageSchema } from '../../api/cells/figures-message.ts';
+import { type MetricsMessage, metricsMessageSchema } from '../../api/cells/metrics-message.ts';
 import { type TrafficMessage, trafficMessageSchema } from '../../api/routes/edge-shapes.ts';
 import { type RoutingMessage, routingMessageSchema } from '../../api/services/service-list.ts';
 import { type SinkReport, sinkReportSchema } from '../../api/sinks/sink-protocol.ts';
@@ -20,10 +20,10 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { CellContext } from '../cell-report.ts';
-import type { Figures } from '../figures.ts';
+import type { LiveMetrics } from '../live-metrics.ts';
 import type { EdgeFeed } from '../routes/feed.ts';
 import { sinkListOf } from '../sinks/targets.ts';
-import { ToldAssignments } from './cell-assignments.ts';
+import { AssignmentTracker } from './cell-assignments.ts';
 import { answerCellRequest, type CellAnswer, isInstanceReport } from './cell-requests.ts';
 import { requestsBehind } from './core/requests.ts';
 import type { ReportQueue } from './report-queue.ts';
@@ -49,7 +49,7 @@ export interface LinkOptions {
   /** The cell sent something. */
   readonly heard: () => void;
   /** Receives what the cell measures. Absent: the cell is not asked for it. */
-  readonly figures?: Figures | undefined;
+  readonly figures?: LiveMetrics | undefined;
   readonly edge: EdgeFeed;
   readonly services: {
     /** Sends the list of services until the connection ends. */
@@ -67,7 +67,7 @@ export class CellLink {
   readonly #options: LinkOptions;
   readonly #context: CellContext;
   readonly #socket: Socket;
-  readonly #told: ToldAssignments;
+  readonly #told: AssignmentTracker;
   /** Whether the cell has been told everything once. */
   #hasFull = false;
   #sentServers = '';
@@ -95,7 +95,7 @@ export class CellLink {
     this.#options = options;
     this.#context = options.context;
     this.#socket = options.socket;
-    this.#told = new ToldAssignments(this.#context.cellId);
+    this.#told = new AssignmentTracker(this.#context.cellId);
   }
 
   /** Something about this cell may have changed: its assignments, or the list of servers. */
@@ -179,7 +179,7 @@ export class CellLink {
   }
 
   /** A cell names its containers only when they have changed. */
-  #takeFigures(message: FiguresMessage): void {
+  #takeFigures(message: MetricsMessage): void {
     const { of = this.#measured } = message;
     if (message.isAll) this.#measured = of;
     this.#options.figures?.take(this.#context.cellId, { ...message, of }, this.#measure);
@@ -306,7 +306,7 @@ const restoreOf = ({ restored }: ClusterState): { readonly epoch?: number } =>
   restored === undefined ? {} : { epoch: restored.value.at };
 
 const schemas = {
-  figures: figuresMessageSchema,
+  figures: metricsMessageSchema,
   routing: routingMessageSchema,
   traffic: trafficMessageSchema,
   sinks: sinkReportSchema,
@@ -315,7 +315,7 @@ const schemas = {
 /** The message, or why it cannot be read. */
 function parseMessage(
   data: string | Uint8Array,
-): CellMessage | FiguresMessage | RoutingMessage | TrafficMessage | SinkReport | string {
+): CellMessage | MetricsMessage | RoutingMessage | TrafficMessage | SinkReport | string {
   if (typeof data !== 'string') return 'a cell speaks text messages';
   let json: unknown;
   try {

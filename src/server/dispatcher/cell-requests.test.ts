@@ -131,7 +131,7 @@ test.each([
 });
 
 describe('cell consoles', () => {
-  function scene() {
+  function fixture() {
     const clock = virtualClock();
     const written: Mutation[] = [];
     const commits = {
@@ -153,7 +153,7 @@ describe('cell consoles', () => {
   }
 
   test('told twice, it is one line', async () => {
-    const { written, context, event } = scene();
+    const { written, context, event } = fixture();
     await recordConsole(context, event);
     await recordConsole(context, event);
     const [first, second] = written.map(({ puts }) => puts?.[0]);
@@ -168,13 +168,13 @@ describe('cell consoles', () => {
   });
 
   test('a cell whose clock is ahead writes no lines of tomorrow', async () => {
-    const { clock, written, context, event } = scene();
+    const { clock, written, context, event } = fixture();
     await recordConsole(context, { ...event, at: clock.now() + 86_400_000 });
     expect(JSON.parse(written[0]?.puts?.[0]?.value ?? '')).toMatchObject({ at: clock.now() });
   });
 
   test('a cell tells of its own consoles only', async () => {
-    const { written, context, event } = scene();
+    const { written, context, event } = fixture();
     await expect(recordConsole(context, { ...event, session: 'host.b.x7f3k2' })).rejects.toMatchObject({
       code: 'Unauthorized',
     });

@@ -28,7 +28,7 @@ import { confirmClaims } from './cell-confirm.ts';
 import { reportCrashed, reportStarted, reportStopped } from './cell-instances.ts';
 import { reportTaskCompleted, reportTaskRejected, reportTaskStarted } from './cell-tasks.ts';
 
-// A cell reports who began, joined or ended a console. The key of the journal line is made from the report, so a
+// A cell reports who began, joined or ended a console. The key of the event is made from the report, so a
 // repeated report makes no second line.
 
 /** Throws `Unauthorized` for a console of another cell, and the errors of the store. */

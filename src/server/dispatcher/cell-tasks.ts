@@ -15,7 +15,7 @@ import {
   type CellContext,
   corruptRefusal,
   type Decision,
-  journalPuts,
+  eventPuts,
   type Slot,
   settleReport,
   slotOf,
@@ -113,7 +113,7 @@ function decide(
   if (!move.changed) return { kind: 'nothing' };
   const puts = [
     { key: slot.key, value: encode('task', move.next) },
-    ...journalPuts(context, { type: event, subject: guid, message }),
+    ...eventPuts(context, { type: event, subject: guid, message }),
   ];
   return { kind: 'write', mutation: { compare: [{ key: slot.key, revision: slot.revision }], puts } };
 }

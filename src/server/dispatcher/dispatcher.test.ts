@@ -12,7 +12,7 @@ import { actualKey, desiredKey, serverKey } from '../../store/core/keys.ts';
 import { createReplica } from '../../store/follow-replica.ts';
 import { type MemoryBbs, memoryBbs } from '../../store/memory/memory-bbs.ts';
 import type { Dispatcher } from '../context.ts';
-import { Figures } from '../figures.ts';
+import { LiveMetrics } from '../live-metrics.ts';
 import { reportsAtOnce } from './cell-commits.ts';
 import { createDispatcher } from './dispatcher.ts';
 
@@ -23,7 +23,7 @@ const logs = { kind: 'logs', instanceGuid: 'i-0', follow: false, previous: false
 let clock: VirtualClock;
 let bbs: MemoryBbs;
 let dispatcher: Dispatcher;
-let figures: Figures;
+let figures: LiveMetrics;
 let life: AbortController;
 let follow: () => void;
 
@@ -34,7 +34,7 @@ beforeEach(() => {
   const replica = createReplica({ bbs, clock, log: silentLog });
   follow = () => void replica.run(life.signal);
   const options = { replica, bbs, clusterId: 'c', server: 's-1', clock, rng: seededRng(1), log: silentLog };
-  figures = new Figures(clock);
+  figures = new LiveMetrics(clock);
   dispatcher = createDispatcher({ ...options, figures });
 });
 afterEach(() => {
@@ -273,7 +273,7 @@ test('the figures of a cell are taken, and then it is told what somebody looks a
   const seen = [{ cellId: cell, instanceGuid: 'i-0' }];
   figures.lookCloser(seen);
   await clock.advance(50);
-  // A cell of an older release sends no figures, and would disconnect.
+  // A cell of an older release sends no metrics, and would disconnect.
   expect(orders()).toEqual([]);
   await link.socket.send(JSON.stringify(report));
   await clock.advance(50);

@@ -17,14 +17,14 @@ import type { CellId } from '../../model/ids.ts';
 import type { Bbs } from '../../store/bbs.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { Replica } from '../../store/replica.ts';
-import type { Dispatcher, Hearing, LateCell } from '../context.ts';
-import type { Figures } from '../figures.ts';
+import type { CellContacts, Dispatcher, LateCell } from '../context.ts';
+import type { LiveMetrics } from '../live-metrics.ts';
 import { EdgeFeed } from '../routes/feed.ts';
 import { ServiceFeed } from '../services/service-feed.ts';
 import type { Vault } from '../vault.ts';
 import { type CommitQueue, commitQueue, reportsAtOnce } from './cell-commits.ts';
-import { CellHearing } from './cell-hearing.ts';
-import { type CellJournal, createCellJournal } from './cell-journal.ts';
+import { CellContactTracker } from './cell-contacts.ts';
+import { type CellEvents, createCellEvents } from './cell-events.ts';
 import { CellLink } from './cell-link.ts';
 import { type StreamRoom, streamRoom } from './cell-streams.ts';
 import { ReportQueue } from './report-queue.ts';
@@ -56,23 +56,23 @@ export interface DispatcherOptions {
   /** Receives what a cell says about itself, even when the store cannot save it. */
   readonly onPresence?: ((presence: CellPresence) => void) | undefined;
   /** Receives what cells measure. Absent: they are not asked for it. */
-  readonly figures?: Figures | undefined;
+  readonly figures?: LiveMetrics | undefined;
 }
 
-export function createDispatcher(options: DispatcherOptions): Dispatcher & Hearing {
+export function createDispatcher(options: DispatcherOptions): Dispatcher & CellContacts {
   return new CellDispatcher(options);
 }
 
-class CellDispatcher implements Dispatcher, Hearing {
+class CellDispatcher implements Dispatcher, CellContacts {
   readonly edge: EdgeFeed;
   readonly #options: DispatcherOptions;
   readonly #lifetime = new AbortController();
   readonly #commits: CommitQueue;
   readonly #reports: ReportQueue;
-  readonly #journal: CellJournal;
+  readonly #cellEvents: CellEvents;
   readonly #streams: StreamRoom;
   readonly #links = new Map<CellId, CellLink>();
-  readonly #hearing: CellHearing;
+  readonly #hearing: CellContactTracker;
   readonly #services: ServiceFeed;
   readonly #routing: RoutingCells;
   readonly #unsubscribe: () => void;
@@ -81,9 +81,9 @@ class CellDispatcher implements Dispatcher, Hearing {
     this.#options = options;
     this.#commits = commitQueue(options.bbs, this.#lifetime.signal);
     this.#reports = new ReportQueue(options.clock, reportsAtOnce);
-    this.#journal = createCellJournal({ ...options, commits: this.#commits });
+    this.#cellEvents = createCellEvents({ ...options, commits: this.#commits });
     this.#streams = streamRoom(options.clock, options.rng);
-    this.#hearing = new CellHearing(options.clock);
+    this.#hearing = new CellContactTracker(options.clock);
     const silent = (): ReadonlySet<CellId> => this.#services.silent;
     const lookAtSilent = endLeasesOfSilentHosts({ ...options, signal: this.#lifetime.signal, silent });
     this.#services = new ServiceFeed({
@@ -119,9 +119,9 @@ class CellDispatcher implements Dispatcher, Hearing {
     const signal = this.#untilEnd(cellId, socket);
     if (!(await this.#isReady(socket, log, signal))) return;
     this.#replaceOlder(cellId);
-    const [commits, journal] = [this.#commits, this.#journal];
+    const [commits, events] = [this.#commits, this.#cellEvents];
     const reports = new Map<string, Promise<void>>();
-    const store = { replica, bbs, vault, commits, journal };
+    const store = { replica, bbs, vault, commits, events };
     const context = { cellId, ...store, reports, onPresence, clock, rng, log, signal };
     const gatherMs = (): number => gatherMsFor(this.#links.size);
     const heard = (): void => this.#hearing.heard(cellId);
@@ -245,7 +245,7 @@ class CellDispatcher implements Dispatcher, Hearing {
 
   close(): void {
     this.#unsubscribe();
-    this.#journal.close();
+    this.#cellEvents.close();
     this.#routing.close();
     for (const link of this.#links.values()) {
       link.close(linkCodes.goingAway, 'the server is shutting down');

@@ -12,7 +12,7 @@ import { serviceAddresses } from '../../model/cell.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { actualKey, desiredKey, presenceKey, serviceKey } from '../../store/core/keys.ts';
 import { memoryBbs } from '../../store/memory/memory-bbs.ts';
-import type { Dispatcher, Hearing } from '../context.ts';
+import type { CellContacts, Dispatcher } from '../context.ts';
 import { createDispatcher } from './dispatcher.ts';
 
 const db = 'db' as ProcessGuid;
@@ -21,7 +21,7 @@ const routes = (cellId: string) =>
 
 let clock: VirtualClock;
 let replica: StateReplica;
-let dispatcher: Dispatcher & Hearing;
+let dispatcher: Dispatcher & CellContacts;
 let lines: ReturnType<typeof recordingLog>['lines'];
 
 beforeEach(() => {

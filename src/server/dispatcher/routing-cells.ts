@@ -11,7 +11,7 @@ import type { CellId, Millis } from '../../model/ids.ts';
 import type { Replica } from '../../store/replica.ts';
 import type { LateCell } from '../context.ts';
 import type { ServiceFeed } from '../services/service-feed.ts';
-import { newServerGraceMs } from './cell-hearing.ts';
+import { newServerGraceMs } from './cell-contacts.ts';
 
 const lateAfterMs = 10_000;
 

@@ -11,7 +11,7 @@ import { endLeasesOfSilentHosts } from './silent-hosts.ts';
 
 const cellId = 'h1' as CellId;
 
-async function scene() {
+async function fixture() {
   const clock = virtualClock();
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
@@ -28,7 +28,7 @@ async function scene() {
 }
 
 test('the lease ends when the host has been silent for three seconds', async () => {
-  const { clock, isPresent } = await scene();
+  const { clock, isPresent } = await fixture();
   await clock.advance(2_900);
   expect(await isPresent()).toBe(true);
   await clock.advance(200);
@@ -36,7 +36,7 @@ test('the lease ends when the host has been silent for three seconds', async () 
 });
 
 test('a host that answers again keeps its whole lease, even if its agent is away', async () => {
-  const { clock, silent, isPresent } = await scene();
+  const { clock, silent, isPresent } = await fixture();
   await clock.advance(2_500);
   silent.clear();
   await clock.advance(3_000);
@@ -44,7 +44,7 @@ test('a host that answers again keeps its whole lease, even if its agent is away
 });
 
 test('a cell that reaches another server stays, whatever its neighbours say', async () => {
-  const { clock, beat, isPresent } = await scene();
+  const { clock, beat, isPresent } = await fixture();
   for (let beats = 0; beats < 10; beats++) {
     await clock.advance(defaults.heartbeatMs);
     await beat();

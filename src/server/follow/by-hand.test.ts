@@ -1,7 +1,7 @@
 /** What people do beside the commits. */
 import { expect, test } from 'vitest';
 import { buildService, buildShop } from '../../../test/kit/applications/application-world.ts';
-import { begin, params, shop, url } from '../../../test/kit/applications/follow-scene.ts';
+import { begin, params, shop, url } from '../../../test/kit/applications/follow-fixture.ts';
 import { buildCell } from '../../../test/kit/builders.ts';
 import { wordsOf } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';

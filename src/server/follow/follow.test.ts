@@ -1,7 +1,7 @@
 /** The real handlers, loop, applier and brain on a virtual clock. */
 import { expect, test } from 'vitest';
 import { buildService, buildShop } from '../../../test/kit/applications/application-world.ts';
-import { begin, params, shop, url } from '../../../test/kit/applications/follow-scene.ts';
+import { begin, params, shop, url } from '../../../test/kit/applications/follow-fixture.ts';
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import type { Caller } from '../../api/access.ts';
 import type { FollowView } from '../../api/follow/follow-shapes.ts';

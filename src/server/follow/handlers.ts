@@ -11,7 +11,7 @@ import { type ApiContext, type Call, currentState, type Handler, type HandlerInp
 import { refuseWithoutAddresses } from '../rehearsals/plan.ts';
 import { readCertificates } from '../routes/https/chain.ts';
 import { sealedPut } from '../routes/https/sealed.ts';
-import { latestState, nounOf, put, write } from '../write.ts';
+import { decodeRecord, latestState, put, write } from '../write.ts';
 import { followView } from './core/view.ts';
 import {
   digestOf,
@@ -94,7 +94,7 @@ const setFollow: Handler<'setFollow'> = async (context, input, call) => {
     call,
     [followKey(name), { unique: 'follows' }],
     ([record]) => {
-      const stored = nounOf('follow', record);
+      const stored = decodeRecord('follow', record);
       if (stored === undefined && state.follows.size >= followsMax)
         throw wrong(
           'name',
@@ -131,7 +131,7 @@ async function changeFollow(
   change: (follow: Follow) => Follow,
 ) {
   const { revision, result } = await write(context, call, [followKey(name)], ([record]) => {
-    const follow = nounOf('follow', record);
+    const follow = decodeRecord('follow', record);
     if (follow === undefined) throw notFollowed(name);
     const next = change(follow);
     return { puts: [put(followKey(name), next), followLine(context, call, name, message)], result: next };

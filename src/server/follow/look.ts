@@ -9,11 +9,12 @@ import { applyCommit } from '../applications/handlers.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { asUserOf } from '../limits/as-user.ts';
 import { demandRehearsal } from '../rehearsals/demand.ts';
-import { nounOf, put, write } from '../write.ts';
-import { isNoNews, needsRehearsal, outcomeOf, verdictOf } from './core/decide.ts';
+import { decodeRecord, put, write } from '../write.ts';
+import { decideCommit, isNoNews, needsRehearsal, outcomeOf } from './core/decide.ts';
 import { baselineOf, isBusy, rehearsalOf } from './core/view.ts';
 import type { ReadCommit } from './git.ts';
 import {
+  applyRequestOf,
   detailsOf,
   digestOf,
   findingLines,
@@ -22,7 +23,6 @@ import {
   planOf,
   requestOf,
   sourceOf,
-  wishOf,
 } from './read.ts';
 import { followKey, followLine } from './records.ts';
 
@@ -39,7 +39,7 @@ type Found = Omit<Head, 'since'>;
 async function save({ context, call, follow }: Looking, change: Partial<Follow>, message?: string) {
   const key = followKey(follow.name);
   const { revision, result } = await write(context, call, [key], ([record]) => {
-    const stored = nounOf('follow', record);
+    const stored = decodeRecord('follow', record);
     if (stored?.turn !== follow.turn) return { result: false };
     const lines = message === undefined ? [] : [followLine(context, call, follow.name, message)];
     return { puts: [put(key, { ...stored, ...change }), ...lines], result: true };
@@ -159,7 +159,7 @@ async function rehearse(
     application: follow.name,
     purpose: 'follow',
     key: begun?.startsWith(change) ? begun : `${change} ${follow.turn}`,
-    wish: wishOf(spec),
+    wish: applyRequestOf(spec),
   });
   if (state === 'passed') return { rehearsal: name };
   if (state === 'going') return { state: 'rehearsing', text: name ?? text, rehearsal: name };
@@ -177,7 +177,7 @@ async function carryOut(looking: Looking, read: ReadCommit, spec: ApplicationSpe
   const plan = await planOf(context, name, spec, call);
   // A fetch takes time, and somebody may have begun a change. The basis covers what comes after the plan.
   if (isBusy(context.replica.state, name)) return;
-  const verdict = verdictOf(follow, { digest, isRewritten }, plan);
+  const verdict = decideCommit(follow, { digest, isRewritten }, plan);
   const details = detailsOf([...findingLines(read), ...plan.warnings]);
   const found = { commit, subject, digest, details, ...verdict };
   if (verdict.state === 'applied')
@@ -190,7 +190,7 @@ async function carryOut(looking: Looking, read: ReadCommit, spec: ApplicationSpe
   if (revision === undefined) return;
   const approved = approval?.digest === digest ? ` (approved by ${personOf(approval.by)})` : '';
   const body = {
-    ...wishOf(spec),
+    ...applyRequestOf(spec),
     basis: plan.basis,
     message: `${shortCommit(commit)} ${subject}${approved}`,
   };

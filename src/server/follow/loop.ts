@@ -2,7 +2,7 @@
 import { messageOf } from '../../base/core/errors.ts';
 import type { Follow } from '../../model/follow.ts';
 import type { ApiContext } from '../context.ts';
-import { AskingDesk } from '../images/images.ts';
+import { CellImageLookup } from '../images/images.ts';
 import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
 import { pauseMsOf } from './core/decide.ts';
 import { isBusy, rehearsalOf } from './core/view.ts';
@@ -21,7 +21,7 @@ export const follower = leaderLoop({
     follows || applications || definitions || rehearsals,
   begin(context, term) {
     // Without it, a plan would pin no image, check no grant for one, and miss the data in its VOLUMEs.
-    const images = context.images ?? new AskingDesk(context);
+    const images = context.images ?? new CellImageLookup(context);
     return passOf({ ...context, images }, { ...term, call: { ...term.call, actor: 'git' } });
   },
 });

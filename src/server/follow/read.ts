@@ -65,12 +65,13 @@ export async function requestOf(
 export const digestOf = (spec: ApplicationSpec): string =>
   createHash('sha256').update(JSON.stringify(spec)).digest('hex');
 
-export const wishOf = (spec: ApplicationSpec) => applicationRoutes.planApplication.body.parse({ spec });
+export const applyRequestOf = (spec: ApplicationSpec) =>
+  applicationRoutes.planApplication.body.parse({ spec });
 
 /** Whoever asks, a commit has only the rights of a user for its application. */
 export async function planOf(context: ApiContext, name: string, spec: ApplicationSpec, call: Call) {
   const limited = asUserOf(name, call);
-  return await planAnswer(context, await prepareFor(context, name, wishOf(spec), limited), limited);
+  return await planAnswer(context, await prepareFor(context, name, applyRequestOf(spec), limited), limited);
 }
 
 /** The record must stay small. */

@@ -8,7 +8,7 @@ import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { keyOf, sealedKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 
 export const followKey = (name: string): string => keyOf('follow', { name });
 export const loginKey = (name: string): string => sealedKey('git', name);
@@ -19,7 +19,7 @@ export const notFollowed = (name: string): SkepError =>
   });
 
 export const followLine = (context: ApiContext, call: Call, subject: string, message: string): Put =>
-  journal(context, call, { type: 'follow.changed', subject, message: clipReason(message) });
+  putEvent(context, call, { type: 'follow.changed', subject, message: clipReason(message) });
 
 /** For the write of a change that the next commit must not take back. */
 export function pausePuts(
@@ -28,7 +28,7 @@ export function pausePuts(
   record: StoredRecord | undefined,
   cause: PauseCause,
 ): Put[] {
-  const follow = nounOf('follow', record);
+  const follow = decodeRecord('follow', record);
   if (follow === undefined || follow.paused !== undefined) return [];
   const paused = { at: context.clock.now(), by: call.actor, cause };
   const next: Follow = {

@@ -7,7 +7,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { isKnown } from '../cells/cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
-import { reasonOf, unwellInstances } from '../lrps/unwell.ts';
+import { reasonOf, unhealthyInstances } from '../lrps/unhealthy.ts';
 import { seenServers } from '../quorum/servers.ts';
 import { addressViews } from '../routes/addresses.ts';
 import { hostState } from '../routes/host-state.ts';
@@ -66,7 +66,7 @@ function clientLacks(context: ApiContext, state: ClusterState, host: CellId): st
 function* unreadyLrps(state: ClusterState, now: Millis): Generator<void, HostHealth['unready']> {
   const found: HostHealth['unready'] = [];
   for (const guid of state.desired.keys()) {
-    const [first] = state.lrpWatch.missing(guid) > 0 ? unwellInstances(state, guid, now) : [];
+    const [first] = state.lrpWatch.missing(guid) > 0 ? unhealthyInstances(state, guid, now) : [];
     if (first !== undefined && found.push({ guid, reason: reasonOf(guid, first) }) === unreadyMax) break;
     yield;
   }

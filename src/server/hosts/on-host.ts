@@ -5,7 +5,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { requestWaitMsOf } from '../../model/cell-spec.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
-import { troubleOf } from '../../model/trouble.ts';
+import { instanceProblemOf } from '../../model/instance-problem.ts';
 import { volumesOf, volumeText } from '../../model/volume-use.ts';
 import { lrpOf, runsOnce } from '../../store/core/definitions.ts';
 import { edgeHosts } from '../../store/core/edge-hosts.ts';
@@ -14,9 +14,9 @@ import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesOn } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
 import { type ApiContext, type Call, currentState } from '../context.ts';
-import { crashWords } from '../lrps/unwell.ts';
+import { crashWords } from '../lrps/unhealthy.ts';
 import { addressViews } from '../routes/addresses.ts';
-import type { EdgeFacts, Stayer } from './core/survival.ts';
+import type { EdgeFacts, UnmovableLrp } from './core/survival.ts';
 
 /** Throws `Unavailable` while this server's copy is old, because that may miss work or a volume on the host. */
 export async function upkeepState(context: ApiContext, { signal }: Call): Promise<ClusterState> {
@@ -60,7 +60,7 @@ function progressOf(
   if (runsOnce(state, record)) return { doing: 'runs to its end' };
   const ordinary = slot === 'ordinary' ? undefined : state.actual.get(guid)?.get(index)?.ordinary?.value;
   if (ordinary === undefined) return { doing: 'has not begun to move' };
-  const [trouble, refusal] = [troubleOf({ ordinary }), ordinary.placementError?.message];
+  const [trouble, refusal] = [instanceProblemOf({ ordinary }), ordinary.placementError?.message];
   if (trouble === 'unplaced' && refusal !== undefined)
     return { staysFor: refusal, doing: `finds no other place (${refusal})` };
   if (trouble === 'crashed') return { doing: `has a replacement that crashes (${crashWords(ordinary)})` };
@@ -68,7 +68,7 @@ function progressOf(
 }
 
 /** An instance that is not ready serves nobody, so nobody misses it. */
-export function stayersOf(state: ClusterState, host: CellId, held: readonly Held[]): Stayer[] {
+export function unmovableLrps(state: ClusterState, host: CellId, held: readonly Held[]): UnmovableLrp[] {
   const ready = held.filter(({ record }) => isReady(record));
   return [...Map.groupBy(ready, ({ record }) => record.guid)].flatMap(([guid, all]) => {
     const staying = all.filter(({ staysFor }) => staysFor !== undefined);

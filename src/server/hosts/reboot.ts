@@ -19,7 +19,7 @@ import { seenServers } from '../quorum/servers.ts';
 import { leavingNotes } from '../volumes/image-data.ts';
 import { survivalOf } from './core/survival.ts';
 import { getHostHealth, votersOf } from './health.ts';
-import { clientWaits, edgeFactsOf, heldOn, stayersOf, upkeepState, workWaits } from './on-host.ts';
+import { clientWaits, edgeFactsOf, heldOn, unmovableLrps, upkeepState, workWaits } from './on-host.ts';
 
 /** The host may be busy, and on a slow line. */
 const answerDeadlineMs = 5_000;
@@ -72,7 +72,7 @@ async function survivalNow(
   held: ReturnType<typeof heldOn>,
   call: Call,
 ) {
-  const [stayers, edge] = [stayersOf(state, host, held), edgeFactsOf(state, host)];
+  const [stayers, edge] = [unmovableLrps(state, host, held), edgeFactsOf(state, host)];
   return survivalOf({ host, stayers, edge, voters: await votersOf(context, state, call) });
 }
 
@@ -190,7 +190,7 @@ async function empty(
   return held.map(({ record }) => `${record.guid}/${record.index} is stopping`);
 }
 
-/** Adds to the progress of the reboot, and writes the line of the journal once. */
+/** Adds to the progress of the reboot, and writes the line of the event log once. */
 async function note(
   context: ApiContext,
   host: CellId,
@@ -208,7 +208,7 @@ async function note(
   });
 }
 
-/** The journal says who reboots a host before the host hears of it. */
+/** The event log says who reboots a host before the host hears of it. */
 async function order(context: ApiContext, host: CellId, hostBoot: string, call: Call): Promise<void> {
   await note(context, host, { orderedAt: context.clock.now() }, ['cell.rebooting', 'reboots'], call);
   await handOverLead(context, host, call);

@@ -14,7 +14,7 @@ import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Right } from '../../model/identity.ts';
 import type { Handler } from '../context.ts';
-import { AskingDesk } from '../images/images.ts';
+import { CellImageLookup } from '../images/images.ts';
 import { limitedCall } from '../limits/limited-call.ts';
 import { ViewHub } from '../views/hub.ts';
 import { serveBackup } from './backup.ts';
@@ -46,7 +46,7 @@ const paramMaxChars = 4_096;
 /** Creates the application without opening a port. Call `close` at the end. */
 export function createApi(composed: ApiOptions): Api {
   const views = new ViewHub(composed);
-  const options: ApiOptions = { ...composed, views, images: new AskingDesk(composed) };
+  const options: ApiOptions = { ...composed, views, images: new CellImageLookup(composed) };
   const refusals = refusalLog(options.log, options.clock);
   const answers = errorAnswers(options, refusals);
   const app = fastify({

@@ -4,10 +4,10 @@ import { connect as connectTcp } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { refusal } from '../../../test/kit/refusal.ts';
-import { holderOf, startTlsServer, type TlsServer, testAuthorities } from '../../../test/kit/tls-server.ts';
+import { holderOf, startTlsServer, type TlsServer, testCaSet } from '../../../test/kit/tls-server.ts';
 import { cellLinkPath, cellProtocolVersion } from '../../api/cells/cell-protocol.ts';
 import type { TlsSource } from '../../base/certificates.ts';
-import { fetchAuthority } from '../../base/node/pinned-authority.ts';
+import { fetchCa } from '../../base/node/pinned-ca.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { wsDial } from '../../base/node/ws-socket.ts';
 import { x509Maker } from '../../base/node/x509-maker.ts';
@@ -43,7 +43,7 @@ test('[diego 358] without a certificate only the version is told', async () => {
 });
 
 test("[diego 357] another authority's certificate counts for nothing, and its bearer is told why", async () => {
-  const other = await testAuthorities(server.clusterId, server.clock.now());
+  const other = await testCaSet(server.clusterId, server.clock.now());
   const { certificate, key } = (await holderOf(other, server.clock.now(), 'mallory', ['admin'])).current();
   const tls = { current: () => ({ ca: server.authorities.cluster.certificate, certificate, key }) };
   expect(await refusal(server.client(tls).call('status', {}, limits))).toMatchObject({
@@ -229,7 +229,7 @@ test('who only pretends to be a server is not believed by clients', async () => 
 });
 
 test('a man in the middle at join shows another authority and is told nothing', async () => {
-  const other = await testAuthorities('skep-other', systemClock.now());
+  const other = await testCaSet('skep-other', systemClock.now());
   const mallory = (await holderOf(other, systemClock.now(), 'host-a', ['server'])).current();
   let heard = 0;
   const chain = `${mallory.certificate}${other.cluster.certificate}`;
@@ -242,15 +242,13 @@ test('a man in the middle at join shows another authority and is told nothing', 
   await new Promise<void>((resolve) => middle.listen(0, '127.0.0.1', resolve));
   const { port } = middle.address() as { port: number };
   const pin = x509Maker.certificateHash(server.authorities.cluster.certificate);
-  expect(await refusal(fetchAuthority(`127.0.0.1:${port}`, pin, signal))).toMatchObject({
+  expect(await refusal(fetchCa(`127.0.0.1:${port}`, pin, signal))).toMatchObject({
     code: 'Unauthenticated',
     hint: expect.stringContaining('the token was not sent'),
   });
   expect(heard).toBe(0);
   middle.close();
-  expect(await fetchAuthority(server.listening.address, pin, signal)).toBe(
-    server.authorities.cluster.certificate,
-  );
+  expect(await fetchCa(server.listening.address, pin, signal)).toBe(server.authorities.cluster.certificate);
 });
 
 const port = (): number => Number(server.listening.address.split(':')[1]);

@@ -8,7 +8,7 @@ import { ticketHeader } from '../../api/paths.ts';
 import { madeBy } from '../../base/certificates.ts';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { type Revocation, standingOf } from '../../model/auth.ts';
+import { type Revocation, remainingAccess } from '../../model/auth.ts';
 import { hasHostRole, identityOfNames, type Role } from '../../model/identity.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Tickets } from '../context.ts';
@@ -151,7 +151,7 @@ function refusalOf(
     return `the certificate is not valid: ${reasons[reason] ?? reason}`;
   }
   const revoked = replica.state.revoked.get(certificate.serialNumber);
-  if (revoked === undefined || standingOf(revoked.value, now) === 'cell') return undefined;
+  if (revoked === undefined || remainingAccess(revoked.value, now) === 'cell') return undefined;
   return `the certificate ${certificate.serialNumber} was revoked at ${new Date(revoked.value.at).toISOString()}`;
 }
 
@@ -171,7 +171,7 @@ export function hasLapsed(state: ClusterState, socket: Socket, now: number): boo
   const certificate = peerCertificate(socket);
   if (certificate === undefined) return false;
   const revoked = state.revoked.get(certificate.serialNumber)?.value;
-  const isRevoked = revoked !== undefined && standingOf(revoked, now) === 'nothing';
+  const isRevoked = revoked !== undefined && remainingAccess(revoked, now) === 'nothing';
   return isRevoked || now >= certificate.validToDate.getTime();
 }
 

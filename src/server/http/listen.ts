@@ -12,7 +12,7 @@ import type { Replica } from '../../store/replica.ts';
 import type { Api } from './app.ts';
 import { hasLapsed, isOfDropped, markLocal } from './identify.ts';
 import { boundStrangers, refuseBadHttp, refuseBadTls } from './refuse-connection.ts';
-import { answerServerName, authoritiesIn, type RenewedTls, tlsServerOptions } from './tls-options.ts';
+import { answerServerName, caSetIn, type RenewedTls, tlsServerOptions } from './tls-options.ts';
 import { listening, listenUnix } from './unix-socket.ts';
 
 export interface ListenOptions {
@@ -122,7 +122,7 @@ function guardConnections(
   { source, replica, clock }: TlsListening,
   log: Log,
 ): () => void {
-  let trusted = authoritiesIn(source.current().ca);
+  let trusted = caSetIn(source.current().ca);
   const look = (): void => {
     for (const connection of connections) {
       if (!hasLapsed(replica.state, connection, clock.now()) && !isOfDropped(connection, trusted)) continue;
@@ -140,7 +140,7 @@ function guardConnections(
     if (touched.revoked || touched.all) look();
   });
   const stopTrust = source.onChange(() => {
-    trusted = authoritiesIn(source.current().ca);
+    trusted = caSetIn(source.current().ca);
     look();
   });
   return () => {

@@ -40,7 +40,7 @@ import { noteSeen } from '../lrps/tasks.ts';
 import type { ViewHub } from '../views/hub.ts';
 import { serveView } from '../views/serve.ts';
 import { prepareExport, prepareImport } from '../volumes/backups/archives.ts';
-import { journal, write } from '../write.ts';
+import { putEvent, write } from '../write.ts';
 import { refuseBrowsers } from './identify.ts';
 import { type ApiOptions, starting } from './options.ts';
 import { assignRequestId } from './request-id.ts';
@@ -248,7 +248,7 @@ async function prepareStream(
   };
 }
 
-/** The text for the journal. Undefined: this action changes nothing. */
+/** The text for the event log. Undefined: this action changes nothing. */
 const upgradeMessages: Readonly<Record<UpgradeAction, string | undefined>> = {
   install: 'installs another release',
   rollback: 'rolls back to the release before',
@@ -256,7 +256,7 @@ const upgradeMessages: Readonly<Record<UpgradeAction, string | undefined>> = {
   last: undefined,
 };
 
-/** The journal says who upgrades a host before the upgrade begins. */
+/** The event log says who upgrades a host before the upgrade begins. */
 async function noteUpgrade(
   options: ApiOptions,
   cellId: CellId,
@@ -265,7 +265,7 @@ async function noteUpgrade(
 ): Promise<void> {
   const message = upgradeMessages[action];
   if (message === undefined) return;
-  const line = journal(options, call, { type: 'cell.upgrading', subject: cellId, message, cellId });
+  const line = putEvent(options, call, { type: 'cell.upgrading', subject: cellId, message, cellId });
   await write(options, call, [], () => ({ puts: [line], result: undefined }));
 }
 

@@ -10,7 +10,7 @@ export interface Refusal {
   readonly code: ErrorCode;
   /** The address of the caller. Undefined on the local socket. */
   readonly from: string | undefined;
-  /** Who asked, as in the journal: `alice (viewer, certificate) from 10.0.0.5`. Absent when nobody was identified. */
+  /** Who asked, as in the event log: `alice (viewer, certificate) from 10.0.0.5`. Absent when nobody was identified. */
   readonly actor?: string | undefined;
   /** `GET /v1/lrps`, or `a connection`. */
   readonly what: string;

@@ -6,18 +6,18 @@ import {
   buildShop,
 } from '../../../test/kit/applications/application-world.ts';
 import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { recordingLog } from '../../../test/kit/recording-log.ts';
 import { RequestLog } from '../../agent/request-log.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import { requestTrailMs } from '../../model/event.ts';
-import { Journal } from '../../store/core/journal.ts';
+import { EventLog } from '../../store/core/event-log.ts';
 import { requestsBehind } from '../dispatcher/core/requests.ts';
 
 const { log, lines } = recordingLog();
-const scene = cliScene({ log });
-const as = (id: string, words: string) => scene.skep(words.split(' '), { env: { SKEP_REQUEST_ID: id } });
-const get = (headers = {}) => fetch(`http://${scene.api.listening.address}/v1/lrps?domain=a`, { headers });
+const fixture = cliFixture({ log });
+const as = (id: string, words: string) => fixture.skep(words.split(' '), { env: { SKEP_REQUEST_ID: id } });
+const get = (headers = {}) => fetch(`http://${fixture.api.listening.address}/v1/lrps?domain=a`, { headers });
 
 test('[diego 366] a request is logged with its id, path, status and duration, and its events are found', async () => {
   await as('deploy-1', 'run web app -n 0 -d');
@@ -27,9 +27,9 @@ test('[diego 366] a request is logged with its id, path, status and duration, an
     event: 'api.request',
     fields: { ...fields, durationMs: expect.any(Number), actor: expect.any(String) },
   });
-  const found = await scene.skep(['events', '--request', 'deploy-1', '-n', '1', '-o', 'json']);
+  const found = await fixture.skep(['events', '--request', 'deploy-1', '-n', '1', '-o', 'json']);
   expect(JSON.parse(found.out)).toMatchObject([{ subject: 'web', requestId: 'deploy-1' }]);
-  expect((await scene.skep(['events', '--request', 'other'])).err).toContain('No event');
+  expect((await fixture.skep(['events', '--request', 'other'])).err).toContain('No event');
 });
 
 test('every answer has an id: that of the client, or a new one', async () => {
@@ -53,9 +53,9 @@ test.each(['a b', '-a', 'a"b', 'ä', 'x'.repeat(65)])(
 
 test('a command names its request when nobody knows whether the change was made, and only then', async () => {
   expect((await as('mine', 'scale nope 2')).err).not.toContain('mine');
-  scene.api.notReady = 'the state is being read';
+  fixture.api.notReady = 'the state is being read';
   const [read, change] = [await as('mine', 'task show job'), await as('mine', 'task run job app -d')];
-  scene.api.notReady = undefined;
+  fixture.api.notReady = undefined;
   expect(read).toMatchObject({ code: 7, err: expect.not.stringContaining('mine') });
   expect(change.err).toContain('  request: mine; see skep events --request mine');
 });
@@ -70,7 +70,7 @@ test('an apply passes its id on to the leader, the brain and the reports of cell
   );
 });
 
-const asked = (change: Partial<JournalEvent>): JournalEvent => ({
+const asked = (change: Partial<ClusterEvent>): ClusterEvent => ({
   v: 1,
   type: 'lrp.changed',
   subject: 'web',
@@ -81,9 +81,9 @@ const asked = (change: Partial<JournalEvent>): JournalEvent => ({
 });
 
 test('the trail of a request ends with time, with another change, and with its event', () => {
-  const journal = new Journal(10);
+  const journal = new EventLog(10);
   const { requests } = journal;
-  const behind = (now: number, cause?: JournalEvent['cause']) =>
+  const behind = (now: number, cause?: ClusterEvent['cause']) =>
     requests.behind({ type: 'instance.placed', subject: 'web/0', cause }, now);
   journal.put('1', asked({ requestId: 'one' }));
   journal.put('2', asked({ type: 'task.desired', requestId: 'task' }));
@@ -98,7 +98,7 @@ test('the trail of a request ends with time, with another change, and with its e
 });
 
 test('a cell adds the id to its lines about that LRP, until it changes without one', () => {
-  const journal = new Journal(10);
+  const journal = new EventLog(10);
   journal.put('1', asked({ requestId: 'one' }));
   const told = { lrps: [{ actual: buildActual(), desired: buildDesired() }], tasks: [], gone: [] };
   const recorded = recordingLog();

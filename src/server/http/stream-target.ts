@@ -28,7 +28,7 @@ export interface StreamTarget {
   readonly request: StreamRequest;
 }
 
-/** Who asks for the stream, for the journal. */
+/** Who asks for the stream, for the event log. */
 export interface StreamCaller {
   readonly actor: string;
   /** The server that was asked. */
@@ -211,7 +211,7 @@ function chosen(slots: ActualSlots | undefined, kind: StreamQuery['kind']): Actu
   return running ?? ordinary ?? others.find((lrp) => lrp !== undefined);
 }
 
-/** The cell where the instance ran last, by the journal. It may still have the crashed container. */
+/** The cell where the instance ran last, by the event log. It may still have the crashed container. */
 function lastCell(state: ClusterState, guid: ProcessGuid, index: number): CellId | undefined {
   const subject = instanceName(guid, index);
   let last: CellId | undefined;

@@ -1,12 +1,7 @@
 /** The TLS settings of the API: only version 1.3, a certificate is asked for, and TLS sessions are never resumed. */
 import { constants, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
-import {
-  authorityName,
-  type ShownCertificate,
-  type TlsMaterial,
-  type TlsSource,
-} from '../../base/certificates.ts';
+import { caName, type ShownCertificate, type TlsMaterial, type TlsSource } from '../../base/certificates.ts';
 
 /** Certificates and keys that can be renewed while the server runs. */
 export interface RenewedTls extends TlsSource {
@@ -44,12 +39,12 @@ function shownBy({ ca, certificate = '', key = '', shown }: TlsMaterial): readon
 }
 
 const isNamed = (authority: string, serverName: string): boolean =>
-  authoritiesIn(authority).some(
-    (one) => authorityName(Buffer.from(one.fingerprint256.replaceAll(':', ''), 'hex')) === serverName,
+  caSetIn(authority).some(
+    (one) => caName(Buffer.from(one.fingerprint256.replaceAll(':', ''), 'hex')) === serverName,
   );
 
 /** All certificates in a text with CAs. */
-export function authoritiesIn(pem: string): X509Certificate[] {
+export function caSetIn(pem: string): X509Certificate[] {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
   return blocks.map((block) => new X509Certificate(block));
 }

@@ -158,7 +158,8 @@ test('a viewer sees the program, its flags and which word an update changed, and
   expect(before && after && differencesOf(before, after)).toEqual([
     { field: 'command', before: line(1), after: line(2) },
   ]);
-  const plan = (wish: object) => viewer.call('plan', { body: { ...update, ...params, ...wish } }, limits);
+  const plan = (request: object) =>
+    viewer.call('plan', { body: { ...update, ...params, ...request } }, limits);
   expect((await plan({ to: 1 })).differences?.map(differenceText)).toEqual(['command (hidden) → (hidden)']);
   expect(await refusal(plan({ change: { action: action('hunter8') } }))).toMatchObject({
     code: 'Unauthorized',

@@ -1,6 +1,6 @@
 /**
  * The WebSockets that only report. `/v1/watch` sends all rows of one kind, then every change with complete rows.
- * `/v1/events/stream` sends the journal as it grows.
+ * `/v1/events/stream` sends the event log as it grows.
  */
 import { z } from 'zod';
 import { type Caller, seesValues } from '../../api/access.ts';
@@ -200,8 +200,8 @@ export async function serveEvents(
   caller: Caller,
 ): Promise<void> {
   const { replica, log } = context;
-  // The first answer can be the whole journal, and new events come on top.
-  const outbox = createOutbox(socket, defaults.eventJournalMax + defaults.slowConsumerMaxPending, log);
+  // The first answer can be the whole event log, and new events come on top.
+  const outbox = createOutbox(socket, defaults.eventsMax + defaults.slowConsumerMaxPending, log);
   let newest = [...replica.state.events.keys()].at(-1) ?? '';
   const send = (id: string): void => {
     const event = replica.state.events.get(id);

@@ -16,7 +16,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
-import { journal, write } from '../write.ts';
+import { putEvent, write } from '../write.ts';
 import { askForCopies, batchesOf } from './holders.ts';
 import { readPushed } from './pushed.ts';
 import { listWatchedImages } from './watch/view.ts';
@@ -126,7 +126,7 @@ const removeImage: Handler<'removeImage'> = async (context, { body: { image, cel
   await refuseNeeded(context, image, rows, names, signal);
   // This write also proves that the server is in touch with the others.
   const message = `asked to remove it from ${cell ?? 'all cells'}`;
-  const line = journal(context, call, { type: 'image.removed', subject: image, message });
+  const line = putEvent(context, call, { type: 'image.removed', subject: image, message });
   await write(context, call, [], () => ({ puts: [line], result: undefined }));
   const orders = rows.map(({ cellId, id }) => ({ cellId, params: { id } }));
   const replies = await askCells(context, 'removeImage', orders, signal, removeDeadlineMs);

@@ -12,7 +12,7 @@ import type { Defined } from '../../model/definition.ts';
 import type { CellId } from '../../model/ids.ts';
 import { memoryBbs } from '../../store/memory/memory-bbs.ts';
 import type { ApiContext } from '../context.ts';
-import { AskingDesk, cellsWithout, imageOutlook, pinImage, pinNotes, pinWished } from './images.ts';
+import { CellImageLookup, cellsWithout, imageOutlook, pinImage, pinNotes, pinRequested } from './images.ts';
 
 const digest = (letter: string): string => `sha256:${letter.repeat(64)}`;
 const x64 = { os: 'linux', arch: 'x64' };
@@ -65,7 +65,7 @@ function desk(cells: Record<string, FakeCell>, { isOld = false } = {}) {
     dispatcher,
     replica,
     bbs: { read: async () => ({ records: [] }) },
-    images: new AskingDesk({ clock, dispatcher, bbs: memoryBbs({ clock }) } as never),
+    images: new CellImageLookup({ clock, dispatcher, bbs: memoryBbs({ clock }) } as never),
   };
   /** The digest, and how long the user waited. */
   async function pin(before?: Partial<Defined>, name = image) {
@@ -193,7 +193,7 @@ test.each([
     ...buildDesired({ image, pull }),
     imageDigest: pull === 'always' ? undefined : digest('a'),
   };
-  const answer = pinWished(context, state(), before, { change } as never, never);
+  const answer = pinRequested(context, state(), before, { change } as never, never);
   await clock.advance(5_000);
   expect(await answer).toBe(pinned);
 });

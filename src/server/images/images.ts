@@ -4,7 +4,7 @@
  */
 
 import { type HeldImage, type RegistryImage } from '../../api/images/image-shapes.ts';
-import type { UpdateWish } from '../../api/updates/update-shapes.ts';
+import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { pause, untilAborted, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -28,7 +28,7 @@ import {
   notPinned,
   outlookOf,
 } from './core/image-outlook.ts';
-import type { ImageDesk } from './desk.ts';
+import type { ImageLookup } from './lookup.ts';
 import { pushedId } from './pushed.ts';
 import { sourcesOf } from './registry-sources.ts';
 
@@ -99,16 +99,16 @@ export function pinNotes(
   image: string | undefined,
   digest: string | undefined,
 ): string[] {
-  const said = image === undefined || digest !== undefined ? undefined : images?.said(image);
+  const said = image === undefined || digest !== undefined ? undefined : images?.lastAnswer(image);
   return image !== undefined && said !== undefined && 'isUnanswered' in said ? [notPinned(image)] : [];
 }
 
 /** The same for an update. Undefined when it names neither an image nor a pull policy. */
-export async function pinWished(
+export async function pinRequested(
   context: ApiContext,
   state: ClusterState,
   before: Defined & OfApplication,
-  { change }: UpdateWish,
+  { change }: UpdateRequest,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { image, pull = before.pull } = change ?? {};
@@ -126,13 +126,13 @@ export async function pinWished(
 /**
  * The cells that do not have the image of an update, when no registry gave it. Another cell may have it.
  *
- * @param imageDigest what `pinWished` found
+ * @param imageDigest what `pinRequested` found
  */
 export async function cellsWithout(
   context: ApiContext,
   state: ClusterState,
   before: Defined,
-  { change }: UpdateWish,
+  { change }: UpdateRequest,
   imageDigest: string | undefined,
   signal: AbortSignal,
 ): Promise<CellId[]> {
@@ -164,7 +164,7 @@ export async function imageOutlook(
   const factsOf = async (named: Pick<Defined, 'image' | 'imageDigest'>) => {
     const isFree = named.imageDigest === undefined && !isExact(named.image);
     const held = await images.held(isFree ? askable(context, state) : [], named.image, signal);
-    const said = images.said(named.image);
+    const said = images.lastAnswer(named.image);
     const isAbout = said === undefined || !('digest' in said) || said.digest === named.imageDigest;
     return { guid: before.guid, after: named, held, found: isAbout ? said : undefined, platforms };
   };
@@ -214,7 +214,7 @@ export function askable({ dispatcher }: Asking, { cells }: ClusterState): readon
 
 const isPodman = ({ engine }: CellPresence): boolean => engine.name.startsWith('podman');
 
-export class AskingDesk implements ImageDesk {
+export class CellImageLookup implements ImageLookup {
   readonly #asking: Asking;
   readonly #shareHeld = sharedQuestions<HeldImage | undefined>();
   readonly #shareRegistry = sharedQuestions<RegistryImage>();
@@ -229,7 +229,7 @@ export class AskingDesk implements ImageDesk {
     this.#asking = asking;
   }
 
-  said(image: string): InRegistry | undefined {
+  lastAnswer(image: string): InRegistry | undefined {
     return this.#said.get(image);
   }
 

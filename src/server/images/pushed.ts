@@ -15,7 +15,7 @@ import { isExact } from '../../model/image-name.ts';
 import type { Bbs, StoredRecord } from '../../store/bbs.ts';
 import { pushedImageKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { journal, readBeforeWrite, write } from '../write.ts';
+import { putEvent, readBeforeWrite, write } from '../write.ts';
 
 export const pushedSchema = z.object({
   v: z.literal(1),
@@ -79,7 +79,7 @@ export async function notePushed(
   const puts = [
     ...[image, `${image}@${id}`].map((name) => ({ key: pushedImageKey(name, application), value })),
     ...(application === undefined ? [] : [{ key: pushedImageKey(`${image}@${id}`), value }]),
-    journal(context, call, { type: 'image.pushed', subject: image, message }),
+    putEvent(context, call, { type: 'image.pushed', subject: image, message }),
   ];
   await write(context, call, [], () => ({ puts, result: undefined }));
 }

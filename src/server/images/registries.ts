@@ -10,7 +10,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { askCell } from '../ask-cell.ts';
 import { listRecords, putJson, read } from '../auth/records.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { type Decision, journal, readBeforeWrite, write } from '../write.ts';
+import { type Decision, putEvent, readBeforeWrite, write } from '../write.ts';
 import { askable } from './images.ts';
 
 /** One cell may be cut off from the registry. */
@@ -73,7 +73,7 @@ function storing(context: ApiContext, call: Call, registry: Registry, deed: stri
   const text = registryText(registry);
   const above = hostOfPlace(host) === host ? 'their hosts' : hostOfPlace(host);
   const message = `${deed}; cells use ${text || `the settings of ${above}`}`;
-  const line = journal(context, call, { type: 'registry.changed', subject: host, message });
+  const line = putEvent(context, call, { type: 'registry.changed', subject: host, message });
   const password = username === undefined ? [loginKey(host)] : [];
   if (text === '') return { puts: [line], deletes: [registryKey(host), ...password], result: registry };
   return { puts: [putJson(registryKey(host), registry), line], deletes: password, result: registry };

@@ -1,10 +1,10 @@
 /** Pins the images of sidecars, as that of the main container is pinned. */
-import type { UpdateWish } from '../../api/updates/update-shapes.ts';
+import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { unkeptText } from '../../api/volumes/kept-data.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp } from '../../model/desired-lrp.ts';
 import { type CellId } from '../../model/ids.ts';
-import { plainFolder, volumeAbove } from '../../model/image-data.ts';
+import { plainDirectory, volumeAbove } from '../../model/image-data.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import type { Sidecar } from '../../model/sidecar.ts';
 import { unmounted } from '../../model/volume-use.ts';
@@ -51,16 +51,16 @@ export async function pinSidecars(
 }
 
 /** The same for an update. */
-export async function withPinnedSidecars<T extends UpdateWish>(
+export async function withPinnedSidecars<T extends UpdateRequest>(
   context: ApiContext,
   before: Work,
-  wish: T,
+  request: T,
   signal: AbortSignal,
 ): Promise<T> {
-  const { change } = wish;
+  const { change } = request;
   return change
-    ? { ...wish, change: { ...change, ...(await pinSidecars(context, before, change, signal)) } }
-    : wish;
+    ? { ...request, change: { ...change, ...(await pinSidecars(context, before, change, signal)) } }
+    : request;
 }
 
 /** What a user should know about the images that `pinSidecars` has just asked for. */
@@ -71,7 +71,7 @@ export function sidecarNotes(context: ApiContext, guid: string, work: Work | und
       context.images?.volumesOf(imageToRun(sidecar)) ??
       context.images?.volumesOf(image) ??
       []
-    ).map(plainFolder);
+    ).map(plainDirectory);
     const folders = unmounted(declared, sidecar).filter((path) => volumeAbove(sidecar, path) === undefined);
     return [
       ...pinNotes(context, image, imageDigest),
@@ -84,22 +84,22 @@ export function sidecarNotes(context: ApiContext, guid: string, work: Work | und
 export async function cellsWithoutImages(
   context: ApiContext,
   before: DesiredLrp,
-  wish: UpdateWish,
+  request: UpdateRequest,
   mainDigest: string | undefined,
   signal: AbortSignal,
 ): Promise<CellId[]> {
   const isOld = ({ image }: Sidecar): boolean => before.sidecars?.some((one) => one.image === image) === true;
-  const fresh = (wish.change?.sidecars ?? []).filter((one) => !isOld(one));
+  const fresh = (request.change?.sidecars ?? []).filter((one) => !isOld(one));
   const asked = fresh.map(({ image, pull = null, imageDigest }) =>
     cellsWithout(
       context,
       context.replica.state,
       before,
-      { ...wish, change: { image, pull } },
+      { ...request, change: { image, pull } },
       imageDigest,
       signal,
     ),
   );
-  const main = cellsWithout(context, context.replica.state, before, wish, mainDigest, signal);
+  const main = cellsWithout(context, context.replica.state, before, request, mainDigest, signal);
   return [...new Set((await Promise.all([main, ...asked])).flat())];
 }

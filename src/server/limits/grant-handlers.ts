@@ -8,7 +8,7 @@ import { clipReason } from '../../model/workload.ts';
 import { keyOf } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { currentState, type Handler } from '../context.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { refuseUnknownRights } from './core/rights.ts';
 
 const listsOf = (record: GrantLists | undefined): GrantLists =>
@@ -30,7 +30,7 @@ const changeGrants: Handler<'changeGrants'> = async (
   refuseOlderHosts(await currentState(context, call.signal), capabilities.applicationUsers);
   const key = keyOf('grants', { application: name });
   const { result } = await write(context, call, [key], ([record]) => {
-    const before = listsOf(nounOf('grants', record));
+    const before = listsOf(decodeRecord('grants', record));
     const [missing] = textsOf(remove).filter((text) => !textsOf(before).includes(text));
     if (missing !== undefined)
       throw new SkepError('ResourceNotFound', `${name} has no grant for ${missing}`, {
@@ -48,7 +48,7 @@ const changeGrants: Handler<'changeGrants'> = async (
     const message = clipReason(`for the users of ${name}: ${changes.join(', ') || 'no change'}`);
     const next = { v: 1, application: name, ...grants, at: context.clock.now(), by: call.actor } as const;
     return {
-      puts: [put(key, next), journal(context, call, { type: 'auth.user', subject: name, message })],
+      puts: [put(key, next), putEvent(context, call, { type: 'auth.user', subject: name, message })],
       result: grants,
     };
   });

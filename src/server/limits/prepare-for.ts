@@ -1,4 +1,4 @@
-/** Compares a wish with what runs, with the rights of the caller. A file gives nobody more rights than the commands do. */
+/** Compares a request with what runs, with the rights of the caller. A file gives nobody more rights than the commands do. */
 import { closedTo } from '../../api/access.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
@@ -21,16 +21,16 @@ type Wish = HandlerInput<'planApplication'>['body'];
 export async function prepareFor(
   context: ApiContext,
   name: string,
-  wish: Wish,
+  request: Wish,
   call: Call,
 ): Promise<Prepared> {
   const { caller, signal } = call;
   if (caller?.application === undefined) {
-    const prepared = await prepare(context, name, wish, signal);
+    const prepared = await prepare(context, name, request, signal);
     for (const { after } of prepared.schedules) if (after !== undefined) authorizeJob(call, after.job);
     return prepared;
   }
-  if (caller.application !== name || (wish.spec?.name ?? name) !== name) throw closedTo(caller);
+  if (caller.application !== name || (request.spec?.name ?? name) !== name) throw closedTo(caller);
   // A grant that was taken back a moment ago must not count.
   const state = await latestState(context, signal);
   const grants = state.grants.get(name)?.value;
@@ -40,14 +40,14 @@ export async function prepareFor(
       ...(await needsOfImages(context, spec, digests, signal)),
     ]);
   // Before anything is compared: a comparison would tell whether a guess about others is right.
-  if (wish.spec !== undefined) await admit(wish.spec, {});
-  else if (wish.to !== undefined) {
+  if (request.spec !== undefined) await admit(request.spec, {});
+  else if (request.to !== undefined) {
     const application = existingApplication(narrowed(context, name).replica.state, name);
-    const earlier = await readRevision(context, application, wish.to, signal);
+    const earlier = await readRevision(context, application, request.to, signal);
     await admit(specOf(earlier), earlier.digests);
   }
-  const prepared = await prepare(context, name, wish, signal).catch(async (error: unknown) => {
-    throw await ownReason(context, name, wish, error, signal);
+  const prepared = await prepare(context, name, request, signal).catch(async (error: unknown) => {
+    throw await ownReason(context, name, request, error, signal);
   });
   // The result also has the services that stay as they run, and the exact images.
   await admit(specOf(prepared.target), prepared.target.digests);
@@ -69,12 +69,12 @@ const taken = (what: string, field?: string): SkepError =>
 async function ownReason(
   context: ApiContext,
   name: string,
-  wish: Wish,
+  request: Wish,
   error: unknown,
   signal: AbortSignal,
 ): Promise<unknown> {
   if (!(error instanceof SkepError) || error.retryable || signal.aborted) return error;
-  return await prepare(narrowed(context, name), name, wish, signal).then(
+  return await prepare(narrowed(context, name), name, request, signal).then(
     () =>
       taken(
         `a name, a port, a route or a volume of ${name} clashes with something outside of it`,

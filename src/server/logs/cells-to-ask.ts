@@ -3,7 +3,7 @@ import { isNamed, type LogOwner } from '../../api/logs/log-filter.ts';
 import type { LogSearch, MissingLogs } from '../../api/logs/log-search.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { awayCells } from '../away-cells.ts';
@@ -96,11 +96,11 @@ function presentOn(state: ClusterState, query: LogSearch): Map<CellId, string[]>
   return found;
 }
 
-/** Undefined: the journal has forgotten a part of the period, or the search is about everything. */
+/** Undefined: the event log has forgotten a part of the period, or the search is about everything. */
 function cellsInJournal(state: ClusterState, query: LogSearch): Set<string> | undefined {
   const [oldest] = state.events.values();
-  const isFull = state.events.size >= defaults.eventJournalThinned;
-  // Who asks only for the last lines does not mean those from before the journal.
+  const isFull = state.events.size >= defaults.eventsThinned;
+  // Who asks only for the last lines does not mean those from before the event log.
   const from = query.since ?? (query.tail === undefined || query.grep !== undefined ? 0 : query.until);
   if (isFull && from !== undefined && from < (oldest?.at ?? 0)) return undefined;
   const cells = new Set<string>();
@@ -111,7 +111,7 @@ function cellsInJournal(state: ClusterState, query: LogSearch): Set<string> | un
   return cells;
 }
 
-function ownerOf({ type, subject }: JournalEvent): LogOwner | undefined {
+function ownerOf({ type, subject }: ClusterEvent): LogOwner | undefined {
   if (type.startsWith('task.')) return { kind: 'task', guid: subject, index: 0 };
   const [guid = '', index] = subject.split('/');
   return type.startsWith('instance.') ? { kind: 'lrp', guid, index: Number(index) } : undefined;

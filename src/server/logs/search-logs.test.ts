@@ -13,7 +13,7 @@ import { type RunSearch, searchInProcess } from '../../agent/logs/search/search-
 import type { LogSearch } from '../../api/logs/log-search.ts';
 import { untilAborted } from '../../base/clock.ts';
 import type { Socket } from '../../base/socket.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type SearchContext, searchLogs, storedLines } from './search-logs.ts';
 
@@ -21,7 +21,7 @@ const { signal } = new AbortController();
 const lines = (...times: number[]) => times.map((at) => logLine(at, `line ${at}`));
 const range = (count: number, from = 1): number[] => Array.from({ length: count }, (_, at) => from + at);
 const ranOn = (cellId: string, subject = 'web/0') =>
-  [cellId, { type: 'instance.running', subject, cellId, at: 1 } as JournalEvent] as const;
+  [cellId, { type: 'instance.running', subject, cellId, at: 1 } as ClusterEvent] as const;
 
 function cluster(searchOnB: RunSearch = searchHere, records: ClusterRecords = {}, events = [ranOn('b')]) {
   const clock = virtualClock();
@@ -48,7 +48,7 @@ function cluster(searchOnB: RunSearch = searchHere, records: ClusterRecords = {}
 }
 
 test('a host that was removed from the cluster is named for the time in which it ran the LRP', async () => {
-  const removed = { type: 'cell.forgotten', subject: 'gone', cellId: 'gone', at: 50 } as JournalEvent;
+  const removed = { type: 'cell.forgotten', subject: 'gone', cellId: 'gone', at: 50 } as ClusterEvent;
   const { find } = cluster(searchHere, {}, [ranOn('gone'), ['removal', removed]]);
   expect((await find({ lrp: ['web'] })).missing).toMatchObject([
     { reason: 'removed', cellId: 'gone', to: 50 },

@@ -1,15 +1,15 @@
-/** Lists domains and says that they are up to date. Lists the journal. */
+/** Lists domains and says that they are up to date. Lists the event log. */
 import type { Domain } from '../../model/cell.ts';
-import { isAbout, type JournalEvent } from '../../model/event.ts';
+import { type ClusterEvent, isAbout } from '../../model/event.ts';
 import { domainKey } from '../../store/core/keys.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
-import { journal, nounOf, put, readBeforeWrite, write } from '../write.ts';
+import { decodeRecord, put, putEvent, readBeforeWrite, write } from '../write.ts';
 
 /** Oldest first. If there are more than `limit`, only the newest. `web` also covers `web/2`. */
 const listEvents: Handler<'listEvents'> = async (context, { query }, call) => {
   const state = await currentState(context, call.signal);
   const { since = -Infinity, until = Infinity } = query;
-  const rows: (JournalEvent & { id: string })[] = [];
+  const rows: (ClusterEvent & { id: string })[] = [];
   for (const [id, event] of state.events)
     if (isAbout(event, query.subject) && event.at >= since && event.at <= until) rows.push({ ...event, id });
   const [oldest] = state.events.values();
@@ -31,13 +31,13 @@ const upsertDomain: Handler<'upsertDomain'> = async (context, { params, body }, 
   const { ttlSeconds } = body;
   const leaseId = ttlSeconds === 0 ? undefined : await lease(context, name, ttlSeconds * 1_000, call.signal);
   const { revision } = await write(context, call, [domainKey(name)], ([record]) => {
-    const before = nounOf('domain', record);
+    const before = decodeRecord('domain', record);
     const domain: Domain = { v: 1, name, ttlSeconds, updatedAt: context.clock.now() };
     const puts = [put(domainKey(name), domain, leaseId)];
-    // Clients call this every few seconds, which must not fill the journal.
+    // Clients call this every few seconds, which must not fill the event log.
     if (before?.ttlSeconds !== ttlSeconds) {
       const message = ttlSeconds === 0 ? 'fresh for ever' : `fresh for ${ttlSeconds} s at a time`;
-      puts.push(journal(context, call, { type: 'domain.changed', subject: name, message }));
+      puts.push(putEvent(context, call, { type: 'domain.changed', subject: name, message }));
     }
     return { puts, result: undefined };
   });

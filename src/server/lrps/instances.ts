@@ -9,12 +9,12 @@ import type { ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
 import { asKnown } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { usageField } from '../figures.ts';
 import { instanceWithPull } from '../images/pulls.ts';
+import { usageField } from '../live-metrics.ts';
 import { noSuchInstance } from '../lookup.ts';
 import { pageOf } from '../paging.ts';
 import { recordsOf } from '../rows.ts';
-import { type Decision, journal, nounOf, put, readBeforeWrite, write } from '../write.ts';
+import { type Decision, decodeRecord, put, putEvent, readBeforeWrite, write } from '../write.ts';
 
 type Query = Parameters<Handler<'listInstances'>>[1]['query'];
 
@@ -90,8 +90,8 @@ export const retireInstance: Handler<'retireInstance'> = async (context, { param
     ...(cellId === undefined ? [] : [presenceKey(cellId)]),
   ];
   const { revision } = await write(context, call, keys, ([record, suspectRecord, presence]) => {
-    const lrp = nounOf('actual', record);
-    const suspect = lrp === undefined ? nounOf('actual', suspectRecord) : undefined;
+    const lrp = decodeRecord('actual', record);
+    const suspect = lrp === undefined ? decodeRecord('actual', suspectRecord) : undefined;
     // Only this lets a one-shot instance of a lost cell run again.
     if (suspect !== undefined && runsOnce(state, suspect)) return decideRetire(context, call, suspect, true);
     if (lrp === undefined) throw noSuchInstance(state, guid, index);
@@ -103,7 +103,7 @@ export const retireInstance: Handler<'retireInstance'> = async (context, { param
 
 /** The cell of the instance. The write then checks that the cell is still present or still away. */
 async function claimant(context: ApiContext, key: string, call: Call): Promise<CellId | undefined> {
-  return nounOf('actual', await readBeforeWrite(context, key, call.signal))?.cellId;
+  return decodeRecord('actual', await readBeforeWrite(context, key, call.signal))?.cellId;
 }
 
 function decideRetire(
@@ -115,7 +115,7 @@ function decideRetire(
   const subject = instanceName(lrp.guid, lrp.index);
   const key = actualKey(lrp.guid, lrp.index, lrp.presence === 'SUSPECT' ? 'suspect' : 'ordinary');
   const told = (message: string) =>
-    journal(context, call, {
+    putEvent(context, call, {
       type: 'instance.retired',
       subject,
       message,

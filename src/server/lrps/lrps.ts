@@ -32,10 +32,10 @@ import { volumesKept } from '../../store/core/volumes.ts';
 import { autoscaleNotes, withNotes } from '../autoscale/explain.ts';
 import { asKnown } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
-import { usageField } from '../figures.ts';
 import { pinImage, pinNotes } from '../images/images.ts';
 import { pinSidecars, sidecarNotes } from '../images/sidecars.ts';
 import { refuseWatch } from '../images/watch/findings.ts';
+import { usageField } from '../live-metrics.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { refuseLostPort } from '../routes/ports.ts';
@@ -47,7 +47,7 @@ import { admitMounts, storageUniques } from '../volumes/admit.ts';
 import { newImageNotes } from '../volumes/image-data.ts';
 import { admitNewVolumes } from '../volumes/known.ts';
 import { mountNotes } from '../volumes/notes.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 
 const listLrps: Handler<'listLrps'> = async (context, { query }, call) => {
   const state = await currentState(context, call.signal);
@@ -116,7 +116,7 @@ export async function createLrp(
     const wanted =
       body.everyCell === true ? 'one instance on every cell that fits' : instancesOf(desired.instances);
     const message = `wants ${wanted} of ${desired.image}`;
-    const event = journal(context, call, { type: 'lrp.desired', subject: body.guid, message });
+    const event = putEvent(context, call, { type: 'lrp.desired', subject: body.guid, message });
     return { puts: [put(key, desired), event], result: desired };
   });
   const told = withNotes(notes, [
@@ -150,7 +150,7 @@ async function allowEveryCell(
 
 function refuseExisting(guid: string, record: StoredRecord | undefined): void {
   if (record === undefined) return;
-  const removing = nounOf('desired', record)?.removedAt !== undefined;
+  const removing = decodeRecord('desired', record)?.removedAt !== undefined;
   const message = removing ? `LRP "${guid}" is still being removed` : `LRP "${guid}" exists already`;
   const hint = removing
     ? 'its instances are being stopped: try again when `skep ps` no longer shows it'
@@ -177,7 +177,7 @@ export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, 
     refuseAutoscale(desired);
     const message = describeUpdate(before, desired, body);
     const cause = scaledCause(before, desired);
-    const event = journal(context, call, { type: 'lrp.changed', subject: params.guid, message, cause });
+    const event = putEvent(context, call, { type: 'lrp.changed', subject: params.guid, message, cause });
     return { puts: [put(key, desired), event], result: desired };
   });
   const { state } = context.replica;
@@ -201,7 +201,7 @@ export function livingLrp(
   guid: ProcessGuid,
   record: StoredRecord | undefined,
 ): DesiredLrp {
-  return refuseRemoved(state, guid, nounOf('desired', record));
+  return refuseRemoved(state, guid, decodeRecord('desired', record));
 }
 
 /** The same for an LRP that was read already. */
@@ -238,13 +238,13 @@ export const removeLrp: Handler<'removeLrp'> = async (context, { params: { guid 
   const volumes = volumesKept(state, guid).map(volumeText);
   const strayEnd = keepsStrays(state, now) ? [put(strayEndKey(guid), { v: 1, guid, at: now })] : [];
   const { revision } = await write(context, call, [key], ([record]) => {
-    const desired = nounOf('desired', record);
+    const desired = decodeRecord('desired', record);
     const strays = straysOfLrp(state, guid, now).length;
     if (desired === undefined && strays === 0) throw noSuchLrp(state, guid);
     if (desired?.removedAt !== undefined) return { result: undefined };
     if (desired !== undefined) refuseOther(desired, query.ifInstances);
     const message = `removed; ${instancesOf((desired?.instances ?? 0) + strays)} to stop`;
-    const event = journal(context, call, { type: 'lrp.removed', subject: guid, message });
+    const event = putEvent(context, call, { type: 'lrp.removed', subject: guid, message });
     const removed = desired === undefined ? [] : [put(key, markRemoved(desired, now))];
     return { puts: [...removed, ...strayEnd, event], result: undefined };
   });

@@ -18,8 +18,8 @@ import { instanceName, type Millis, type ProcessGuid } from '../../model/ids.ts'
 import { hasFailedLately, type Task } from '../../model/task.ts';
 import { parseKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import type { Figures } from '../figures.ts';
-import { crashTimes, crashWords, firstCrashAt, reasonOf, unwellInstances } from './unwell.ts';
+import type { LiveMetrics } from '../live-metrics.ts';
+import { crashTimes, crashWords, firstCrashAt, reasonOf, unhealthyInstances } from './unhealthy.ts';
 
 export function lrpProblems(state: ClusterState, now: Millis): FoundProblem[] {
   const { down, shaken } = state.lrpWatch.at(now);
@@ -59,10 +59,10 @@ function explained(
   journal: Parameters<typeof firstCrashAt>[1],
 ): FoundProblem {
   const guid = found.subject as ProcessGuid;
-  const unwell = unwellInstances(state, guid, now);
-  const [worst] = unwell;
+  const unhealthy = unhealthyInstances(state, guid, now);
+  const [worst] = unhealthy;
   if (worst === undefined) return found;
-  const starts = unwell.flatMap(({ isLooping, ordinary }) =>
+  const starts = unhealthy.flatMap(({ isLooping, ordinary }) =>
     isLooping && ordinary !== undefined ? (firstCrashAt(ordinary, journal) ?? []) : [],
   );
   const since = starts.length > 0 ? Math.min(...starts) : found.since;
@@ -110,9 +110,9 @@ function downSince(state: ClusterState, guid: ProcessGuid): Millis | undefined {
   return starts.every((at) => at !== undefined) ? Math.max(...starts) : undefined;
 }
 
-export function memoryProblems(state: ClusterState, figures: Figures | undefined): FoundProblem[] {
+export function memoryProblems(state: ClusterState, metrics: LiveMetrics | undefined): FoundProblem[] {
   const full = new Set<ProcessGuid>();
-  for (const { cellId, instanceGuid } of figures?.nearlyFull() ?? []) {
+  for (const { cellId, instanceGuid } of metrics?.nearlyFull() ?? []) {
     const guid = state.claimOn(cellId, instanceGuid)?.guid;
     if (guid !== undefined) full.add(guid);
   }

@@ -6,7 +6,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { cellOfIndex, type DesiredLrp, isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
-import { foldersAt } from '../../model/image-data.ts';
+import { directoriesAt } from '../../model/image-data.ts';
 import { type TaskSpec, taskSpecSchema } from '../../model/task.ts';
 import { changedTask, type LikeChange, taskOfService, type UnnamedTask } from '../../model/task-like.ts';
 import { unmounted, volumesOf, volumeText } from '../../model/volume-use.ts';
@@ -74,7 +74,9 @@ export function specLike(state: ClusterState, like: Like): LikeSpec {
       refuseSecondWriter(service, own, task, isTyped);
   }
   const lacksDevices = (lrp.gpus ?? lrp.devices) !== undefined && (task.gpus ?? task.devices) === undefined;
-  const folders = (['container', 'joining'] as const).flatMap((place) => foldersAt(instance ?? {}, place));
+  const folders = (['container', 'joining'] as const).flatMap((place) =>
+    directoriesAt(instance ?? {}, place),
+  );
   const empty = unmounted(folders, task).join(' and ');
   const noData = `the task does not get the data of ${service} in ${empty}, which is in no volume. Use skep exec, or a schedule with --in`;
   return {

@@ -32,7 +32,7 @@ import { inOrder, pageOf } from '../paging.ts';
 import { pinSecrets, refuseSignals } from '../secrets/pin.ts';
 import { admitTaskMounts, storageUniques } from '../volumes/admit.ts';
 import { admitNewVolumes } from '../volumes/known.ts';
-import { journal, latestState, nounOf, put, write } from '../write.ts';
+import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { specLike } from './task-like.ts';
 
 const listTasks: Handler<'listTasks'> = async (context, { query }, call) => {
@@ -107,13 +107,13 @@ async function createTask(context: ApiContext, body: TaskSpec, call: Call, like?
   const uniques = storageUniques(context.replica.state, body);
   const { revision, result } = await write(context, call, [...keys, ...uniques], (records) => {
     const [record, taken] = records.slice(0, keys.length);
-    const failed = aside === undefined ? undefined : nounOf('task', record);
+    const failed = aside === undefined ? undefined : decodeRecord('task', record);
     const isFree = record === undefined || (failed !== undefined && givesUpName(failed, now));
     if (!isFree || taken !== undefined) throw taskExists(body.guid);
     const { state } = context.replica;
     const task = freshTask(admitTaskMounts(state, pinSecrets(state, admitted)), now);
     const moved = failed && aside && put(taskKey(aside), { ...failed, guid: aside });
-    const event = journal(context, call, {
+    const event = putEvent(context, call, {
       type: 'task.desired',
       subject: body.guid,
       message: `wants one run of ${body.image}${like ? `, like ${like}` : ''}${moved ? `; the one that failed before is now ${aside}` : ''}`,
@@ -149,7 +149,7 @@ export async function noteSeen(context: ApiContext, guid: string, call: Call): P
   const key = taskKey(guid as TaskGuid);
   try {
     await write(context, call, [key], ([record]) => {
-      const task = nounOf('task', record);
+      const task = decodeRecord('task', record);
       return {
         puts: isNew(task) ? [put(key, { ...task, seenAt: context.clock.now() })] : [],
         result: undefined,
@@ -164,7 +164,7 @@ export async function noteSeen(context: ApiContext, guid: string, call: Call): P
 const cancelTask: Handler<'cancelTask'> = async (context, { params }, call) => {
   const key = taskKey(params.guid);
   const { revision } = await write(context, call, [key], ([record]) => {
-    const task = nounOf('task', record);
+    const task = decodeRecord('task', record);
     if (task === undefined) throw noSuchTask(context.replica.state, params.guid);
     const move = failTask(task, cancelReason, context.clock.now(), { code: 'asked', by: call.actor });
     if (!move.ok) {
@@ -172,7 +172,7 @@ const cancelTask: Handler<'cancelTask'> = async (context, { params }, call) => {
         hint: 'it has ended already: there is nothing to cancel',
       });
     }
-    const event = journal(context, call, {
+    const event = putEvent(context, call, {
       type: 'task.cancelled',
       subject: params.guid,
       message: `${cancelReason} while ${task.state}`,
@@ -187,7 +187,7 @@ const cancelTask: Handler<'cancelTask'> = async (context, { params }, call) => {
 const deleteTask: Handler<'deleteTask'> = async (context, { params }, call) => {
   const key = taskKey(params.guid);
   const { revision } = await write(context, call, [key], ([record]) => {
-    const task = nounOf('task', record);
+    const task = decodeRecord('task', record);
     if (task === undefined) throw noSuchTask(context.replica.state, params.guid);
     const move = resolveTask(task, context.clock.now());
     if (!move.ok && task.state !== 'RESOLVING') {
@@ -195,7 +195,7 @@ const deleteTask: Handler<'deleteTask'> = async (context, { params }, call) => {
         hint: `wait until it has ended (\`skep task wait ${params.guid}\`), or cancel it: \`skep task cancel ${params.guid}\``,
       });
     }
-    const event = journal(context, call, {
+    const event = putEvent(context, call, {
       type: 'task.deleted',
       subject: params.guid,
       message: 'deleted on request',

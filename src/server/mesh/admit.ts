@@ -7,7 +7,7 @@ import type { CellId } from '../../model/ids.ts';
 import type { MeshHost } from '../../model/mesh.ts';
 import type { ApiContext } from '../context.ts';
 import type { Unique } from '../write.ts';
-import { meshHostsOf } from './desk.ts';
+import { meshHostsOf } from './reports.ts';
 
 /** Whoever takes a key, an address or an endpoint writes it. */
 export const meshTurn: Unique = { unique: 'mesh' };

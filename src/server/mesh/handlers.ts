@@ -1,16 +1,16 @@
 /** The routes of the mesh. A host is known by its certificate, so it can change nothing but its own record. */
 import { checkClaim, noMesh } from '../../api/mesh/mesh-joining.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { standingOf } from '../../model/auth.ts';
+import { remainingAccess } from '../../model/auth.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { MeshHost } from '../../model/mesh.ts';
 import { keyOf, revokedKey } from '../../store/core/keys.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { meshTurn } from './admit.ts';
-import { type MeshDesk, meshHostsOf, meshListOf } from './desk.ts';
+import { type MeshReports, meshHostsOf, meshListOf } from './reports.ts';
 
-function deskOf({ mesh }: ApiContext): MeshDesk {
+function deskOf({ mesh }: ApiContext): MeshReports {
   if (mesh === undefined) throw noMesh();
   return mesh;
 }
@@ -33,17 +33,17 @@ const setMeshHost: Handler<'setMeshHost'> = async (context, { body }, call) => {
   const name = hostOf(call);
   const key = keyOf('meshHost', { name });
   await write(context, call, [key, revokedKey(call.caller?.serial ?? ''), meshTurn], ([record, revoked]) => {
-    const revocation = nounOf('revoked', revoked);
-    if (revocation !== undefined && standingOf(revocation, context.clock.now()) === 'nothing')
+    const revocation = decodeRecord('revoked', revoked);
+    if (revocation !== undefined && remainingAccess(revocation, context.clock.now()) === 'nothing')
       throw new SkepError('Unauthorized', `the certificates of ${name} were revoked`);
-    const before = nounOf('meshHost', record);
+    const before = decodeRecord('meshHost', record);
     const isStillAsked = before?.needsNewKey === true && before.publicKey === body.publicKey;
     const host: MeshHost = { v: 1, name, range, ...body, ...(isStillAsked && { needsNewKey: true }) };
     checkClaim(host, meshHostsOf(context.replica.state));
     const changes = changesOf(before, host);
     if (changes.length === 0) return { result: undefined };
     const message = `${name} ${changes.join(', and ')}`;
-    const line = journal(context, call, { type: 'auth.certificate', subject: name, message });
+    const line = putEvent(context, call, { type: 'auth.certificate', subject: name, message });
     return { puts: [put(key, host), line], result: undefined };
   });
   return meshListOf(context.replica.state);
@@ -62,14 +62,14 @@ const rekeyMeshHost: Handler<'rekeyMeshHost'> = async (context, { params: { name
   deskOf(context);
   const key = keyOf('meshHost', { name });
   const { revision } = await write(context, call, [key], ([record]) => {
-    const host = nounOf('meshHost', record);
+    const host = decodeRecord('meshHost', record);
     if (host === undefined) {
       const hint = '`skep cells` and `skep server ls` list the hosts';
       throw new SkepError('ResourceNotFound', `the mesh has no host ${name}`, { hint });
     }
     if (host.needsNewKey === true) return { result: undefined };
     const message = `asked ${name} for a new WireGuard key`;
-    const line = journal(context, call, { type: 'auth.certificate', subject: name, message });
+    const line = putEvent(context, call, { type: 'auth.certificate', subject: name, message });
     return { puts: [put(key, { ...host, needsNewKey: true }), line], result: undefined };
   });
   return { revision };

@@ -6,7 +6,7 @@ import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { type HistoryQuery, minuteMs, type Point } from '../../api/metrics/history-shapes.ts';
 import type { Socket } from '../../base/socket.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import type { CellId } from '../../model/ids.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -119,8 +119,8 @@ test('a period up to now has steps that keep their places', async () => {
 });
 
 test('updates, crashes and lost hosts of the LRP are marked, and those of others are not', async () => {
-  const event = (type: JournalEvent['type'], at: number, subject: string, cellId?: string) =>
-    [`${at}`, { v: 1, type, at: minute(at), subject, message: '', cellId }] as [string, JournalEvent];
+  const event = (type: ClusterEvent['type'], at: number, subject: string, cellId?: string) =>
+    [`${at}`, { v: 1, type, at: minute(at), subject, message: '', cellId }] as [string, ClusterEvent];
   const events = new Map([
     event('instance.crashed', -5, 'web/0'),
     event('instance.crashed', 20, 'web/1'),
@@ -143,8 +143,8 @@ test('updates, crashes and lost hosts of the LRP are marked, and those of others
 });
 
 test('a host that was lost in the period is named, also after its return', async () => {
-  const event = (type: JournalEvent['type'], at: number) =>
-    [`${at}`, { v: 1, type, at: minute(at), subject: 'a', message: '' }] as [string, JournalEvent];
+  const event = (type: ClusterEvent['type'], at: number) =>
+    [`${at}`, { v: 1, type, at: minute(at), subject: 'a', message: '' }] as [string, ClusterEvent];
   const events = new Map([event('cell.lost', 10), event('cell.joined', 12)]);
   const missingAt = async (at: number) =>
     (await ask({ a: has('x') }, { kind: 'host', since: minute(at), until: minute(at) }, { events })).missing;
@@ -153,8 +153,8 @@ test('a host that was lost in the period is named, also after its return', async
 });
 
 test('a late report of a crash is no second mark, and a loss before the first row is none', async () => {
-  const event = (type: JournalEvent['type'], at: number, subject: string, cause?: JournalEvent['cause']) =>
-    [`${at} ${type}`, { v: 1, type, at: minute(at), subject, message: '', cause }] as [string, JournalEvent];
+  const event = (type: ClusterEvent['type'], at: number, subject: string, cause?: ClusterEvent['cause']) =>
+    [`${at} ${type}`, { v: 1, type, at: minute(at), subject, message: '', cause }] as [string, ClusterEvent];
   const events = new Map([
     event('cell.lost', 1, 'a'),
     event('brain.elected', 9, 's'),
@@ -166,7 +166,7 @@ test('a late report of a crash is no second mark, and a loss before the first ro
 });
 
 test('an empty answer names a host that was forgotten since', async () => {
-  const forgotten: JournalEvent = { v: 1, type: 'cell.forgotten', at: minute(50), subject: 'b', message: '' };
+  const forgotten: ClusterEvent = { v: 1, type: 'cell.forgotten', at: minute(50), subject: 'b', message: '' };
   const { missing } = await ask({}, { name: 'web' }, { events: new Map([['1', forgotten]]) });
   expect(missing).toMatchObject([{ cell: 'b', code: 'lost' }]);
 });

@@ -5,12 +5,12 @@ import { metricRegistry } from '../../base/core/metric-registry.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Replica } from '../../store/replica.ts';
-import { Figures } from '../figures.ts';
+import { LiveMetrics } from '../live-metrics.ts';
 import { readLrps } from './lrp-metrics.ts';
 
 async function linesOf(state: ClusterState): Promise<string[]> {
   const [clock, metrics] = [virtualClock(), metricRegistry(new Set(['server']))];
-  const figures = new Figures(clock);
+  const figures = new LiveMetrics(clock);
   const report = { of: ['w0', 'w1'], cpu: [1_250, 250], memoryMb: [10, 30], memoryPercent: [100, 935] };
   figures.take('a' as CellId, { type: 'figures', isAll: true, ...report }, () => undefined);
   readLrps(metrics, { replica: { state } as Replica, figures, clock });

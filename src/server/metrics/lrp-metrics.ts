@@ -1,5 +1,5 @@
 /** The series of LRPs for Prometheus. No series names an instance, so their number does not grow with scaling. */
-import type { ContainerFigures } from '../../api/cells/usage-shapes.ts';
+import type { ContainerMetrics } from '../../api/cells/usage-shapes.ts';
 import type { Metrics } from '../../base/core/metrics.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -14,7 +14,7 @@ interface LrpNow {
   readonly lrp: string;
   readonly desired: number;
   readonly missing: number;
-  readonly usage: ContainerFigures | undefined;
+  readonly usage: ContainerMetrics | undefined;
 }
 
 export function readLrps(metrics: Metrics, context: Pick<ApiContext, 'replica' | 'figures' | 'clock'>): void {

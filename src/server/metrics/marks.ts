@@ -20,7 +20,7 @@ export function marksOf(
   const firstAt =
     kind === 'host' ? since : Math.min(...series.map(({ points }) => points[0]?.at ?? Infinity));
   const all = [
-    // The journal may have dropped an old crash, but the rows still count it.
+    // The event log may have dropped an old crash, but the rows still count it.
     ...series.flatMap((one) =>
       one.points
         .filter(({ restarts = 0 }) => restarts > 0)

@@ -1,6 +1,6 @@
 /**
  * Tells a host to become a server. The host gets a join token that works once and for some minutes. So it gets its
- * certificates in the usual way, and the journal shows it.
+ * certificates in the usual way, and the event log shows it.
  */
 
 import { parseToken } from '../../api/auth/joining.ts';

@@ -14,7 +14,7 @@ import type { Member, MemberStatus, Members } from '../../store/members.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { meshLinks } from '../mesh/path-handlers.ts';
 import { refuseLastHolder } from '../secrets/keyring.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { lossesNow, refuseAdding, refuseRemoving, refuseWhileChanging } from './core/quorum-refusals.ts';
 
 const joinServer: Handler<'joinServer'> = async (context, { body }, call) => {
@@ -99,7 +99,7 @@ const defragServer: Handler<'defragServer'> = async (context, { params: { server
 const setAutoServers: Handler<'setAutoServers'> = async (context, { body }, call) => {
   membersOf(context);
   const { revision, result } = await write(context, call, [settingsKey], ([record]) => {
-    const before: BrainSettings = nounOf('settings', record) ?? defaultBrainSettings;
+    const before: BrainSettings = decodeRecord('settings', record) ?? defaultBrainSettings;
     const next: BrainSettings = {
       ...before,
       autoServers: body.isOn ?? before.autoServers,
@@ -112,7 +112,7 @@ const setAutoServers: Handler<'setAutoServers'> = async (context, { body }, call
     const message = autoServers
       ? `keeps ${wantedServers} servers by itself, replaces one that is silent for ${minutes} min`
       : 'adds and replaces no server by itself';
-    const line = journal(context, call, { type: 'server.auto', subject: 'brain', message });
+    const line = putEvent(context, call, { type: 'server.auto', subject: 'brain', message });
     return { puts: [put(settingsKey, next), line], result: next };
   });
   const { autoServers, wantedServers, serverReplaceAfterMs } = result;
@@ -241,7 +241,7 @@ async function ask(
   const change: QuorumChange = { ...wanted, at: context.clock.now(), by: call.actor };
   const { kind, server, reason } = change;
   const { revision } = await write(context, call, [quorumKey], ([record]) => {
-    const before = nounOf('quorum', record) ?? emptyQuorum;
+    const before = decodeRecord('quorum', record) ?? emptyQuorum;
     refuseWhileChanging(before.change);
     const { next: _next, ...kept } = before;
     const passedOver = { ...before.passedOver };
@@ -250,7 +250,7 @@ async function ask(
       kind === 'add'
         ? (['server.adding', `becomes a server: ${reason}`] as const)
         : (['server.removing', `is being removed from the servers: ${reason}`] as const);
-    const line = journal(context, call, { type, subject: server, message });
+    const line = putEvent(context, call, { type, subject: server, message });
     return { puts: [put(quorumKey, { ...kept, passedOver, change }), line], result: undefined };
   });
   return { revision, change };
@@ -267,10 +267,10 @@ function membersOf(context: ApiContext): Members {
   );
 }
 
-/** The member has changed already, so an error of the journal is only logged. */
+/** The member has changed already, so an error of the event log is only logged. */
 async function tell(context: ApiContext, call: Call, server: string, message: string): Promise<void> {
   try {
-    const event = journal(context, call, { type: 'server.joined', subject: server, message });
+    const event = putEvent(context, call, { type: 'server.joined', subject: server, message });
     await write(context, call, [], () => ({ puts: [event], result: undefined }));
   } catch (error) {
     if (!(error instanceof SkepError)) throw error;

@@ -7,9 +7,9 @@ import { serverKey } from '../../store/core/keys.ts';
 import { createReplica } from '../../store/follow-replica.ts';
 import { memoryBbs } from '../../store/memory/memory-bbs.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { storeFigures } from './store.ts';
+import { storeMetrics } from './store.ts';
 
-const figures = {
+const metrics = {
   unhealthy: '',
   version: '3.4.23',
   hasLeader: true,
@@ -41,7 +41,7 @@ async function answerOf(change: Partial<ApiContext>) {
   const replica = createReplica({ bbs, clock, log: silentLog });
   const following = replica.run(stop.signal);
   const context = { replica, bbs, clock, rng: seededRng(1), log: silentLog, server: 'a', ...change };
-  const answer = storeFigures(context as unknown as ApiContext, {}, { signal: stop.signal } as Call);
+  const answer = storeMetrics(context as unknown as ApiContext, {}, { signal: stop.signal } as Call);
   await clock.advance(5_000);
   const result = await answer;
   stop.abort();
@@ -56,7 +56,7 @@ test('the own member in figures, and how large each member is', async () => {
   ]) as unknown as ReadonlyMap<string, never>;
   expect(
     await answerOf({
-      etcdFigures: () => Promise.resolve(figures),
+      etcdFigures: () => Promise.resolve(metrics),
       memberStatuses: () => Promise.resolve(statuses),
     }),
   ).toEqual({

@@ -1,6 +1,6 @@
 /** The doctor of this server, its backups, and the size and speed of its store. */
 
-import type { BackupView, StoreFigures } from '../../api/status/doctor-shapes.ts';
+import type { BackupView, StoreMetrics } from '../../api/status/doctor-shapes.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Backups, StoredBackup } from '../../store/backup-keeper.ts';
@@ -46,33 +46,33 @@ export function backupsOf({ backups, server }: ApiContext): Backups {
 
 const deadlineMs = 3_000;
 
-export const storeFigures: Handler<'storeFigures'> = async (context, _input, { signal }) => {
+export const storeMetrics: Handler<'storeFigures'> = async (context, _input, { signal }) => {
   const [{ own, problem }, members] = await Promise.all([
-    ownFigures(context, signal),
+    ownMetrics(context, signal),
     sizes(context, signal),
   ]);
   return { server: context.server, ...(own === undefined ? {} : { own }), problem, members };
 };
 
-async function ownFigures(
+async function ownMetrics(
   { etcdFigures, clock }: ApiContext,
   signal: AbortSignal,
-): Promise<Pick<StoreFigures, 'own' | 'problem'>> {
+): Promise<Pick<StoreMetrics, 'own' | 'problem'>> {
   if (etcdFigures === undefined)
     return { problem: 'Skep does not run this etcd, so it has no metrics about it' };
   const late = (): SkepError =>
     new SkepError('Timeout', `its etcd did not answer within ${deadlineMs / 1_000} s`);
   try {
-    const figures = await withDeadline(clock, deadlineMs, signal, late, (inner) =>
+    const metrics = await withDeadline(clock, deadlineMs, signal, late, (inner) =>
       etcdFigures({ signal: inner }),
     );
-    const { version, dbBytes, dbBytesInUse, quotaBytes, fsyncP99Ms, commitP99Ms, alarms } = figures;
+    const { version, dbBytes, dbBytesInUse, quotaBytes, fsyncP99Ms, commitP99Ms, alarms } = metrics;
     const latencies = {
       ...(fsyncP99Ms === undefined ? {} : { fsyncP99Ms }),
       ...(commitP99Ms === undefined ? {} : { commitP99Ms }),
     };
     const own = { version, dbBytes, dbBytesInUse, quotaBytes, ...latencies, alarms: [...alarms] };
-    return { own, problem: figures.unhealthy };
+    return { own, problem: metrics.unhealthy };
   } catch (error) {
     signal.throwIfAborted();
     return { problem: messageOf(error) };
@@ -80,7 +80,7 @@ async function ownFigures(
 }
 
 /** Empty when no member answers. `skep status` reports that already. */
-async function sizes(context: ApiContext, signal: AbortSignal): Promise<StoreFigures['members']> {
+async function sizes(context: ApiContext, signal: AbortSignal): Promise<StoreMetrics['members']> {
   const ask = context.memberStatuses;
   if (ask === undefined) return [];
   const late = (): SkepError => new SkepError('Timeout', 'the members of the store do not answer');
@@ -99,4 +99,4 @@ async function sizes(context: ApiContext, signal: AbortSignal): Promise<StoreFig
     .sort((a, b) => (a.server < b.server ? -1 : 1));
 }
 
-export const storeHandlers = { doctor, listBackups, saveBackup, removeBackup, storeFigures };
+export const storeHandlers = { doctor, listBackups, saveBackup, removeBackup, storeFigures: storeMetrics };

@@ -1,6 +1,6 @@
 /** Stores a rehearsal that was planned. The record comes first, so it names all that a server may leave behind. */
 
-import { rehearsalNoun } from '../../api/rehearsals/rehearsal-text.ts';
+import { rehearsalLabel } from '../../api/rehearsals/rehearsal-text.ts';
 import { refusePastLimit } from '../../api/status/cluster-limits.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -9,7 +9,7 @@ import { encode } from '../../store/core/codec.ts';
 import { applicationKey, secretKey, volumeKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { storeSecret } from '../secrets/handlers.ts';
-import { journal, put, write } from '../write.ts';
+import { put, putEvent, write } from '../write.ts';
 import { type Planned, refuseMore } from './plan.ts';
 import { actorOf, changeRehearsal, conclude, copyRevisionKey, rehearsalKey } from './records.ts';
 
@@ -48,14 +48,14 @@ export async function beginRehearsal(
       throw new SkepError('Busy', `the name ${name} is taken`, { hint: 'try again' });
     refuseMore(replica.state, plan.application);
     refusePastLimit('volume', replica.state.volumes.all.size, volumes.length);
-    const message = `the ${rehearsalNoun(rehearsal)} ${name} has begun`;
+    const message = `the ${rehearsalLabel(rehearsal)} ${name} has begun`;
     const puts = [
       put(key, rehearsal),
       { key: copyRevisionKey(rehearsal), value: encode('revision', draft.revision) },
       ...volumes.map(({ record, copied }) =>
         put(volumeKey(record), copied.from ? { ...record, hold } : record),
       ),
-      journal(context, call, { type: 'rehearsal.started', subject: plan.application, message }),
+      putEvent(context, call, { type: 'rehearsal.started', subject: plan.application, message }),
     ];
     return { puts, result: undefined };
   });

@@ -10,7 +10,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { removeSecret } from '../secrets/handlers.ts';
-import { journal, latestState, nounOf, put, write } from '../write.ts';
+import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { unfinishedSet } from './fill.ts';
 import { actorOf, changeRehearsal, copyRevisionKey, rehearsalKey, rehearsalsOf } from './records.ts';
 import { ownCopy } from './run.ts';
@@ -51,9 +51,9 @@ async function stop(context: ApiContext, call: Call, rehearsal: Rehearsal, keys:
     (stored, records) => ({
       next: stored,
       puts: records.flatMap((record) => {
-        const lrp = ownCopy(nounOf('desired', record), stored);
+        const lrp = ownCopy(decodeRecord('desired', record), stored);
         if (lrp === undefined || lrp.removedAt !== undefined) return [];
-        const line = journal(context, call, { type: 'lrp.removed', subject: lrp.guid, message });
+        const line = putEvent(context, call, { type: 'lrp.removed', subject: lrp.guid, message });
         return [put(desiredKey(lrp.guid), removeLrp(lrp, context.clock.now())), line];
       }),
     }),
@@ -93,7 +93,7 @@ async function removeVolumes(
       const puts: Put[] = stored.volumes.flatMap((one) => unfinishedSet(one, at));
       const [deletes, left] = [[copyRevisionKey(stored)], [...notes]];
       for (const [place, { id: volumeId, name }] of stored.volumes.entries()) {
-        const volume = nounOf('volume', records[place]);
+        const volume = decodeRecord('volume', records[place]);
         if (volume?.id !== volumeId) continue;
         const [user] = usersOf(context.replica.state, volume);
         if (user !== undefined || volume.job !== undefined) {

@@ -9,16 +9,16 @@ import { latestState, put, write } from '../write.ts';
 import { beginRehearsal } from './begin.ts';
 import { drawnName, planFor } from './plan.ts';
 import { rehearsalKey, rehearsalsOf, resultLine } from './records.ts';
-import { type Subject, type Wish, wishedSubject } from './subjects.ts';
+import { type ApplyRequest, requestedSubject, type Subject } from './subjects.ts';
 
 export type Demand = {
   readonly application: string;
   readonly purpose: 'follow' | 'watch';
   /** Stands for the change, such as a commit. Each key is rehearsed once. */
   readonly key: string;
-} & ({ readonly wish: Wish } | { readonly subject: () => Promise<Subject> });
+} & ({ readonly wish: ApplyRequest } | { readonly subject: () => Promise<Subject> });
 
-export interface Verdict {
+export interface RehearsalResult {
   /** `going` lasts until the copy is removed, so that the real change finds its room. */
   readonly state: 'going' | 'passed' | 'failed';
   /** For `skep rehearsal show`. Absent: it cannot begin yet. */
@@ -36,7 +36,11 @@ export const isTermOver = (call: Call, error: unknown): boolean =>
 export const refusalText = (error: unknown): string => clipReason(`it cannot begin: ${messageOf(error)}`);
 
 /** Call it in each pass. It begins the rehearsal of a new key. A refusal counts as a failure, and is stored too. */
-export async function demandRehearsal(context: ApiContext, call: Call, demand: Demand): Promise<Verdict> {
+export async function demandRehearsal(
+  context: ApiContext,
+  call: Call,
+  demand: Demand,
+): Promise<RehearsalResult> {
   const { application, purpose, key } = demand;
   const known = rehearsalsOf(await latestState(context, call.signal), application).find(
     (one) => one.purpose === purpose && one.key === key,
@@ -44,7 +48,7 @@ export async function demandRehearsal(context: ApiContext, call: Call, demand: D
   if (known !== undefined) return verdictOf(known);
   try {
     const subject = await ('wish' in demand
-      ? wishedSubject(context, application, demand.wish, call)
+      ? requestedSubject(context, application, demand.wish, call)
       : demand.subject());
     return verdictOf(
       await beginRehearsal(context, call, await planFor(context, subject, call), { purpose, key }),
@@ -56,7 +60,7 @@ export async function demandRehearsal(context: ApiContext, call: Call, demand: D
   }
 }
 
-function verdictOf({ name, phase, result }: Rehearsal): Verdict {
+function verdictOf({ name, phase, result }: Rehearsal): RehearsalResult {
   if (phase !== 'over' || result === undefined)
     return { state: 'going', name, text: `${name} is in progress` };
   return { state: result.outcome === 'passed' ? 'passed' : 'failed', name, text: result.text };

@@ -5,7 +5,7 @@ import { lrpNameOf } from '../../model/application-names.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { foldersAt } from '../../model/image-data.ts';
+import { directoriesAt } from '../../model/image-data.ts';
 import type { RehearsedService } from '../../model/rehearsal.ts';
 import { mapUses, pathOf, type SecretId } from '../../model/secret-use.ts';
 import { applicationZone, fullName, serviceNames } from '../../model/service.ts';
@@ -146,7 +146,7 @@ function withOwnSecrets(
 
 function foldersOutside({ state }: Subject, { guid }: DesiredLrpSpec): string[] {
   const instance = state.actual.get(guid)?.values().next().value?.ordinary?.value;
-  return (['container', 'joining'] as const).flatMap((place) => foldersAt(instance ?? {}, place));
+  return (['container', 'joining'] as const).flatMap((place) => directoriesAt(instance ?? {}, place));
 }
 
 /** An LRP with an instance on every cell gets the volumes of one cell. */

@@ -13,8 +13,8 @@ import type { Put } from '../../store/core/records.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { askAboutBackups, storedRepository } from '../volumes/backups/repository.ts';
-import { joinedFolders } from '../volumes/image-data.ts';
-import { nounOf, put } from '../write.ts';
+import { joinedDirectories } from '../volumes/image-data.ts';
+import { decodeRecord, put } from '../write.ts';
 import { namesOf } from './plan.ts';
 import { changeRehearsal } from './records.ts';
 
@@ -97,7 +97,7 @@ async function fill(
         filled.map(({ set: _set, ...one }) => ({ ...one, isFilled: true })),
       ),
       puts: filled.map(({ id, name, set }, place) => {
-        const own = nounOf('volume', records[place]);
+        const own = decodeRecord('volume', records[place]);
         if (own?.id !== id || own.isNew !== true)
           throw new SkepError('ResourceConflict', `somebody has changed the copy of volume ${name}`);
         const { hold: _hold, ...next } = switchData(own, { id: set, cellId }, clock.now());
@@ -154,7 +154,7 @@ async function fetchBackups(work: Work, cellId: CellId, some: readonly Filling[]
     if (last === undefined)
       throw new SkepError('ResourceNotFound', `volume ${volumeText(real)} has no backup`);
     const repository = await storedRepository(context, 'backup', real, call.signal);
-    const joined = joinedFolders(context.replica.state, real);
+    const joined = joinedDirectories(context.replica.state, real);
     const ask = {
       action: 'fetchBackup',
       set: setOf(rehearsal, one),

@@ -19,11 +19,11 @@ import { beginRehearsal } from './begin.ts';
 import { beginDrill } from './drills.ts';
 import { planFor } from './plan.ts';
 import { conclude, rehearsalsOf } from './records.ts';
-import { drillSubject, wishedSubject } from './subjects.ts';
+import { drillSubject, requestedSubject } from './subjects.ts';
 
 async function planned(context: ApiContext, { params, body }: HandlerInput<'planRehearsal'>, call: Call) {
   const { pauseLimitMs, keepMs: _keepMs, ...wish } = body;
-  return await planFor(context, await wishedSubject(context, params.name, wish, call), call, pauseLimitMs);
+  return await planFor(context, await requestedSubject(context, params.name, wish, call), call, pauseLimitMs);
 }
 
 const planRehearsal: Handler<'planRehearsal'> = async (context, input, call) =>

@@ -1,6 +1,6 @@
 /** Finds and changes the records of rehearsals. */
 
-import { outcomeWords, rehearsalNoun } from '../../api/rehearsals/rehearsal-text.ts';
+import { outcomeWords, rehearsalLabel } from '../../api/rehearsals/rehearsal-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Rehearsal, type RehearsalResult, withResult } from '../../model/rehearsal.ts';
 import { clipReason } from '../../model/workload.ts';
@@ -8,7 +8,7 @@ import { keyOf, revisionKey, volumeKey } from '../../store/core/keys.ts';
 import type { Put, StoredRecord } from '../../store/core/records.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { drillThatCounts } from './core/last-drill.ts';
 
 export const rehearsalKey = ({ name }: Pick<Rehearsal, 'name'>): string => keyOf('rehearsal', { name });
@@ -45,7 +45,7 @@ export async function changeRehearsal(
 ): Promise<Rehearsal> {
   const key = rehearsalKey(seen);
   const { result } = await write(context, call, [key, ...keys], ([record, ...others]) => {
-    const stored = nounOf('rehearsal', record);
+    const stored = decodeRecord('rehearsal', record);
     if (stored?.id !== seen.id || stored.phase !== seen.phase)
       throw new SkepError('Cancelled', `${seen.name} has changed meanwhile`, { hint: 'try again' });
     const { next, puts = [], deletes } = change(stored, others);
@@ -54,12 +54,12 @@ export async function changeRehearsal(
   return result;
 }
 
-/** The journal line of a result. */
+/** The event of a result. */
 export function resultLine(context: ApiContext, call: Call, rehearsal: Rehearsal): Put {
   const { application: subject, name, result } = rehearsal;
   const how = result && `${outcomeWords[result.outcome]}: ${result.text}`;
-  const message = clipReason(`the ${rehearsalNoun(rehearsal)} ${name} ${how}`);
-  return journal(context, call, { type: 'rehearsal.ended', subject, message });
+  const message = clipReason(`the ${rehearsalLabel(rehearsal)} ${name} ${how}`);
+  return putEvent(context, call, { type: 'rehearsal.ended', subject, message });
 }
 
 /** Stores the result, for a drill also in the record of its volume. */
@@ -77,7 +77,7 @@ export function conclude(
   const change = (stored: Rehearsal, [record]: readonly (StoredRecord | undefined)[]): Change => {
     const next = withResult({ ...stored, services }, result, mayKeep);
     if (stored.result !== undefined) return { next };
-    const volume = nounOf('volume', record);
+    const volume = decodeRecord('volume', record);
     const last = { at: result.at, hasPassed: outcome === 'passed', text: result.text, rehearsal: seen.name };
     const lastDrill = drillThatCounts(volume?.lastDrill, last, seen.at);
     const noted = volume && volume.id === seen.key ? [put(volumeKey(volume), { ...volume, lastDrill })] : [];

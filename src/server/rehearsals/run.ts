@@ -15,7 +15,7 @@ import { serviceHealth } from '../applications/service-health.ts';
 import { nextSteps } from '../applications/steps.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { createLrp } from '../lrps/lrps.ts';
-import { nounOf, put } from '../write.ts';
+import { decodeRecord, put } from '../write.ts';
 import { changeRehearsal, conclude } from './records.ts';
 
 const logLimits = { lines: 50, bytes: 8_000 };
@@ -115,7 +115,7 @@ export async function startServices(
     (stored, records) => ({
       next: { ...stored, services, ...(isUp && { phase: 'watching', since: now }) },
       puts: starting.map(({ name, lrp: { instances } }, place) => {
-        const own = ownCopy(nounOf('desired', records[place]), stored);
+        const own = ownCopy(decodeRecord('desired', records[place]), stored);
         if (own === undefined || own.removedAt !== undefined) throw removed(name);
         return put(desiredKey(own.guid), updateLrp(own, { instances }, now));
       }),

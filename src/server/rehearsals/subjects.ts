@@ -1,4 +1,4 @@
-/** What a rehearsal runs, still under its real names: a wish for an application, or what runs now. */
+/** What a rehearsal runs, still under its real names: a request for an application, or what runs now. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationService, withNeeded } from '../../model/application.ts';
@@ -15,7 +15,7 @@ import type { ComparedSecret } from '../applications/secrets.ts';
 import type { ApiContext, Call, HandlerInput } from '../context.ts';
 import { prepareFor } from '../limits/prepare-for.ts';
 
-export type Wish = HandlerInput<'planApplication'>['body'];
+export type ApplyRequest = HandlerInput<'planApplication'>['body'];
 
 export interface Subject {
   readonly application: string;
@@ -38,13 +38,13 @@ export function hasCompleted({ actual }: ClusterState, guid: ProcessGuid): boole
 }
 
 /** The application as `skep up` would leave it. It throws what that would refuse. */
-export async function wishedSubject(
+export async function requestedSubject(
   context: ApiContext,
   name: string,
-  wish: Wish,
+  request: ApplyRequest,
   call: Call,
 ): Promise<Subject> {
-  const { state, target, services, secrets, volumes } = await prepareFor(context, name, wish, call);
+  const { state, target, services, secrets, volumes } = await prepareFor(context, name, request, call);
   const adopted = volumes.find(({ action }) => action === 'adopt');
   if (adopted !== undefined)
     throw new SkepError(

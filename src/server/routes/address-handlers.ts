@@ -11,7 +11,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { addressViews, removedAddresses } from './addresses.ts';
 import { addressRefusal, freeRouterId } from './core/public-addresses.ts';
 
@@ -30,7 +30,7 @@ const addAddress: Handler<'addAddress'> = async (context, { params: { address },
   const isKnown = state.edge.addresses?.value.all.some((one) => one.address === address);
   if (!isKnown && !body.force) await askEdgeHosts(context, state, wanted, call.signal);
   const { revision } = await write(context, call, [publicAddressesKey], ([record]) => {
-    const all = nounOf('publicAddresses', record)?.all ?? [];
+    const all = decodeRecord('publicAddresses', record)?.all ?? [];
     const same = all.find((one) => one.address === address);
     if (same !== undefined) {
       if (same.interface === wanted.interface) return { result: undefined };
@@ -54,7 +54,7 @@ const addAddress: Handler<'addAddress'> = async (context, { params: { address },
       at: context.clock.now(),
       by: call.actor,
     };
-    const line = journal(context, call, { type: 'address.changed', subject: address, message: 'added' });
+    const line = putEvent(context, call, { type: 'address.changed', subject: address, message: 'added' });
     return { puts: [put(publicAddressesKey, { v: 1, all: [...all, added] }), line], result: undefined };
   });
   return { revision };
@@ -62,13 +62,13 @@ const addAddress: Handler<'addAddress'> = async (context, { params: { address },
 
 const removeAddress: Handler<'removeAddress'> = async (context, { params: { address } }, call) => {
   const { revision } = await write(context, call, [publicAddressesKey], ([record]) => {
-    const before = nounOf('publicAddresses', record)?.all ?? [];
+    const before = decodeRecord('publicAddresses', record)?.all ?? [];
     const all = before.filter((one) => one.address !== address);
     if (all.length === before.length) {
       const hint = '`skep address ls` lists them';
       throw new SkepError('ResourceNotFound', `the cluster has no public address ${address}`, { hint });
     }
-    const line = journal(context, call, { type: 'address.changed', subject: address, message: 'removed' });
+    const line = putEvent(context, call, { type: 'address.changed', subject: address, message: 'removed' });
     if (all.length === 0) return { puts: [line], deletes: [publicAddressesKey], result: undefined };
     return { puts: [put(publicAddressesKey, { v: 1, all }), line], result: undefined };
   });

@@ -25,7 +25,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { refuseRemoved } from '../lrps/lrps.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { sortedRoutes } from './list.ts';
 import { noSuchRoute, parseRouteName } from './name.ts';
 import { containerPortsOf, hostPortsOf, refuseLrpPorts, refuseTaken, routedPorts } from './ports.ts';
@@ -173,7 +173,7 @@ export async function saveRoute(
     (unique) => ({ unique }),
   );
   const { revision, result } = await write(context, call, [routeKey(name), ...uniques], ([record]) => {
-    const before = nounOf('route', record);
+    const before = decodeRecord('route', record);
     const spec = specOf(before, (guid) =>
       containerPortsOf(state, refuseRemoved(state, guid, state.desired.get(guid)?.value)),
     );
@@ -188,7 +188,7 @@ export async function saveRoute(
         ? ''
         : ` (before: ${targetsText(before)})`;
     const message = [`routes to ${targetsText(spec)}${was}`, ...settings].join('; ');
-    const line = journal(context, call, { type: 'route.set', subject: name, message });
+    const line = putEvent(context, call, { type: 'route.set', subject: name, message });
     return { puts: [put(routeKey(name), route), line], result: route };
   });
   const route = routeViewer(state, context.clock.now(), context.dispatcher.edge?.reports())(result);
@@ -215,10 +215,10 @@ function notesOf(state: ClusterState, route: Route): string[] {
 export const removeRoute: Handler<'removeRoute'> = async (context, { query }, call) => {
   const name = routeName(parseRouteName(query.name));
   const { revision } = await write(context, call, [routeKey(name)], ([record]) => {
-    const route = nounOf('route', record);
+    const route = decodeRecord('route', record);
     if (route === undefined) throw noSuchRoute(context.replica.state, name);
     const message = `it routed to ${targetsText(route)}`;
-    const line = journal(context, call, { type: 'route.removed', subject: name, message });
+    const line = putEvent(context, call, { type: 'route.removed', subject: name, message });
     return { puts: [line], deletes: [routeKey(name)], result: undefined };
   });
   return { revision };
@@ -244,13 +244,13 @@ const setEdge: Handler<'setEdge'> = async (context, { body }, call) => {
   if (isInFront) refuseLrpPorts(state, [80, 443], next.length > 0 ? next : edgeHosts(state));
   const notes = await refuseTaken(context, [...routedPorts(state).keys()], fresh, call.signal, isInFront);
   const { revision } = await write(context, call, [edgeSettingsKey], ([record]) => {
-    const before = nounOf('edgeSettings', record);
+    const before = decodeRecord('edgeSettings', record);
     const hosts = body.hosts === undefined ? before?.hosts : body.hosts === null ? undefined : next;
     const proxyFrom = body.proxyFrom ?? before?.proxyFrom ?? [];
     const behind = proxyFrom.length === 0 ? '' : `, behind ${proxyFrom.join(', ')}`;
     const front = frontAfter(before);
     const message = `the edge hosts are ${hosts?.join(', ') ?? 'the servers'}${behind}${front ? ', in front of an old proxy' : ''}`;
-    const line = journal(context, call, { type: 'route.edge', subject: 'edge', message });
+    const line = putEvent(context, call, { type: 'route.edge', subject: 'edge', message });
     return { puts: [put(edgeSettingsKey, { v: 1, hosts, proxyFrom, front }), line], result: undefined };
   });
   return { revision, notes };

@@ -2,7 +2,7 @@
 
 import type { EdgeView } from '../../api/routes/edge-routes.ts';
 import type { EdgeGap } from '../../api/routes/edge-shapes.ts';
-import { troubleText } from '../../api/status/status-text.ts';
+import { hostProblemText } from '../../api/status/status-text.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { hasLaterFields } from '../../model/route.ts';
@@ -41,10 +41,10 @@ function unknownRoutes({ cells, edge }: ClusterState, cellId: CellId): EdgeGap[]
 
 /** Release 0.1.0 tells them only as troubles of its host. */
 const gapsOfOlderHost = (state: ClusterState, cellId: CellId): EdgeGap[] =>
-  (state.cells.get(cellId)?.value.troubles ?? []).flatMap((trouble): EdgeGap[] => {
-    if (trouble.code === 'network.proxy') return [{ reason: troubleText(trouble).what }];
-    return trouble.code === 'network.route-port'
-      ? [{ port: trouble.figure, reason: troubleText(trouble).what }]
+  (state.cells.get(cellId)?.value.troubles ?? []).flatMap((problem): EdgeGap[] => {
+    if (problem.code === 'network.proxy') return [{ reason: hostProblemText(problem).what }];
+    return problem.code === 'network.route-port'
+      ? [{ port: problem.figure, reason: hostProblemText(problem).what }]
       : [];
   });
 

@@ -13,7 +13,7 @@ import { edgeSettingsKey, presenceKey, routeKey, settingsKey } from '../../store
 import { requestsForCell } from './open-requests.ts';
 
 /** Two edge hosts, and a route to `web`. `ages` has the oldest request on each host that answers. */
-function scene() {
+function fixture() {
   const clock = virtualClock();
   const replica = stateReplica({
     cells: ['a', 'b'].map((id) => buildCell(id, { knows: [serviceAddresses] })),
@@ -47,7 +47,7 @@ function scene() {
 }
 
 test('only a request from before the stop counts, on whichever edge host it is', async () => {
-  const { ages, isOpen } = scene();
+  const { ages, isOpen } = fixture();
   ages['a'] = 7_000;
   expect(await isOpen()).toBe(false);
   ages['b'] = 9_000;
@@ -55,7 +55,7 @@ test('only a request from before the stop counts, on whichever edge host it is',
 });
 
 test('an edge host that does not tell may have a request, until it is lost', async () => {
-  const { replica, ages, ask, isOpen } = scene();
+  const { replica, ages, ask, isOpen } = fixture();
   ages['b'] = undefined;
   expect(await ask('web')).toEqual({ isOpen: true, waitMs: 60_000 });
   replica.write({ [presenceKey('b' as CellId)]: undefined });
@@ -63,7 +63,7 @@ test('an edge host that does not tell may have a request, until it is lost', asy
 });
 
 test('a service behind another one waits too, but only in an application, and while it is not the last', async () => {
-  const { replica, ages, asked, isOpen } = scene();
+  const { replica, ages, asked, isOpen } = fixture();
   ages['a'] = 20_000;
   const applications = replica.state.applications as Map<string, unknown>;
   applications.set('shop', {});
@@ -76,7 +76,7 @@ test('a service behind another one waits too, but only in an application, and wh
 });
 
 test('instances that stop together share one question, and the setting ends their wait', async () => {
-  const { replica, ages, asked, ask } = scene();
+  const { replica, ages, asked, ask } = fixture();
   ages['a'] = 20_000;
   const open = { isOpen: true, waitMs: 60_000, count: 3 };
   expect(await Promise.all([ask('web'), ask('web')])).toEqual([open, open]);
@@ -86,7 +86,7 @@ test('instances that stop together share one question, and the setting ends thei
 });
 
 test('a login service waits for the checks that are under way', async () => {
-  const { replica, ages, isOpen } = scene();
+  const { replica, ages, isOpen } = fixture();
   ages['a'] = 20_000;
   const targets = [{ guid: 'api', port: 80 }];
   const route = { v: 1, host: 'x.test', targets, forwardAuth: { guid: 'web', port: 80 }, at: 0, by: '' };

@@ -40,14 +40,14 @@ export function loginProblems(state: ClusterState): FoundProblem[] {
 }
 
 export function certificateProblems(state: ClusterState, now: Millis): FoundProblem[] {
-  const troubled = certificateViews(state, now).filter((view) =>
+  const unhealthy = certificateViews(state, now).filter((view) =>
     ['expired', 'failed', 'expiring'].includes(view.state),
   );
-  if (troubled.length === 0) return [];
+  if (unhealthy.length === 0) return [];
   const held = new Map(
     [...certificateUses(state).values()].map(({ certificate: one }) => [one.name, one.held]),
   );
-  const all = troubled.map((view) => {
+  const all = unhealthy.map((view) => {
     const own = view.state === 'failed' ? undefined : held.get(view.name);
     return problem('certificate.unhealthy', {
       subject: view.name,

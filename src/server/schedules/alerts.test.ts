@@ -1,6 +1,6 @@
 /** Which alerts the runs of a schedule cause, with the real brain on a virtual clock. */
 import { expect, test } from 'vitest';
-import { look, lookAt, lrp, raw } from '../../../test/kit/alerts/troubled-cluster.ts';
+import { look, lookAt, lrp, raw } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { ApplicationWorld } from '../../../test/kit/applications/application-world.ts';
 import { scheduleSchema } from '../../model/schedule.ts';
 import { encode } from '../../store/core/codec.ts';

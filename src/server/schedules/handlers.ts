@@ -9,7 +9,7 @@ import { type ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchLrp, sidecarService } from '../lookup.ts';
 import { specLike } from '../lrps/task-like.ts';
-import { journal, latestState, nounOf, put, write } from '../write.ts';
+import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { taskOfRun } from './job-task.ts';
 import { isAheadOfClock, obstacleOf } from './obstacles.ts';
 import {
@@ -98,12 +98,12 @@ async function changePause(
 ) {
   const { replica, clock } = context;
   const { revision, result } = await write(context, call, [scheduleKey(name)], ([record]) => {
-    const schedule = nounOf('schedule', record);
+    const schedule = decodeRecord('schedule', record);
     if (schedule === undefined) throw noSuchSchedule(replica.state, name);
     const next = change(schedule, clock.now());
     if (next === undefined) return { result: schedule };
     const message = next.paused === undefined ? 'resumed' : 'paused';
-    const line = journal(context, call, { type: 'schedule.changed', subject: name, message });
+    const line = putEvent(context, call, { type: 'schedule.changed', subject: name, message });
     return { puts: [put(scheduleKey(name), next), line], result: next };
   });
   return { revision, schedule: scheduleView(replica.state, result, clock.now()) };

@@ -19,7 +19,7 @@ import { keyOf, taskKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { catchUp, journal, nounOf, put, readBeforeWrite, type Written, write } from '../write.ts';
+import { catchUp, decodeRecord, put, putEvent, readBeforeWrite, type Written, write } from '../write.ts';
 import { taskOf, trimmed } from './runs.ts';
 import { calendarOf } from './slots.ts';
 
@@ -38,7 +38,7 @@ export const changedMeanwhile = (name: string): SkepError =>
 /** The schedule as a majority has it. This server's copy then has the tasks of its runs, too. */
 export async function latestSchedule(context: ApiContext, name: string, signal: AbortSignal) {
   const record = await readBeforeWrite(context, scheduleKey(name), signal);
-  const value = nounOf('schedule', record);
+  const value = decodeRecord('schedule', record);
   if (record === undefined || value === undefined) throw noSuchSchedule(context.replica.state, name);
   await catchUp(context, record.revision, signal);
   return { value, revision: record.revision };
@@ -48,7 +48,7 @@ interface RunsChange {
   /** Of the record from which `next` was made. */
   readonly revision: number;
   readonly next: Schedule;
-  /** Each gets a line in the journal. */
+  /** Each gets a line in the event log. */
   readonly news: readonly Run[];
   readonly task?: Task | undefined;
   /** The task of the same slot that never began. */
@@ -66,8 +66,8 @@ export function storeRuns(context: ApiContext, change: RunsChange, call: Call): 
     if (record?.revision !== revision || taken !== undefined) return { result: false };
     const { runs, surplus } = trimmed(context.replica.state, next);
     const lines = news.map((run) =>
-      // Nobody asked for a start by the clock. So it is not in the audit, and a full journal may drop it.
-      journal(context, run.result === undefined && run.by === undefined ? {} : call, {
+      // Nobody asked for a start by the clock. So it is not in the audit, and a full event log may drop it.
+      putEvent(context, run.result === undefined && run.by === undefined ? {} : call, {
         type: run.result === undefined ? 'schedule.started' : 'schedule.failed',
         subject: next.name,
         message: runText(next.timeZone, run) + (run.result === undefined ? ` as task ${run.task}` : ''),
@@ -105,7 +105,7 @@ interface Setting {
 export function storeSchedule(context: ApiContext, setting: Setting, call: Call): Promise<Written<Schedule>> {
   const { name, spec, check } = setting;
   return write(context, call, [scheduleKey(name)], ([record]) => {
-    const before = nounOf('schedule', record);
+    const before = decodeRecord('schedule', record);
     check(before);
     if (before === undefined && context.replica.state.schedules.size >= scheduleLimits.schedules) {
       const message = `the cluster has ${scheduleLimits.schedules} schedules already`;
@@ -126,7 +126,7 @@ export function storeSchedule(context: ApiContext, setting: Setting, call: Call)
       doneUntil: hasSameTimes ? doneUntil : Math.max(doneUntil, now),
     };
     const message = clipReason(`${before === undefined ? 'added' : 'changed'}: ${scheduleText(spec)}`);
-    const line = journal(context, call, { type: 'schedule.changed', subject: name, message });
+    const line = putEvent(context, call, { type: 'schedule.changed', subject: name, message });
     return { puts: [put(scheduleKey(name), schedule), line], result: schedule };
   });
 }
@@ -143,12 +143,12 @@ export async function deleteSchedule(
     const keys = [scheduleKey(name), ...guids.map(taskKey)];
     const written = await write(context, call, keys, ([record, ...others]) => {
       if (record?.revision !== revision) return { result: undefined };
-      const tasks = others.flatMap((other) => nounOf('task', other) ?? []);
+      const tasks = others.flatMap((other) => decodeRecord('task', other) ?? []);
       const open = tasks.filter(isOpenTask);
       return {
         puts: [
           ...open.map(({ schedule: _schedule, ...task }) => put(taskKey(task.guid), task)),
-          journal(context, call, { type: 'schedule.changed', subject: name, message: 'removed' }),
+          putEvent(context, call, { type: 'schedule.changed', subject: name, message: 'removed' }),
         ],
         deletes: [
           scheduleKey(name),

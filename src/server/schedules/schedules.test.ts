@@ -9,7 +9,7 @@ import { buildCell } from '../../../test/kit/builders.ts';
 import type { Caller } from '../../api/access.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
 import { withoutValues } from '../../api/lrps/hidden-values.ts';
-import { troubleText } from '../../api/schedules/schedule-text.ts';
+import { scheduleProblemText } from '../../api/schedules/schedule-text.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isOpenTask, type Task } from '../../model/task.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -332,12 +332,12 @@ test('a job does not begin inside an instance that an update is about to replace
 
 test('a list says that a failure is from an earlier run', async () => {
   const { world, add, at, end } = await begin();
-  const trouble = async () => troubleText(await world.call('getSchedule', { params }));
+  const problem = async () => scheduleProblemText(await world.call('getSchedule', { params }));
   await add('0 3 * * *');
   await at('2027-01-10T03:00');
   await end(3);
-  expect(await trouble()).toBe('Exited with status 3');
+  expect(await problem()).toBe('Exited with status 3');
   const view = await world.call('getSchedule', { params });
   const runs = [{ at: 1, state: 'running' as const, hasLog: true }, ...view.runs];
-  expect(troubleText({ ...view, runs })).toBe('an earlier run failed: Exited with status 3');
+  expect(scheduleProblemText({ ...view, runs })).toBe('an earlier run failed: Exited with status 3');
 });

@@ -12,7 +12,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { firstVersion, type Need, needsOf, secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { noSuchSecret } from './pin.ts';
 import { putValue, readValue } from './values.ts';
 import { secretView } from './view.ts';
@@ -83,7 +83,7 @@ export async function storeSecret(
   const key = secretKey(id);
   const { state } = context.replica;
   // This writes nothing. It reads as a write does, so it says soon when there is no majority.
-  const read = await write(context, call, [key], ([record]) => ({ result: nounOf('secret', record) }));
+  const read = await write(context, call, [key], ([record]) => ({ result: decodeRecord('secret', record) }));
   const newest = read.result?.versions[0].number;
   if (newest === undefined) refuseMoreSecrets(state, id.kind, 1);
   const value = await valueOf();
@@ -93,7 +93,7 @@ export async function storeSecret(
   const number = newest === undefined ? firstVersion(state, id) : newest + 1;
   const stored = await putValue(context, id, number, value, call.signal);
   const { revision } = await write(context, call, [key], ([record]) => {
-    const before: readonly SecretVersion[] = nounOf('secret', record)?.versions ?? [];
+    const before: readonly SecretVersion[] = decodeRecord('secret', record)?.versions ?? [];
     if (before[0]?.number !== newest) throw setMeanwhile(id);
     const needs = needsOfOne(state, id);
     const version: SecretVersion = {
@@ -113,7 +113,7 @@ export async function storeSecret(
       puts: [
         put(key, { v: 1, ...id, versions: [version, ...kept] }),
         stored,
-        journal(context, call, {
+        putEvent(context, call, {
           type: `${id.kind}.set`,
           subject: id.name,
           message: `set to version ${number}${origin}`,
@@ -155,13 +155,13 @@ export const removeSecret: Handler<'removeSecret'> = async (context, { params, q
   const id = { ...query, ...params };
   const state = await currentState(context, call.signal);
   const { revision } = await write(context, call, [secretKey(id)], ([record]) => {
-    const secret = nounOf('secret', record);
+    const secret = decodeRecord('secret', record);
     if (secret === undefined) throw noSuchSecret(state, id);
     const refusal = inUse(secretView(state, secret, needsOfOne(state, id)));
     if (refusal !== undefined) throw refusal;
     const message = 'removed with all its versions';
     return {
-      puts: [journal(context, call, { type: `${id.kind}.removed`, subject: id.name, message })],
+      puts: [putEvent(context, call, { type: `${id.kind}.removed`, subject: id.name, message })],
       deletes: [secretKey(id), ...secret.versions.map(({ number }) => secretValueKey(id, number))],
       result: undefined,
     };

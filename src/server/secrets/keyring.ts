@@ -5,7 +5,7 @@ import type { CallOptions } from '../../store/bbs.ts';
 import { keyringKey } from '../../store/core/keys.ts';
 import { read } from '../auth/records.ts';
 import type { ApiContext, Handler } from '../context.ts';
-import { journal } from '../write.ts';
+import { putEvent } from '../write.ts';
 
 export async function readKeyring({ bbs }: Pick<ApiContext, 'bbs'>, call: CallOptions): Promise<Keyring> {
   return read(keyringSchema, (await bbs.read([keyringKey], call)).records[0]) ?? noKeys;
@@ -15,7 +15,7 @@ const setBackupPassphrase: Handler<'setBackupPassphrase'> = async (context, { bo
   const { backupLock, server } = context;
   if (backupLock === undefined) throw new SkepError('Unavailable', `server ${server} keeps no secrets`);
   const message = `the passphrase of new backups was ${lock === null ? 'removed' : 'set'}`;
-  const line = journal(context, call, { type: 'auth.rotation', subject: 'backups', message });
+  const line = putEvent(context, call, { type: 'auth.rotation', subject: 'backups', message });
   await backupLock.setPassphrase(lock ?? undefined, line, call);
   return {};
 };

@@ -1,7 +1,7 @@
 /** What servers do with secrets: whom they give a value, which versions they keep, and which updates they begin. */
 import { beforeEach, expect, test } from 'vitest';
 import { buildActual, buildTask } from '../../../test/kit/builders.ts';
-import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
@@ -14,31 +14,35 @@ import { definitionKey, desiredKey, leaderKey, rolloutKey, sealedPrefix } from '
 import { returnUpdate } from '../../store/core/updates.ts';
 import type { CellContext } from '../cell-report.ts';
 import type { ApiContext } from '../context.ts';
-import { ToldAssignments } from '../dispatcher/cell-assignments.ts';
+import { AssignmentTracker } from '../dispatcher/cell-assignments.ts';
 import { put } from '../write.ts';
 import { beginDueUpdates } from './updater.ts';
 import { valueForCell } from './values.ts';
 
-const scene = cliScene();
+const fixture = cliFixture();
 const guid = 'web' as ProcessGuid;
 const db = { params: { name: 'db' }, query: {} };
-const state = () => scene.api.replica.state;
+const state = () => fixture.api.replica.state;
 const web = () => state().desired.get(guid)?.value;
 const versions = () => web()?.secrets?.map(({ version }) => version);
-const user = async () => (await scene.api.client.call('getSecret', db, scene.api)).users[0];
-const endUpdate = () => scene.api.seed({ deletes: [rolloutKey(guid)] });
-const storedValues = async () => (await scene.api.bbs.list(sealedPrefix, scene.api)).records;
+const user = async () => (await fixture.api.client.call('getSecret', db, fixture.api)).users[0];
+const endUpdate = () => fixture.api.seed({ deletes: [rolloutKey(guid)] });
+const storedValues = async () => (await fixture.api.bbs.list(sealedPrefix, fixture.api)).records;
 
 const set = (value: string, { name = 'db', update = true } = {}) =>
-  scene.api.client.call(
+  fixture.api.client.call(
     'setSecret',
     { ...db, params: { name }, body: { base64: btoa(value), update } },
-    scene.api,
+    fixture.api,
   );
 
 async function run(secrets: SecretUse[] = [{ name: 'db' }], instances = 1): Promise<void> {
-  await scene.api.client.call('desireLrp', { body: { guid, image: 'app', instances, secrets } }, scene.api);
-  if (instances > 0) await scene.seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'c-1' })] });
+  await fixture.api.client.call(
+    'desireLrp',
+    { body: { guid, image: 'app', instances, secrets } },
+    fixture.api,
+  );
+  if (instances > 0) await fixture.seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'c-1' })] });
 }
 
 /**
@@ -46,7 +50,7 @@ async function run(secrets: SecretUse[] = [{ name: 'db' }], instances = 1): Prom
  * @param volumes of the image; null: the cell is silent
  */
 function pass(volumes: string[] | null = []): Promise<void> {
-  const { bbs, replica, signal } = scene.api;
+  const { bbs, replica, signal } = fixture.api;
   const held = {
     id: 'a',
     isFromRegistry: true,
@@ -66,12 +70,12 @@ function pass(volumes: string[] | null = []): Promise<void> {
 }
 
 async function ask(cellId: string, name: string, version?: number): Promise<string> {
-  const context = { ...scene.api, cellId, vault: testVault() } as unknown as CellContext;
+  const context = { ...fixture.api, cellId, vault: testVault() } as unknown as CellContext;
   return atob((await valueForCell(context, { kind: 'secret', name, version })).base64);
 }
 
 beforeEach(async () => {
-  await scene.api.seed({ puts: [put(leaderKey, { v: 1, server: 'host-b', raftTerm: 1, since: 1 })] });
+  await fixture.api.seed({ puts: [put(leaderKey, { v: 1, server: 'host-b', raftTerm: 1, since: 1 })] });
   await set('one');
 });
 
@@ -80,16 +84,16 @@ test('a cell gets only the versions that its instances and tasks name', async ()
   await set('two');
   await set('other', { name: 'key' });
   const task = { ...buildTask({ cellId: 'c-2' }), secrets: [{ name: 'db', version: 2 }] };
-  await scene.seed({ tasks: [task] });
+  await fixture.seed({ tasks: [task] });
   expect([await ask('c-1', 'db', 1), await ask('c-2', 'db', 2)]).toEqual(['one', 'two']);
   // Its cell keeps the log of a failed task, and must hide the value in that.
   const failed = { ...task, state: 'COMPLETED', failed: true, attempt: 'a', createdAt: Date.now() } as const;
-  await scene.seed({ tasks: [failed] });
+  await fixture.seed({ tasks: [failed] });
   expect(await ask('c-2', 'db', 2)).toBe('two');
   // A secret that was removed and set again has other values under the same numbers.
-  await scene.seed({ tasks: [{ ...failed, createdAt: 1 }] });
+  await fixture.seed({ tasks: [{ ...failed, createdAt: 1 }] });
   await expect(ask('c-2', 'db', 2)).rejects.toThrow('no version 2');
-  await scene.seed({ tasks: [{ ...failed, failed: false }] });
+  await fixture.seed({ tasks: [{ ...failed, failed: false }] });
   const refused: Parameters<typeof ask>[] = [
     ['c-1', 'db', 2],
     ['c-1', 'db'],
@@ -102,8 +106,8 @@ test('a cell gets only the versions that its instances and tasks name', async ()
 
 test('older releases leave an LRP with secrets alone, and an older cell holds new versions up', async () => {
   await run();
-  expect((await scene.api.bbs.read([desiredKey(guid)], scene.api)).records[0]?.value).toContain('"v":2');
-  await scene.seed({ cells: ['old'] });
+  expect((await fixture.api.bbs.read([desiredKey(guid)], fixture.api)).records[0]?.value).toContain('"v":2');
+  await fixture.seed({ cells: ['old'] });
   await expect(set('two')).rejects.toThrow('cell old runs an older release');
 });
 
@@ -130,7 +134,7 @@ test('an update that failed does not begin again, but the next version does', as
   const back = { now: 1, problem: { code: 'crashed', text: 'web/0 crashed' } };
   const { lrp, failed } = returnUpdate(state(), desired, { ...rollout, change: rollout.change }, back);
   if (!lrp || !failed) throw new Error('it did not return');
-  await scene.api.seed({ puts: [put(desiredKey(guid), lrp), put(definitionKey(guid, 2), failed.value)] });
+  await fixture.api.seed({ puts: [put(desiredKey(guid), lrp), put(definitionKey(guid, 2), failed.value)] });
   await endUpdate();
   await pass();
   expect(await user()).toMatchObject({ state: 'behind', why: 'its update failed: web/0 crashed' });
@@ -150,12 +154,12 @@ test('no update deletes data, or begins while nobody knows whether it would', as
 
 test('a volume at the VOLUME of the image lets the update begin', async () => {
   const mounts = [{ kind: 'volume', volume: 'data', path: '/var/lib/db' } as const];
-  await scene.api.client.call(
+  await fixture.api.client.call(
     'desireLrp',
     { body: { guid, image: 'app', secrets: [{ name: 'db' }], mounts } },
-    scene.api,
+    fixture.api,
   );
-  await scene.seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'c-1' })] });
+  await fixture.seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'c-1' })] });
   await set('two');
   await pass(['/var/lib/db']);
   expect(versions()).toEqual([2]);
@@ -174,7 +178,7 @@ test('a version without an update comes along with the next one', async () => {
 
 test('with a signal the cell hears of a new version, and no update begins', async () => {
   await run([{ name: 'db', signal: 'SIGHUP' }]);
-  const told = new ToldAssignments('c-1' as CellId);
+  const told = new AssignmentTracker('c-1' as CellId);
   told.tellAll(state());
   await set('two', { update: false });
   expect(told.tellAll(state()).changed).toBe(false);
@@ -194,21 +198,21 @@ test('the newest 20 versions are kept, and those in use', async () => {
 });
 
 test('a value that cannot be opened any more can be set again', async () => {
-  await scene.api.seed({ puts: (await storedValues()).map(({ key }) => ({ key, value: 'damaged' })) });
+  await fixture.api.seed({ puts: (await storedValues()).map(({ key }) => ({ key, value: 'damaged' })) });
   expect(await set('one')).toMatchObject({ isNew: true, version: 2 });
 });
 
 test('a rollback never gets another secret of the same name', async () => {
-  const { client } = scene.api;
+  const { client } = fixture.api;
   await run(undefined, 0);
-  await client.call('startUpdate', { params: { guid }, body: { change: { secrets: [] } } }, scene.api);
+  await client.call('startUpdate', { params: { guid }, body: { change: { secrets: [] } } }, fixture.api);
   // The update may still return.
-  await expect(client.call('removeSecret', db, scene.api)).rejects.toThrow('in use by web');
+  await expect(client.call('removeSecret', db, fixture.api)).rejects.toThrow('in use by web');
   await endUpdate();
-  await client.call('removeSecret', db, scene.api);
+  await client.call('removeSecret', db, fixture.api);
   expect(await storedValues()).toEqual([]);
   await set('another');
-  const back = client.call('startUpdate', { params: { guid }, body: { to: 1 } }, scene.api);
+  const back = client.call('startUpdate', { params: { guid }, body: { to: 1 } }, fixture.api);
   await expect(back).rejects.toThrow('secret db has no version 1');
 });
 
@@ -216,6 +220,6 @@ test.each([
   ['must be base64', 'hunter2!'],
   ['the limit is 512000', btoa('x'.repeat(512_001))],
 ])('the API refuses without repeating the value: %s', async (reason, base64) => {
-  const call = scene.api.client.call('setSecret', { ...db, body: { base64 } }, scene.api);
+  const call = fixture.api.client.call('setSecret', { ...db, body: { base64 } }, fixture.api);
   await expect(call).rejects.toThrow(new RegExp(`${reason}$`));
 });

@@ -15,8 +15,8 @@ import { dueSecrets, whySkipped } from '../../store/core/secrets.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop } from '../leader-loop.ts';
 import { startUpdate } from '../updates/updates.ts';
-import { foldersWithData } from '../volumes/image-data.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { directoriesWithData } from '../volumes/image-data.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 
 export const secretUpdater = leaderLoop({
   name: 'secret-updates',
@@ -58,7 +58,7 @@ async function begin(
   due: readonly Secret[],
   call: Call,
 ): Promise<void> {
-  const folders = await foldersWithData(context, lrp, call.signal);
+  const folders = await directoriesWithData(context, lrp, call.signal);
   if (folders.length > 0) {
     return await skip(context, lrp, due, `an update deletes its data in ${folders.join(', ')}`, call);
   }
@@ -82,11 +82,11 @@ async function skip(
   const why = clipReason(reason);
   const message = `does not get the new version of ${due.map(secretText).join(', ')}: ${why}`;
   await write(context, call, due.map(secretKey), (records) => {
-    const secrets = records.flatMap((record) => nounOf('secret', record) ?? []);
+    const secrets = records.flatMap((record) => decodeRecord('secret', record) ?? []);
     for (const version of secrets.flatMap(({ versions }) => versions)) {
       if (whySkipped(version, guid) === undefined) version.skips = [...(version.skips ?? []), { guid, why }];
     }
-    const line = journal(context, call, { type: 'lrp.changed', subject: guid, message });
+    const line = putEvent(context, call, { type: 'lrp.changed', subject: guid, message });
     return { puts: [...secrets.map((secret) => put(secretKey(secret), secret)), line], result: undefined };
   });
 }

@@ -11,7 +11,7 @@ import { secretKey, secretValueKey } from '../../store/core/keys.ts';
 import type { CellContext } from '../cell-report.ts';
 import type { ApiContext } from '../context.ts';
 import type { Vault } from '../vault.ts';
-import { nounOf } from '../write.ts';
+import { decodeRecord } from '../write.ts';
 import { noSuchSecret, noSuchVersion } from './pin.ts';
 
 type Store = Pick<ApiContext, 'bbs' | 'vault'>;
@@ -28,7 +28,7 @@ export async function readSecret(
   signal: AbortSignal,
 ): Promise<Secret | undefined> {
   const { records } = await bbs.read([secretKey(id)], { signal });
-  return nounOf('secret', records[0]);
+  return decodeRecord('secret', records[0]);
 }
 
 export async function readValue(

@@ -8,7 +8,7 @@ import { historyOf } from '../../store/core/definitions.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import { dueSecrets, type Need, whySkipped } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { isGoing } from '../applications/records.ts';
+import { isApplying } from '../applications/records.ts';
 import { passwordWarning } from './database-password.ts';
 
 export function secretView(state: ClusterState, secret: Secret, needs: readonly Need[] = []): SecretView {
@@ -51,7 +51,7 @@ function progressOf(
 /** A `skep up` in progress has brought the secret, and has yet to update this LRP. */
 function awaitsApply(state: ClusterState, { kind, name }: Secret, { domain, guid }: DesiredLrp): boolean {
   const application = state.applications.get(domain)?.value;
-  if (application === undefined || !isGoing(application)) return false;
+  if (application === undefined || !isApplying(application)) return false;
   const service = application.services.find((one) => one.guid === guid)?.name;
   const step = application.apply.steps.find((one) => one.kind === 'service' && one.name === service);
   const isDue = step?.action === 'update' && (step.state === 'waiting' || step.state === 'going');

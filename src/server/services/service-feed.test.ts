@@ -7,7 +7,7 @@ import type { ServicesMessage } from '../../api/services/service-list.ts';
 import { silentLog } from '../../base/log.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { ServiceLists } from '../../router/core/list.ts';
-import type { Noun } from '../../store/core/codec.ts';
+import type { RecordValue } from '../../store/core/codec.ts';
 import {
   actualKey,
   cellSpecKey,
@@ -29,13 +29,18 @@ afterEach(() => life.abort());
 
 const guidOf = (guid: string) => guid as ProcessGuid;
 
-const lrp = (guid: string, name?: string): Record<string, Noun> => ({
+const lrp = (guid: string, name?: string): Record<string, RecordValue> => ({
   [desiredKey(guidOf(guid))]: buildDesired({ guid, ...(name === undefined ? {} : { service: { name } }) }),
 });
-const address = (guid: string): Record<string, Noun> => ({
+const address = (guid: string): Record<string, RecordValue> => ({
   [serviceKey(guidOf(guid))]: { v: 1, guid: guidOf(guid), address: '198.19.1.1' },
 });
-function instance(guid: string, index: number, routable = true, cellId = 'cell-1'): Record<string, Noun> {
+function instance(
+  guid: string,
+  index: number,
+  routable = true,
+  cellId = 'cell-1',
+): Record<string, RecordValue> {
   const netInfo = { address: '10.0.0.1', instanceAddress: '198.19.128.2', ports: [] };
   const record = buildActual({ guid, index, state: 'RUNNING', cellId, routable, netInfo });
   return { [actualKey(guidOf(guid), index)]: record };
@@ -196,7 +201,7 @@ test('a lost cell stays listed while its instances may run; what cannot be read 
 });
 
 const [stays, stalls] = ['cell-1', 'cell-2'] as [CellId, CellId];
-const roster = (...ids: CellId[]): Record<string, Noun> => ({
+const roster = (...ids: CellId[]): Record<string, RecordValue> => ({
   [rosterKey]: { v: 1, cells: Object.fromEntries(ids.map((id) => [id, { zone: 'default' }])) },
 });
 

@@ -2,7 +2,7 @@
 
 import type { Lack } from '../../api/status/in-force.ts';
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
-import { loopbackText, troubleText } from '../../api/status/status-text.ts';
+import { hostProblemText, loopbackText } from '../../api/status/status-text.ts';
 import { isLoopback } from '../../model/address.ts';
 import { type CellPresence, serviceAddresses } from '../../model/cell.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -25,13 +25,13 @@ export function serviceLacks(
   const outside = cells.flatMap(({ cellId, troubles = [] }) =>
     troubles
       .filter(({ code, reason = '' }) => code === 'network.restart' && guids.has(reason))
-      .map(troubleText)
+      .map(hostProblemText)
       .map(({ what, remedy }) => ({ text: `${cellId}: ${what}`, isUnderWay: false, remedy })),
   );
   const taken = cells.flatMap(({ cellId, troubles = [] }) =>
     troubles
       .filter(({ code, figure = 0 }) => code === 'network.port' && ports.has(figure))
-      .map((trouble) => ({ text: `${cellId}: ${troubleText(trouble).what}`, isUnderWay: false })),
+      .map((problem) => ({ text: `${cellId}: ${hostProblemText(problem).what}`, isUnderWay: false })),
   );
   const revision = lrps.reduce(
     (most, { guid }) =>

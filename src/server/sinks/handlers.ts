@@ -14,7 +14,7 @@ import { askCells, toEach } from '../ask-cell.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { readCertificates } from '../routes/https/chain.ts';
 import { sealedPut } from '../routes/https/sealed.ts';
-import { journal, latestState, nounOf, put, write } from '../write.ts';
+import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { shownSink, sinksOf, sinkViews } from './core/views.ts';
 import { knownTarget, sealedText, sinkKey, targetKey, targetOf } from './targets.ts';
 
@@ -29,7 +29,7 @@ const notFound = (name: string): SkepError =>
 /** None while an older server runs, because it would report the event as a record that cannot be read. */
 const auditEvents = (context: ApiContext, call: Call, subject: string, message: string) =>
   olderServer(context.replica.state, capabilities.sinks) === undefined
-    ? [journal(context, call, { type: 'sink.changed', subject, message })]
+    ? [putEvent(context, call, { type: 'sink.changed', subject, message })]
     : [];
 
 export const sinksSeen = ({ dispatcher }: Pick<ApiContext, 'dispatcher'>, state: ClusterState): SinkView[] =>
@@ -89,7 +89,7 @@ const addSink: Handler<'addSink'> = async (context, { body }, call) => {
   const text = sealedText({ id, version, url, tenant, ca });
   const sealed = await sealedPut(context, targetKey(name), text, call.signal);
   const { revision } = await write(context, call, [sinkKey(name), { unique: 'sinks' }], ([record]) => {
-    if (!isDeepStrictEqual(nounOf('sink', record), before)) {
+    if (!isDeepStrictEqual(decodeRecord('sink', record), before)) {
       const hint = 'look at it with `skep sink ls`, and try again';
       throw new SkepError('ResourceConflict', `somebody else has just changed sink ${name}`, { hint });
     }

@@ -6,7 +6,7 @@ import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { type ChannelName, packFrame } from '../../api/cells/stream-frames.ts';
-import type { InstanceDoing, Told } from '../../api/lrps/instance-doing.ts';
+import type { ActivityAnswer, InstanceActivity } from '../../api/lrps/instance-activity.ts';
 import { explain as explainNow, type WhyQuestion, type WhyState } from '../../api/status/why.ts';
 import { questionsOf } from '../../api/status/why-groups.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -28,7 +28,7 @@ function stateOf(actual: readonly ActualLrp[]) {
 const starting = (index: number, cellId: string, secondsAgo = 50): ActualLrp =>
   buildActual({ index, cellId, state: 'CLAIMED', since: now - secondsAgo * 1_000 });
 
-const pulling: InstanceDoing = {
+const pulling: InstanceActivity = {
   cellId: 'a',
   // Its clock is an hour ahead.
   at: now + 3_600_000,
@@ -68,7 +68,7 @@ async function ask(actual: readonly ActualLrp[], index: number | undefined, answ
     questionsOf(state, question),
     new AbortController().signal,
   );
-  let told: ReadonlyMap<string, Told> | undefined;
+  let told: ReadonlyMap<string, ActivityAnswer> | undefined;
   void answering.then((answer) => {
     told = answer;
   });

@@ -1,5 +1,5 @@
 /** Asks cells what they are doing with instances. The deadline is short, so a silent cell does not delay the answer. */
-import { type Told } from '../../api/lrps/instance-doing.ts';
+import { type ActivityAnswer } from '../../api/lrps/instance-activity.ts';
 import type { CellQuestion } from '../../api/status/why-groups.ts';
 import { type Asking, askCells } from '../ask-cell.ts';
 
@@ -10,7 +10,7 @@ export async function askWhatCellsDo(
   asking: Asking,
   questions: readonly CellQuestion[],
   signal: AbortSignal,
-): Promise<ReadonlyMap<string, Told>> {
+): Promise<ReadonlyMap<string, ActivityAnswer>> {
   const asked = questions.map((question) => {
     const { instanceGuid, crashed } = question;
     return {
@@ -19,7 +19,7 @@ export async function askWhatCellsDo(
     };
   });
   const { answers, silent } = await askCells(asking, 'doing', asked, signal);
-  const told = new Map<string, Told>();
+  const told = new Map<string, ActivityAnswer>();
   for (const { cellId, instanceGuid, isStarting, answer } of answers) {
     if ('phase' in answer) told.set(instanceGuid, { doing: answer });
     else if (isStarting)

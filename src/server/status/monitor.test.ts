@@ -9,7 +9,7 @@ import {
   refused,
   route,
   running,
-} from '../../../test/kit/alerts/troubled-cluster.ts';
+} from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { buildCell, builtAt } from '../../../test/kit/builders.ts';
 import { stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';

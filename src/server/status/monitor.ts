@@ -9,17 +9,17 @@ import { certificateSchema } from '../../model/auth.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import { hostPrefix } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { authorityProblems, hostCertificateProblems } from '../auth/problems.ts';
+import { caProblems, hostCertificateProblems } from '../auth/problems.ts';
 import { listRecords } from '../auth/records.ts';
 import { diskSampleMs } from '../cells/core/disk-trend.ts';
 import { DiskTrends } from '../cells/disk-trends.ts';
 import type { ApiContext, Dispatcher } from '../context.ts';
-import type { Figures } from '../figures.ts';
+import type { LiveMetrics } from '../live-metrics.ts';
 import { RouteErrors } from '../routes/route-errors.ts';
 
 export interface MonitorOptions extends Pick<ApiContext, 'replica' | 'bbs' | 'clock' | 'log'> {
   readonly dispatcher: Pick<Dispatcher, 'edge'>;
-  readonly figures: Pick<Figures, 'ofHost'>;
+  readonly figures: Pick<LiveMetrics, 'ofHost'>;
   /** When the cluster's CA expires. Undefined without TLS. */
   authorityEndsAt(): Millis | undefined;
 }
@@ -41,7 +41,7 @@ export class Monitor {
     return [
       ...this.#disks.problems(state),
       ...this.#routes.problems(state, now),
-      ...authorityProblems(this.#authorityEndsAt, now),
+      ...caProblems(this.#authorityEndsAt, now),
       ...hostCertificateProblems(state, this.#hostEnds, now),
     ];
   }

@@ -15,7 +15,7 @@ import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/vol
 import { listedMax } from '../../api/status/problem.ts';
 import { type Status, statusSchema } from '../../api/status/status-shapes.ts';
 import { defaults } from '../../model/defaults.ts';
-import { hostTroubleCodes } from '../../model/host-trouble.ts';
+import { hostProblemCodes } from '../../model/host-problem.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { RosterMember } from '../../model/roster.ts';
 import { leaderKey, routeKey } from '../../store/core/keys.ts';
@@ -65,8 +65,8 @@ const failed = (guid: string) =>
   buildTask({ guid, state: 'COMPLETED', failed: true, firstCompletedAt: builtAt - 7 });
 const engineDown = (name: string) =>
   buildCell(name, { engine: { ok: false, name: 'docker', reason: 'refused' } });
-const troubled = (...troubles: object[]) => ({ troubledHosts: () => [{ host: 'a', troubles }] });
-const figures = (disks: Readonly<Record<string, number>>, full: readonly string[] = []) => ({
+const unhealthy = (...troubles: object[]) => ({ troubledHosts: () => [{ host: 'a', troubles }] });
+const metrics = (disks: Readonly<Record<string, number>>, full: readonly string[] = []) => ({
   figures: {
     ofHost: (cellId: string) => ({ diskPercent: disks[cellId] }),
     nearlyFull: () => full.map((instanceGuid) => ({ cellId: 'a', instanceGuid })),
@@ -165,18 +165,18 @@ const cases: readonly Case[] = [
   [
     'network.proxy a',
     {},
-    troubled({ code: 'network.proxy' }),
+    unhealthy({ code: 'network.proxy' }),
     '! a has a network problem',
     'a: not all routes',
   ],
   [
     'disk.readonly a:/var',
     {},
-    troubled({ code: 'disk.readonly', path: '/var' }),
+    unhealthy({ code: 'disk.readonly', path: '/var' }),
     'x a disk read-only',
     'a: the disk',
   ],
-  ['memory.low a', {}, troubled({ code: 'memory.low', figure: 9 }), '! a is low on memory', 'a: only 9 MiB'],
+  ['memory.low a', {}, unhealthy({ code: 'memory.low', figure: 9 }), '! a is low on memory', 'a: only 9 MiB'],
   ['volume.home data', away, {}, '! volume data needs a look', 'volume data: its home gone is away; '],
   [
     'volume.takeover data',
@@ -203,7 +203,7 @@ const cases: readonly Case[] = [
     'x a.test has no login service',
     'route a.test: nobody gets in: the login service sso does not exist',
   ],
-  ['disk.usage a', {}, figures({ a: 98.2 }), 'x a disk 98%', 'a: a disk is 98% full'],
+  ['disk.usage a', {}, metrics({ a: 98.2 }), 'x a disk 98%', 'a: a disk is 98% full'],
 ];
 
 describe.each(cases)('%s', (name, records, more, first, said) => {
@@ -222,10 +222,10 @@ describe.each(cases)('%s', (name, records, more, first, said) => {
   });
 });
 
-test.each([...hostTroubleCodes, 'fan.off'])(
+test.each([...hostProblemCodes, 'fan.off'])(
   'the first line is not green above a PROBLEM line: %s',
   async (code) => {
-    const answer = await ask(lrps({ web: [running] }), troubled({ code }));
+    const answer = await ask(lrps({ web: [running] }), unhealthy({ code }));
     expect(answer.problems).toHaveLength(1);
     expect(answer.verdict?.level).not.toBe('ok');
   },
@@ -246,7 +246,7 @@ test('a problem keeps its name while it changes', async () => {
   for (const records of [lrps({ web: [suspect] }), {}])
     expect(names(await ask({ ...records, ...roster({ b: lost() }) }))).toContain('cell.lost b');
   for (const figure of [200, 0])
-    expect(names(await ask({}, troubled({ code: 'disk.full', path: '/x', figure })))).toEqual([
+    expect(names(await ask({}, unhealthy({ code: 'disk.full', path: '/x', figure })))).toEqual([
       'disk.full a:/x',
     ]);
 });
@@ -270,7 +270,7 @@ test('a loss and a failure say since when', async () => {
 
 test('the first line has the worst first', async () => {
   const records = { ...lrps({ shop: [running, crashed], mailer: [crashed] }), ...roster({ e: lost() }) };
-  const more = { ...figures({ a: 98.2 }), ...troubled({ code: 'disk.full', path: '/x' }) };
+  const more = { ...metrics({ a: 98.2 }), ...unhealthy({ code: 'disk.full', path: '/x' }) };
   const answer = await ask({ ...records, tasks: [failed('backup')] }, more);
   expect([...line(answer), tabs(answer)]).toEqual([
     'x mailer is down',
@@ -295,7 +295,7 @@ test('the first line counts several', async () => {
     specs: [buildDrained('a'), buildDrained('b')],
     tasks: [failed('t'), failed('u'), ...['v', 'w'].map((guid) => buildTask({ guid, ...noPlace }))],
   };
-  expect(line(await ask(records, figures({}, ['i1', 'i2'])))).toEqual([
+  expect(line(await ask(records, metrics({}, ['i1', 'i2'])))).toEqual([
     'x 2 LRPs down',
     'x 2 cells lost',
     'x 2 engines down',
@@ -308,7 +308,7 @@ test('the first line counts several', async () => {
 });
 
 test('a disk that fills up needs only the first line', async () => {
-  const answer = await ask({ cells: ['c', 'd'] }, figures({ c: 85, d: 84 }));
+  const answer = await ask({ cells: ['c', 'd'] }, metrics({ c: 85, d: 84 }));
   expect([line(answer), tabs(answer), answer.problems]).toEqual([['! c disk 85%'], '+!+', []]);
 });
 

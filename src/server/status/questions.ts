@@ -20,7 +20,7 @@ import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { autoscaleNotes, explainAutoscale } from '../autoscale/explain.ts';
 import { type ApiContext, type Call, currentState, type Handler, type Question } from '../context.ts';
-import { imageOutlook, pinWished } from '../images/images.ts';
+import { imageOutlook, pinRequested } from '../images/images.ts';
 import { sidecarNotes, withPinnedSidecars } from '../images/sidecars.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { refuseRemoved } from '../lrps/lrps.ts';
@@ -29,10 +29,10 @@ import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { endedJobWarnings } from '../schedules/inside.ts';
 import { passwordWarnings } from '../secrets/database-password.ts';
 import { admitService } from '../services/admit-service.ts';
+import { requestedUpdate } from '../updates/update-request.ts';
 import { leftOutBefore, taskBefore, taskName, unfinishedTask } from '../updates/update-task.ts';
-import { wishedOf } from '../updates/update-wish.ts';
 import { withRestores } from '../volumes/backups/why.ts';
-import { foldersAtStake, imageFolders, leavingNotes } from '../volumes/image-data.ts';
+import { directoriesAtStake, imageDirectories, leavingNotes } from '../volumes/image-data.ts';
 import { admitNewVolumes } from '../volumes/known.ts';
 import { movedMounts } from '../volumes/moved-mounts.ts';
 import { mountNotes } from '../volumes/notes.ts';
@@ -105,10 +105,10 @@ async function planUpdate(
   refuseOlderHosts(state, capabilities.definitions);
   const desired = refuseRemoved(state, guid, state.desired.get(guid)?.value);
   const running = activeRollout(state, guid);
-  const imageDigest = await pinWished(context, state, desired, wish, call.signal);
+  const imageDigest = await pinRequested(context, state, desired, wish, call.signal);
   const pinned = await withPinnedSidecars(context, desired, wish, call.signal);
   const now = context.clock.now();
-  const { next, atOnce, isDone } = wishedOf(state, desired, running, { ...pinned, imageDigest }, now);
+  const { next, atOnce, isDone } = requestedUpdate(state, desired, running, { ...pinned, imageDigest }, now);
   await admitNewVolumes(context, next, desired, call.signal);
   const definition = desired.generation;
   const differences = differencesOf(desired, next);
@@ -144,9 +144,9 @@ async function planUpdate(
     planOf(context, state, question, call),
     imageOutlook(context, state, desired, next, call.signal),
   ]);
-  const deletes = foldersAtStake(state, desired, declared);
+  const deletes = directoriesAtStake(state, desired, declared);
   const { snapshots, warnings: ofData } = snapshotOutlook(state, desired, next);
-  const missed = movedMounts(guid, desired, next, imageFolders(context, desired));
+  const missed = movedMounts(guid, desired, next, imageDirectories(context, desired));
   const warnings = [
     ...missed.map(({ warning }) => warning),
     ...notes,

@@ -6,7 +6,7 @@ import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { firstLine } from '../../api/status/first-line.ts';
 import { problemLines, problemList } from '../../api/status/problem.ts';
 import { problemKinds } from '../../api/status/problem-codes.ts';
-import type { Problem, Status, Verdict } from '../../api/status/status-shapes.ts';
+import type { Headline, Problem, Status } from '../../api/status/status-shapes.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { awayCells, statusNotes, unheardRunning } from '../away-cells.ts';
@@ -70,7 +70,7 @@ function verdictOf(
   problems: readonly Problem[],
   survives: Status['survives'],
   now: Millis,
-): Verdict {
+): Headline {
   const autoscaled = [...state.autoscaleLrps].flatMap((guid) => state.desired.get(guid)?.value ?? []);
   const calm = calmTexts({
     wanted: state.counts.lrpsWanted,

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildActual, buildCell, buildDesired, clusterRecords } from '../../../test/kit/builders.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
-import type { InstanceDoing } from '../../api/lrps/instance-doing.ts';
+import type { InstanceActivity } from '../../api/lrps/instance-activity.ts';
 
 let server: ApiServer;
 beforeEach(async () => {
@@ -19,7 +19,7 @@ test('what the cell says of an instance that starts is in the answer, in words a
     cells: [buildCell('a')],
   });
   await server.seed({ puts: records.map(([key, value]) => ({ key, value })) });
-  const doing: InstanceDoing = {
+  const doing: InstanceActivity = {
     cellId: 'a',
     at: 90_000,
     phase: 'checking',

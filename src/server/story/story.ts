@@ -4,7 +4,7 @@ import { type MetricHistory, minuteMs } from '../../api/metrics/history-shapes.t
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import { eventFacts } from '../../model/event-facts.ts';
 import type { CellId } from '../../model/ids.ts';
 import { sidecarsMax } from '../../model/sidecar-use.ts';
@@ -14,7 +14,7 @@ import { type SearchContext, storedLines } from '../logs/search-logs.ts';
 import { noSuchCell } from '../lookup.ts';
 import { metricHistory } from '../metrics/history.ts';
 import { composeStory, type Evidence, storyLinesMax } from './core/compose.ts';
-import { kindOf, minutesOf, type Scene, sceneOf } from './core/scene.ts';
+import { kindOf, minutesOf, type StoryContext, storyContextOf } from './core/context.ts';
 
 /** The clock of a client may be so much ahead. */
 const aheadMaxMs = 5 * minuteMs;
@@ -37,7 +37,7 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
   }
   const kind = kindOf(state, name, asked && [asked]);
   if (kind === undefined && asked === 'cell') throw noSuchCell(state, name);
-  const scene = sceneOf(state, {
+  const scene = storyContextOf(state, {
     kind: kind ?? asked ?? 'lrp',
     name,
     index,
@@ -63,12 +63,12 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
   return composeStory(state, scene, { ...lines, ...metrics }, seesValues(caller));
 };
 
-const sidecarOf = (incident: JournalEvent | undefined): string | undefined =>
+const sidecarOf = (incident: ClusterEvent | undefined): string | undefined =>
   incident && eventFacts(incident).sidecar;
 
 async function linesOf(
   context: SearchContext,
-  { workload, incident, cellId, focusAt, bornAt }: Scene,
+  { workload, incident, cellId, focusAt, bornAt }: StoryContext,
   signal: AbortSignal,
 ): Promise<Pick<Evidence, 'lines' | 'missingLines'>> {
   if (workload === undefined) return { lines: [], missingLines: [] };
@@ -104,7 +104,7 @@ async function linesOf(
 async function metricsOf(
   context: SearchContext,
   state: ClusterState,
-  scene: Scene,
+  scene: StoryContext,
   signal: AbortSignal,
 ): Promise<Omit<Evidence, 'lines' | 'missingLines'>> {
   const { workload, cellId: known, incident, states } = scene;

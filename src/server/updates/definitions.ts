@@ -37,7 +37,7 @@ const listDefinitions: Handler<'listDefinitions'> = async (context, { params: { 
   };
 };
 
-/** Who created the LRP, if the journal still has it. */
+/** Who created the LRP, if the event log still has it. */
 function creatorOf({ events }: ClusterState, guid: ProcessGuid): string {
   let by = '';
   for (const { type, subject, actor } of events.values()) {

@@ -13,8 +13,8 @@ import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler, type HandlerInput } from '../context.ts';
 import { livingLrp } from '../lrps/lrps.ts';
-import { journal, nounOf, put, write } from '../write.ts';
-import { goesOn, goingOn } from './update-wish.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
+import { goesOn, openRollout } from './update-request.ts';
 
 type Wish = HandlerInput<'restart'>['body']['lrps'][number];
 
@@ -44,7 +44,7 @@ const restart: Handler<'restart'> = async (context, { body }, call) => {
         ...(before === undefined ? {} : { after: { guid: before.guid, id: before.id } }),
       });
       const message = describe(wish, desired, atOnce);
-      lines.push(journal(context, call, { type: 'lrp.changed', subject: wish.guid, message }));
+      lines.push(putEvent(context, call, { type: 'lrp.changed', subject: wish.guid, message }));
     }
     return { puts: [...restarts.map((one) => put(rolloutKey(one.guid), one)), ...lines], result: restarts };
   });
@@ -75,7 +75,7 @@ function refuseTwice(lrps: readonly Wish[]): void {
 }
 
 function refuseSecond(state: ClusterState, record: StoredRecord | undefined): void {
-  const running = goingOn(nounOf('rollout', record));
+  const running = openRollout(decodeRecord('rollout', record));
   if (running !== undefined && watchEndOf(running) === undefined) throw goesOn(state, running);
 }
 
@@ -94,7 +94,7 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
   const state = await currentState(context, call.signal);
   const key = rolloutKey(guid);
   const { revision, result } = await write(context, call, [key], ([record]) => {
-    const before = nounOf('rollout', record);
+    const before = decodeRecord('rollout', record);
     if (before === undefined) {
       throw new SkepError('ResourceNotFound', `no restart of "${guid}" is in progress`, {
         hint: '`skep status` shows what is in progress',
@@ -107,7 +107,7 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
     const problem = { code: 'stopped', text: `${call.actor} stopped it` };
     const ended = endRollout(before, counts, context.clock.now(), problem);
     const message = `the restart that ${before.by} asked for was stopped: ${counts.done} of ${counts.of} instances are new`;
-    const line = journal(context, call, { type: 'lrp.changed', subject: guid, message });
+    const line = putEvent(context, call, { type: 'lrp.changed', subject: guid, message });
     return { puts: [put(key, ended), line], result: counts };
   });
   return { revision, done: result.done, of: result.of };

@@ -7,8 +7,8 @@ import { type ApiContext, type Call, currentState, type Handler } from '../conte
 import { pauseFollowing } from '../follow/records.ts';
 import { livingLrp } from '../lrps/lrps.ts';
 import { rolloutView } from '../status/running-changes.ts';
-import { journal, nounOf, put, write } from '../write.ts';
-import { goingOn } from './update-wish.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
+import { openRollout } from './update-request.ts';
 
 const putsOf = ({ next, lrp, failed }: UpdateStep) => [
   put(rolloutKey(next.guid), next),
@@ -25,14 +25,14 @@ export async function recallUpdate(
 ): Promise<void> {
   const { state } = context.replica;
   await write(context, call, [desiredKey(guid), rolloutKey(guid)], ([record, rolloutRecord]) => {
-    const stored = nounOf('rollout', rolloutRecord);
+    const stored = decodeRecord('rollout', rolloutRecord);
     const change = stored?.change;
     if (stored?.id !== id || change === undefined || change.back !== undefined) return { result: undefined };
     const { ended: _ended, ...rollout } = stored;
     const back = { now: context.clock.now(), problem: { code: 'earlier', text } };
     const step = returnUpdate(state, livingLrp(state, guid, record), { ...rollout, change }, back);
     const message = `the LRP returns to definition ${change.from}, because ${text}`;
-    const line = journal(context, call, { type: 'lrp.changed', subject: guid, message });
+    const line = putEvent(context, call, { type: 'lrp.changed', subject: guid, message });
     return { puts: [...putsOf(step), line], result: undefined };
   });
 }
@@ -42,7 +42,7 @@ const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, or
   const keys = [desiredKey(guid), rolloutKey(guid)];
   const { revision, result } = await write<Rollout>(context, call, keys, ([record, rolloutRecord]) => {
     const desired = livingLrp(state, guid, record);
-    const rollout = goingOn(nounOf('rollout', rolloutRecord));
+    const rollout = openRollout(decodeRecord('rollout', rolloutRecord));
     const change = rollout?.change;
     if (rollout === undefined || change === undefined) {
       throw new SkepError('ResourceNotFound', `no update of "${guid}" is in progress`, {
@@ -72,7 +72,7 @@ const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, or
       continue: `${what} continues`,
       abort: `${what} is aborted: the LRP returns to definition ${change.from}`,
     }[order];
-    const puts = [...putsOf(step), journal(context, call, { type: 'lrp.changed', subject: guid, message })];
+    const puts = [...putsOf(step), putEvent(context, call, { type: 'lrp.changed', subject: guid, message })];
     return { puts, result: step.next };
   });
   const domain = order === 'abort' ? state.desired.get(guid)?.value.domain : undefined;

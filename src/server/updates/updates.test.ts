@@ -8,7 +8,7 @@ import { cellWords, wordsOf } from '../../model/capabilities.ts';
 import { newFields } from '../../model/cell.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { rolloutRecords } from '../../model/rollout.ts';
-import { encode, encodeAt, type Noun } from '../../store/core/codec.ts';
+import { encode, encodeAt, type RecordValue } from '../../store/core/codec.ts';
 import {
   actualKey,
   definitionKey,
@@ -47,7 +47,7 @@ const history = async () =>
 const restart = () => server.client.call('restart', { body: { lrps: [{ guid: web }] } }, limits);
 const rollout = () => server.replica.state.rollouts.get(web)?.value;
 const wanted = () => server.replica.state.desired.get(web)?.value;
-const seed = (key: string, noun: Noun) => server.seed({ puts: [{ key, value: encodeAt(key, noun) }] });
+const seed = (key: string, noun: RecordValue) => server.seed({ puts: [{ key, value: encodeAt(key, noun) }] });
 const messages = (): string[] => [...server.replica.state.events.values()].map(({ message }) => message);
 const second = { change: { image: 'web:2' } };
 
@@ -97,9 +97,9 @@ describe('it is refused, and nothing changes,', () => {
       { code: 'InvalidRequest', hint: 'use 1 or less' },
     ],
     ['with an unknown field', { change: { imagee: 'web:2' } as never }, { code: 'InvalidRequest' }],
-  ])('%s', async (_, wish, expected) => {
-    expect(await refusal(begin(wish))).toMatchObject(expected);
-    expect(await refusal(planned(wish))).toMatchObject(expected);
+  ])('%s', async (_, request, expected) => {
+    expect(await refusal(begin(request))).toMatchObject(expected);
+    expect(await refusal(planned(request))).toMatchObject(expected);
     expect([rollout(), wanted()?.generation, messages()]).toEqual([undefined, 1, []]);
   });
 

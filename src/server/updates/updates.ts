@@ -5,7 +5,7 @@ import { watchChanges } from '../../api/images/watch-text.ts';
 import { autoscaleChanges } from '../../api/lrps/autoscale-text.ts';
 import { serviceDifferences } from '../../api/services/service-diff.ts';
 import { shownDifferences, shownDifferencesMax } from '../../api/updates/shown-differences.ts';
-import type { UpdateWish } from '../../api/updates/update-shapes.ts';
+import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -22,7 +22,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { withNotes } from '../autoscale/explain.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { pauseFollowing } from '../follow/records.ts';
-import { pinNotes, pinWished } from '../images/images.ts';
+import { pinNotes, pinRequested } from '../images/images.ts';
 import { cellsWithoutImages, sidecarNotes, withPinnedSidecars } from '../images/sidecars.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { livingLrp } from '../lrps/lrps.ts';
@@ -30,10 +30,10 @@ import { admitService, refuseSwarmPorts } from '../services/admit-service.ts';
 import { uniquesOf } from '../services/service-refusals.ts';
 import { storageUniques } from '../volumes/admit.ts';
 import { admitNewVolumes } from '../volumes/known.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { firstDefinition, newDefinition } from './definitions.ts';
+import { openRollout, type PinnedRequest, type RequestedUpdate, requestedUpdate } from './update-request.ts';
 import { taskBefore, taskName, unfinishedTask } from './update-task.ts';
-import { goingOn, type PinnedWish, type Wished, wishedOf } from './update-wish.ts';
 
 interface Begun {
   readonly definition: number;
@@ -47,14 +47,14 @@ export const startUpdate: Handler<'startUpdate'> = async (context, { params: { g
   refuseOlderHosts(state, capabilities.definitions);
   const shown = state.desired.get(guid)?.value;
   if (shown === undefined) throw noSuchLrp(state, guid);
-  const wished = {
+  const requested = {
     ...shown,
     ...mountsAfter(state, shown, body),
     instances: body.instances ?? shown.instances,
     autoscale: body.autoscale ?? shown.autoscale,
   };
-  await admitNewVolumes(context, wished, shown, call.signal);
-  const imageDigest = await pinWished(context, state, shown, body, call.signal);
+  await admitNewVolumes(context, requested, shown, call.signal);
+  const imageDigest = await pinRequested(context, state, shown, body, call.signal);
   const pinned = await withPinnedSidecars(context, shown, body, call.signal);
   const begun = await beginUpdate(context, shown, { ...pinned, imageDigest }, call);
   const isRollback = body.to !== undefined && begun.id !== undefined;
@@ -62,7 +62,7 @@ export const startUpdate: Handler<'startUpdate'> = async (context, { params: { g
   return paused.length === 0 ? begun : { ...begun, notes: [...(begun.notes ?? []), ...paused] };
 };
 
-function mountsAfter(state: ClusterState, shown: DesiredLrp, { change, to }: UpdateWish) {
+function mountsAfter(state: ClusterState, shown: DesiredLrp, { change, to }: UpdateRequest) {
   const { mounts, sidecars } = lrpAt(state, shown, to ?? shown.generation) ?? {};
   return { mounts: change?.mounts ?? mounts, sidecars: change?.sidecars ?? sidecars };
 }
@@ -71,7 +71,7 @@ function mountsAfter(state: ClusterState, shown: DesiredLrp, { change, to }: Upd
 export async function beginUpdate(
   context: ApiContext,
   shown: DesiredLrp,
-  body: PinnedWish,
+  body: PinnedRequest,
   call: Call,
 ): Promise<RouteOutput<'startUpdate'>> {
   const { state } = context.replica;
@@ -95,22 +95,22 @@ export async function beginUpdate(
   const { revision, result } = await write<Begun>(context, call, [...keys, ...uniques], (records) => {
     const [record, rolloutRecord, definitionRecord, taskRecord] = records;
     const desired = livingLrp(state, guid, record);
-    const running = goingOn(nounOf('rollout', rolloutRecord));
+    const running = openRollout(decodeRecord('rollout', rolloutRecord));
     const at = context.clock.now();
-    const wished = wishedOf(state, desired, running, body, at);
-    const { next, isKnown, fields, isDone, from } = wished;
-    const message = describe(desired, wished, body);
+    const requested = requestedUpdate(state, desired, running, body, at);
+    const { next, isKnown, fields, isDone, from } = requested;
+    const message = describe(desired, requested, body);
     const cause = isDone ? scaledCause(desired, next) : causeOf(desired, next, body);
-    const line = journal(context, call, { type: 'lrp.changed', subject: guid, message, cause });
+    const line = putEvent(context, call, { type: 'lrp.changed', subject: guid, message, cause });
     if (isDone) {
       const puts = next === desired ? [] : [put(desiredKey(guid), next), line];
       return { puts, result: { definition: next.generation, fields } };
     }
-    const isTaken = nounOf('definition', definitionRecord)?.epoch === desired.epoch;
+    const isTaken = decodeRecord('definition', definitionRecord)?.epoch === desired.epoch;
     if (isTaken || taskRecord !== undefined) throw changedMeanwhile(guid);
     const earlier = unfinishedTask(state, running, body.before !== undefined);
     const before = body.before === undefined ? earlier : { task, args: body.before };
-    const rollout = rolloutOf(context, call, wished, { ...body, before, withoutImage });
+    const rollout = rolloutOf(context, call, requested, { ...body, before, withoutImage });
     const author = { at, by: call.actor, message: body.message };
     const made = isKnown ? undefined : newDefinition(state, next, author, from);
     return {
@@ -140,12 +140,12 @@ const changedMeanwhile = (guid: string): SkepError =>
     hint: `look at it again: skep history ${guid}`,
   });
 
-type Policy = Omit<UpdateWish, 'before'> & Pick<RolloutChange, 'before' | 'withoutImage'>;
+type Policy = Omit<UpdateRequest, 'before'> & Pick<RolloutChange, 'before' | 'withoutImage'>;
 
 function rolloutOf(
   { rng, clock }: ApiContext,
   { actor: by }: Call,
-  { next, from, atOnce }: Wished,
+  { next, from, atOnce }: RequestedUpdate,
   {
     to,
     steadyMs,
@@ -188,7 +188,7 @@ function scaledText(before: DesiredLrp, next: DesiredLrp): string[] {
 }
 
 /** The event keeps the diff, because the definitions may go before somebody asks what happened. */
-function causeOf(before: DesiredLrp, next: DesiredLrp, { to, message: note }: UpdateWish) {
+function causeOf(before: DesiredLrp, next: DesiredLrp, { to, message: note }: UpdateRequest) {
   const all = shownDifferences(before, next);
   return {
     code: to === undefined ? 'update' : 'rollback',
@@ -202,7 +202,11 @@ function causeOf(before: DesiredLrp, next: DesiredLrp, { to, message: note }: Up
 }
 
 /** It names fields but no values, because these may be secret. */
-function describe(before: DesiredLrp, { next, fields, isDone }: Wished, { to, message }: UpdateWish): string {
+function describe(
+  before: DesiredLrp,
+  { next, fields, isDone }: RequestedUpdate,
+  { to, message }: UpdateRequest,
+): string {
   const isReached = serviceDifferences(before.service, next.service).length > 0;
   const scaled = [...scaledText(before, next), ...(isReached ? ['names and published ports changed'] : [])];
   scaled.push(...autoscaleChanges(before, next), ...watchChanges(before, next));

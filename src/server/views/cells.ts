@@ -3,7 +3,7 @@
  * drained.
  */
 
-import type { HostFigures } from '../../api/cells/usage-shapes.ts';
+import type { HostMetrics } from '../../api/cells/usage-shapes.ts';
 import type { RowHealth } from '../../api/lrps/row-health.ts';
 import { outerOf } from '../../model/address.ts';
 import type { CellPresence } from '../../model/cell.ts';
@@ -13,7 +13,7 @@ import { type CellId, instanceName } from '../../model/ids.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
 import { rootlessText } from '../../model/rootless.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import type { Figures } from '../figures.ts';
+import type { LiveMetrics } from '../live-metrics.ts';
 import { cellView } from '../rows.ts';
 import { cellHealth } from './core/cell-health.ts';
 import { healthValues, type SourceContext } from './health.ts';
@@ -52,10 +52,10 @@ function cellState({ presence, spec, claims, tasks }: Known): string {
 /** How many names of what ran there a reason has. */
 const namedMax = 3;
 
-function healthOf(state: ClusterState, cellId: CellId, cell: Known, figures: Figures): RowHealth {
+function healthOf(state: ClusterState, cellId: CellId, cell: Known, metrics: LiveMetrics): RowHealth {
   const { presence, spec, claims, tasks } = cell;
   const ran = presence === undefined ? workNames(state, cellId) : [];
-  const diskPercent = presence && figures.ofHost(cellId)?.diskPercent;
+  const diskPercent = presence && metrics.ofHost(cellId)?.diskPercent;
   return cellHealth({ state: cellState(cell), presence, spec, work: claims + tasks, ran, diskPercent });
 }
 
@@ -118,7 +118,7 @@ const away: Values = {
   labels: '',
 };
 
-function hostValues(host: HostFigures | undefined): Values {
+function hostValues(host: HostMetrics | undefined): Values {
   return {
     hostCpuPercent: rounded(host?.cpuPercent ?? null),
     hostMemoryPercent: rounded(host?.memoryPercent ?? null),

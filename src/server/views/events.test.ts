@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { buildState } from '../../../test/kit/builders.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import { encode } from '../../store/core/codec.ts';
 import { eventKey } from '../../store/core/keys.ts';
 import { eventsSource } from './events.ts';
 
-const whyOf = (event: Partial<JournalEvent>): unknown => {
+const whyOf = (event: Partial<ClusterEvent>): unknown => {
   const message = 'Exited with status 3; last output: mailer 3.2 | Error: cannot open /etc/mailer.conf';
-  const crash: JournalEvent = {
+  const crash: ClusterEvent = {
     v: 1,
     at: 1,
     type: 'instance.crashed',
@@ -30,7 +30,7 @@ test('a crash is told with the last words of the program, wherever they stand', 
 
 test('the row of an alert leads to the story of its problem', () => {
   const cause = { code: 'cell.lost', subject: 'a' };
-  const sent: JournalEvent = { v: 1, at: 1, type: 'alert.sent', subject: 'ops', message: 'sent', cause };
+  const sent: ClusterEvent = { v: 1, at: 1, type: 'alert.sent', subject: 'ops', message: 'sent', cause };
   const state = buildState({ raw: { [eventKey(1, 'x')]: encode('event', sent) } });
   const [id = ''] = state.events.keys();
   expect(eventsSource().values(state, id)?.['about']).toBe('cell:a');

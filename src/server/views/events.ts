@@ -1,31 +1,31 @@
-/** The list of journal events. */
+/** The list of events. */
 
 import { storyOfProblem } from '../../api/alerts/alert-story.ts';
 import { withoutExecArguments } from '../../api/lrps/hidden-values.ts';
 import { eventText } from '../../api/status/event-text.ts';
-import { isAbout, type JournalEvent } from '../../model/event.ts';
+import { type ClusterEvent, isAbout } from '../../model/event.ts';
 import { eventFacts } from '../../model/event-facts.ts';
 import { clipText, noLabels, type Scope, type ViewSource } from './source.ts';
 
-function isInScope(event: JournalEvent, { guid, subject, cell }: Scope): boolean {
+function isInScope(event: ClusterEvent, { guid, subject, cell }: Scope): boolean {
   return isAbout(event, guid) && isAbout(event, subject) && (cell === undefined || isOfCell(event, cell));
 }
 
-const isOfCell = (event: JournalEvent, cell: string): boolean =>
+const isOfCell = (event: ClusterEvent, cell: string): boolean =>
   event.cellId === cell || event.subject === cell;
 
 /** A crash in a few words. The message of the event has its whole last output. */
-const whyCrashed = (event: JournalEvent): string =>
+const whyCrashed = (event: ClusterEvent): string =>
   event.type === 'instance.crashed' && event.cause !== undefined ? eventText(event) : '';
 
-function aboutOf(event: JournalEvent): string {
+function aboutOf(event: ClusterEvent): string {
   const about =
     event.type === 'alert.sent' && storyOfProblem(event.cause?.code ?? '', eventFacts(event).subject);
   return about ? `${about.kind}:${about.name}` : '';
 }
 
 export function eventsSource(): ViewSource {
-  /** The ids that were reported. The journal drops events without saying so. */
+  /** The ids that were reported. The event log drops events without saying so. */
   let told: string[] = [];
 
   return {
@@ -34,7 +34,7 @@ export function eventsSource(): ViewSource {
     keys(state) {
       told.length = 0;
       told.push(...state.events.keys());
-      // A copy, because the journal sorts its map again when it is read.
+      // A copy, because the event log sorts its map again when it is read.
       return [...told];
     },
     *touched(touched, state) {

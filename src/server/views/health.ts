@@ -5,14 +5,14 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { pullOn, stepOn } from '../../model/cell.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import type { Figures } from '../figures.ts';
+import type { LiveMetrics } from '../live-metrics.ts';
 import type { LrpCounter } from './lrp-counts.ts';
 import { clipText, type Values } from './source.ts';
 
 /** What the sources of rows share. */
 export interface SourceContext {
   readonly counter: LrpCounter;
-  readonly figures: Figures;
+  readonly figures: LiveMetrics;
   now(): Millis;
 }
 

@@ -11,7 +11,7 @@ import type { Log } from '../../base/log.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { Replica } from '../../store/replica.ts';
-import { type Changes, Figures, type Measurable } from '../figures.ts';
+import { type Changes, LiveMetrics, type Measurable } from '../live-metrics.ts';
 import { cellsSource } from './cells.ts';
 import { parseFilter } from './core/view-filter.ts';
 import { eventsSource } from './events.ts';
@@ -96,12 +96,12 @@ const pauseMs = 1;
 const lingerMs = 30_000;
 /** How often filters by age run again. */
 const agePassMs = 10_000;
-/** How often views are told of changed figures. */
-const figuresMs = 2_000;
-/** How often rows move whose figures have changed. */
+/** How often views are told of changed metrics. */
+const metricsMs = 2_000;
+/** How often rows move whose metrics have changed. */
 const sortAgainMs = 4_000;
 /**
- * All rows are looked at again, too, because figures get too old, and starts too late, without any news. That takes a
+ * All rows are looked at again, too, because metrics get too old, and starts too late, without any news. That takes a
  * long list longer, so that it costs little.
  */
 const sortedRowsPerMs = 4;
@@ -120,14 +120,14 @@ interface Held {
   readonly listeners: Set<() => void>;
   linger?: Timer;
   refresh?: Timer;
-  /** When all rows were last filtered and sorted, and when only those whose figures had changed. */
+  /** When all rows were last filtered and sorted, and when only those whose metrics had changed. */
   readonly sorted: { allAt: number; someAt: number };
 }
 
 interface ViewHubOptions {
   readonly replica: Replica;
   /** Absent: no cell reports any. */
-  readonly figures?: Figures | undefined;
+  readonly figures?: LiveMetrics | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -139,7 +139,7 @@ export class ViewHub {
   readonly #held = new Map<string, Held>();
   readonly #populations = new Map<string, Population>();
   readonly #counter = new LrpCounter();
-  readonly #figures: Figures;
+  readonly #figures: LiveMetrics;
   readonly #sources: SourceContext;
   readonly #closed = new AbortController();
   #unsubscribe: (() => void) | undefined;
@@ -148,7 +148,7 @@ export class ViewHub {
 
   constructor({ replica, figures, clock, log }: ViewHubOptions) {
     this.#replica = replica;
-    this.#figures = figures ?? new Figures(clock);
+    this.#figures = figures ?? new LiveMetrics(clock);
     this.#sources = { counter: this.#counter, figures: this.#figures, now: () => clock.now() };
     this.#clock = clock;
     this.#log = log;
@@ -184,7 +184,7 @@ export class ViewHub {
   acquire(query: CheckedQuery, onChange: () => void): Lease {
     const name = nameOf(query);
     const known = this.#held.get(name);
-    // While nobody looked, nobody noted whose figures have changed.
+    // While nobody looked, nobody noted whose metrics have changed.
     if (known?.listeners.size === 0) known.sorted.allAt = Number.NEGATIVE_INFINITY;
     const held = known ?? this.#open(name, query);
     held.linger?.cancel();
@@ -281,9 +281,9 @@ export class ViewHub {
     this.#counter.forget();
   }
 
-  /** Some rows change without a change of the state: they get older, and cells report new figures. */
+  /** Some rows change without a change of the state: they get older, and cells report new metrics. */
   #refreshLater(held: Held): void {
-    held.refresh = this.#clock.after(figuresMs, () => {
+    held.refresh = this.#clock.after(metricsMs, () => {
       if (held.listeners.size > 0) this.#refresh(held);
       this.#refreshLater(held);
     });

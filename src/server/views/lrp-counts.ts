@@ -6,7 +6,13 @@
 import type { LrpSituation } from '../../api/lrps/row-health.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
-import { isPast, serves, type Trouble, troubleOf, troubles } from '../../model/trouble.ts';
+import {
+  type InstanceProblem,
+  instanceProblemOf,
+  instanceProblems,
+  isPast,
+  serves,
+} from '../../model/instance-problem.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
 import { recordsOf } from '../rows.ts';
@@ -73,7 +79,7 @@ interface Seen {
   readonly states: readonly string[];
   readonly crashes: number;
   readonly serves: boolean;
-  readonly trouble: Trouble | undefined;
+  readonly trouble: InstanceProblem | undefined;
 }
 
 /** Most indexes are like this, so they share it. */
@@ -82,7 +88,7 @@ const healthy: Seen = { states: ['RUNNING'], crashes: 0, serves: true, trouble: 
 function see(slots: ActualSlots): Seen {
   const records = valuesOf(slots);
   const states = recordsOf(slots).map(instanceState);
-  const trouble = troubleOf(records);
+  const trouble = instanceProblemOf(records);
   const { ordinary, suspect, evacuating } = records;
   const crashes = (ordinary ?? suspect ?? evacuating)?.crashCount ?? 0;
   if (trouble === undefined && states.length === 1 && states[0] === 'RUNNING') return healthy;
@@ -97,7 +103,7 @@ export class LrpTally {
   serving = 0;
   records = 0;
   /** Who had the trouble first comes first. Most LRPs have none. */
-  #troubled: Map<Trouble, Set<number>> | undefined;
+  #troubled: Map<InstanceProblem, Set<number>> | undefined;
 
   /** Replaces what was counted of an index. */
   recount(index: number, before: Seen | undefined, now: Seen | undefined): void {
@@ -118,7 +124,7 @@ export class LrpTally {
    */
   worst(held: ReadonlyMap<number, ActualSlots> | undefined, now: Millis): LrpSituation['worst'] {
     if (this.#troubled === undefined) return undefined;
-    for (const trouble of troubles) {
+    for (const trouble of instanceProblems) {
       const indexes = this.#troubled.get(trouble) ?? [];
       for (const index of indexes) {
         const records = valuesOf(held?.get(index));

@@ -66,7 +66,7 @@ function guidsOn(state: ClusterState, cell: string): Set<string> {
   return guids;
 }
 
-/** The figures of larger LRPs are sums of many, and hardly change within 15 s. */
+/** The metrics of larger LRPs are sums of many, and hardly change within 15 s. */
 const measuredMax = 100;
 
 export function lrpsSource(context: SourceContext): ViewSource {

@@ -1,11 +1,11 @@
 /** One sorted and filtered list. It holds only keys and the values for sorting. Views with the same query share it. */
 
 import type { ViewColumn } from '../../api/views/view-columns.ts';
-import { figureColumns, stateSeverity, usedColumns } from '../../api/views/view-columns.ts';
+import { metricColumns, stateSeverity, usedColumns } from '../../api/views/view-columns.ts';
 import type { Scalar, ViewKind } from '../../api/views/view-shapes.ts';
 import { naturalKey } from '../../base/core/words.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import type { FigureKind } from '../figures.ts';
+import type { MetricsSubject } from '../live-metrics.ts';
 import type { ViewFilter } from './core/view-filter.ts';
 import { type Compare, OrderList } from './order-list.ts';
 import type { ViewSource } from './source.ts';
@@ -59,11 +59,11 @@ export class Order {
     return this.#list.size;
   }
 
-  /** By which figures rows come, go or move. Undefined: by none. */
-  get usedFigures(): FigureKind | undefined {
+  /** By which metrics rows come, go or move. Undefined: by none. */
+  get usedFigures(): MetricsSubject | undefined {
     const { filter, column } = this.spec;
     if (filter.usesFigures) return 'any';
-    if (!figureColumns.has(column.id)) return undefined;
+    if (!metricColumns.has(column.id)) return undefined;
     if (column.id === 'cpu') return 'cpu';
     return usedColumns.has(column.id) ? 'memory' : 'health';
   }

@@ -14,7 +14,7 @@ import { viewColumns } from '../../api/views/view-columns.ts';
 import { type ViewKind, viewKinds } from '../../api/views/view-shapes.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { Service } from '../../model/service.ts';
-import type { Noun } from '../../store/core/codec.ts';
+import type { RecordValue } from '../../store/core/codec.ts';
 import {
   actualKey,
   cellSpecKey,
@@ -25,7 +25,7 @@ import {
   serviceKey,
   taskKey,
 } from '../../store/core/keys.ts';
-import { Figures } from '../figures.ts';
+import { LiveMetrics } from '../live-metrics.ts';
 import { parseFilter } from './core/view-filter.ts';
 import { compileRegex, createSource } from './hub.ts';
 import { LrpCounter } from './lrp-counts.ts';
@@ -34,7 +34,7 @@ import { Population } from './population.ts';
 import type { Scope } from './source.ts';
 
 const now = builtAt + 60_000;
-const figures = new Figures({ monotonic: () => now });
+const figures = new LiveMetrics({ monotonic: () => now });
 const sourceOf = (kind: ViewKind, counter: LrpCounter) =>
   createSource(kind, { counter, figures, now: () => now });
 
@@ -83,7 +83,7 @@ const states: readonly ActualChange[] = [
 ];
 
 /** A record that comes, changes or goes. */
-const writes: fc.Arbitrary<readonly [string, Noun | undefined]> = fc.oneof(
+const writes: fc.Arbitrary<readonly [string, RecordValue | undefined]> = fc.oneof(
   {
     weight: 6,
     arbitrary: fc

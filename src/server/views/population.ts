@@ -30,7 +30,7 @@ export class Population {
   readonly #orders = new Set<Order>();
   readonly #dirty = new Set<string>();
   readonly #fillings = new Map<Order, Filling>();
-  /** Rows whose figures have changed since the lists were sorted. */
+  /** Rows whose metrics have changed since the lists were sorted. */
   readonly #measured = new Set<string>();
   #isSortingAgain = false;
   #scan: Iterator<string> | undefined;
@@ -99,7 +99,7 @@ export class Population {
     for (const key of keys) if (this.#refs.has(key)) this.#measured.add(key);
   }
 
-  /** Moves the rows whose figures have changed. False when there are none. */
+  /** Moves the rows whose metrics have changed. False when there are none. */
   sortAgain(): boolean {
     this.#isSortingAgain = this.#measured.size > 0;
     return this.#isSortingAgain;
@@ -122,7 +122,7 @@ export class Population {
     this.#fillings.delete(order);
   }
 
-  /** Filters and sorts all rows again, because ages and figures change without a change of the state. */
+  /** Filters and sorts all rows again, because ages and metrics change without a change of the state. */
   refill(order: Order): void {
     if (this.progress(order) === undefined) this.#fill(order, true);
   }

@@ -9,7 +9,7 @@ import { silentLog } from '../../base/log.ts';
 import type { Socket } from '../../base/socket.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ApiContext } from '../context.ts';
-import { Figures } from '../figures.ts';
+import { LiveMetrics } from '../live-metrics.ts';
 import { ViewHub } from './hub.ts';
 import { serveView } from './serve.ts';
 
@@ -18,7 +18,7 @@ let replica: StateReplica;
 let hub: ViewHub;
 let client: Socket;
 let served: Promise<void>;
-let figures: Figures;
+let figures: LiveMetrics;
 /** What the cell was asked to measure more often. */
 let orders: MeasureOrder[];
 /** What has arrived at the client, when it reads. */
@@ -43,7 +43,7 @@ const put = (...indexes: number[]) => replica.put({ actual: indexes.map((index) 
 beforeEach(() => {
   clock = virtualClock(builtAt);
   replica = stateReplica();
-  figures = new Figures(clock);
+  figures = new LiveMetrics(clock);
   orders = [];
   hub = new ViewHub({ replica, figures, clock, log: silentLog });
   arrived = [];

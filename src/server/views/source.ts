@@ -1,14 +1,14 @@
 /** The interface for the rows of one kind of list, with some helpers. */
 
-import type { ContainerFigures } from '../../api/cells/usage-shapes.ts';
+import type { ContainerMetrics } from '../../api/cells/usage-shapes.ts';
 import type { Severity } from '../../api/views/view-columns.ts';
 import type { Scalar, ViewQuery } from '../../api/views/view-shapes.ts';
 import type { CellId } from '../../model/ids.ts';
+import type { IndexRecords } from '../../model/instance-problem.ts';
 import type { Roster } from '../../model/roster.ts';
-import type { IndexRecords } from '../../model/trouble.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
-import type { Measurable } from '../figures.ts';
+import type { Measurable } from '../live-metrics.ts';
 
 export type Scope = NonNullable<ViewQuery['scope']>;
 export type Values = Readonly<Record<string, Scalar>>;
@@ -35,15 +35,15 @@ export interface ViewSource {
   labels(state: ClusterState, key: string): Labels;
   /** Only the columns of `usedValues`. This is much cheaper than the whole row. */
   used?(state: ClusterState, key: string): Values;
-  /** The containers or the host whose figures a row shows. Absent: this list has no figures. */
+  /** The containers or the host whose metrics a row shows. Absent: this list has no metrics. */
   measured?(state: ClusterState, key: string): Iterable<Measurable>;
   /** The keys of the rows that show these containers of a cell, or its host. Present if `measured` is. */
   showing?(state: ClusterState, cellId: CellId, containers: readonly string[]): Iterable<string>;
 }
 
 /** The columns about what containers use now. */
-export function usedValues(figures: ContainerFigures | undefined): Values {
-  const { cpuPercent = null, memoryMb = null, memoryLimitPercent = null } = figures ?? {};
+export function usedValues(metrics: ContainerMetrics | undefined): Values {
+  const { cpuPercent = null, memoryMb = null, memoryLimitPercent = null } = metrics ?? {};
   return {
     cpu: rounded(cpuPercent),
     // A small container needs some memory, too.

@@ -4,7 +4,7 @@ import { taskHealth } from '../../api/lrps/row-health.ts';
 import { explainRefusal } from '../../api/status/why-instance.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
-import { callbackTrouble } from '../../model/task-callback.ts';
+import { callbackProblem } from '../../model/task-callback.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { tasksTouched } from '../images/pulls.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
@@ -21,7 +21,7 @@ function taskState({ state, failed }: Task): string {
 
 function reasonOf(task: Task): string {
   if (task.failed) return task.failureReason ?? '';
-  if (task.state !== 'PENDING') return callbackTrouble(task) ?? '';
+  if (task.state !== 'PENDING') return callbackProblem(task) ?? '';
   if (task.placementError !== undefined) return explainRefusal(task.placementError).summary;
   return task.rejectionReason ?? '';
 }

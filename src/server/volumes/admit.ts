@@ -2,7 +2,7 @@
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { boundFolder } from '../../model/host-mounts.ts';
+import { boundDirectory } from '../../model/host-mounts.ts';
 import type { Mount } from '../../model/mount.ts';
 import { newVolume, type Volume } from '../../model/volume.ts';
 import { type Mounting, type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
@@ -137,29 +137,29 @@ export function refuseSwitch(before: DesiredLrp, next: DesiredLrp): void {
  */
 export function ensureVolume(
   existing: Volume | undefined,
-  wish: Pick<Volume, 'domain' | 'name' | 'home' | 'driver'>,
+  request: Pick<Volume, 'domain' | 'name' | 'home' | 'driver'>,
   now: number,
   draw: () => string,
 ): Volume {
-  refuseBadDriver(wish);
-  if (existing === undefined) return newVolume(wish, now, draw);
-  const text = volumeText(wish);
-  const driverText = ({ driver }: typeof wish): string =>
+  refuseBadDriver(request);
+  if (existing === undefined) return newVolume(request, now, draw);
+  const text = volumeText(request);
+  const driverText = ({ driver }: typeof request): string =>
     JSON.stringify([
       driver?.name,
       Object.entries(driver?.options ?? {}).sort(([a], [b]) => (a < b ? -1 : 1)),
     ]);
-  if (driverText(existing) !== driverText(wish)) {
+  if (driverText(existing) !== driverText(request)) {
     const has = existing.driver === undefined ? 'without a driver' : 'with another driver or other options';
     const loses = existing.driver === undefined ? 'which deletes its data' : 'which deletes no files';
     throw new SkepError('ResourceExists', `volume ${text} exists already, ${has}`, {
       hint: `choose another name, or remove it first, ${loses}: skep volume rm ${text}`,
     });
   }
-  if (wish.home === undefined || wish.home === existing.home) return existing;
-  if (existing.home === undefined) return { ...existing, home: wish.home };
+  if (request.home === undefined || request.home === existing.home) return existing;
+  if (existing.home === undefined) return { ...existing, home: request.home };
   throw new SkepError('ResourceExists', `volume ${text} exists already, on ${existing.home}`, {
-    hint: `to bring it to ${wish.home}: skep volume move ${text} ${wish.home}`,
+    hint: `to bring it to ${request.home}: skep volume move ${text} ${request.home}`,
   });
 }
 
@@ -191,7 +191,7 @@ function refuseBadDriver({ driver, home }: Pick<Volume, 'driver' | 'home'>): voi
       `for example ${example}. A volume on the disk of a cell needs no driver`,
     );
   }
-  const source = boundFolder({ driver })?.source;
+  const source = boundDirectory({ driver })?.source;
   if (source !== undefined && !/^\/(?!(.*\/)?\.\.?(\/|$))/.test(source)) {
     throw refuse(
       `with o=bind, device must be an absolute path without "..", and not "${source}"`,

@@ -8,7 +8,7 @@ import { clipReason } from '../../model/workload.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { noSuchVolume } from './lookup.ts';
 
 export interface VolumeLine {
@@ -29,7 +29,7 @@ export interface Alongside {
 export interface VolumeChange {
   /** Returns the same object to change nothing. It may throw, and it may be called again. */
   readonly change: (volume: Volume) => Volume;
-  /** For the journal, once for each volume that changes. */
+  /** For the event log, once for each volume that changes. */
   readonly line?: VolumeLine | ((volume: Volume) => VolumeLine | undefined) | undefined;
   readonly alongside?: Alongside | undefined;
 }
@@ -45,7 +45,7 @@ export async function changeVolumes(
   const { result } = await write(context, call, keys, (records) => {
     const puts: Put[] = [];
     const result = ids.map((id, place) => {
-      const before = nounOf('volume', records[place]);
+      const before = decodeRecord('volume', records[place]);
       if (before === undefined) throw noSuchVolume(context.replica.state, id);
       const after = change(before);
       if (after === before) return before;
@@ -57,7 +57,7 @@ export async function changeVolumes(
       const said = typeof line === 'function' ? line(before) : line;
       if (said !== undefined) {
         puts.push(
-          journal(context, call, {
+          putEvent(context, call, {
             type: said.type,
             subject: volumeText(id),
             message: clipReason(said.message),

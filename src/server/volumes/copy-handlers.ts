@@ -7,7 +7,7 @@ import { randomName } from '../../base/core/rng.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
-import { jobNouns } from '../../model/volume-job.ts';
+import { jobLabels } from '../../model/volume-job.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
@@ -15,7 +15,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchCell, noSuchLrp } from '../lookup.ts';
-import { journal, latestState, nounOf, put, write } from '../write.ts';
+import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { ensureVolume } from './admit.ts';
 import { changeVolumes } from './change.ts';
 import { existingVolume } from './lookup.ts';
@@ -107,11 +107,11 @@ const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, 
     },
     line: ({ job }) => ({
       type: 'volume.changed',
-      message: `its ${jobNouns[job?.kind ?? 'restore']} is to be cancelled`,
+      message: `its ${jobLabels[job?.kind ?? 'restore']} is to be cancelled`,
     }),
   });
   const { id = '', kind = 'restore' } = volume?.job ?? { id: volume?.ended?.['restore']?.id };
-  return { job: id, text: jobNouns[kind] };
+  return { job: id, text: jobLabels[kind] };
 };
 
 const onText = ({ everyMs }: { everyMs: number }) => `gets a standby copy every ${spanOf(everyMs)}`;
@@ -191,14 +191,14 @@ const setLrpStandby: Handler<'setLrpStandby'> = async (context, { params: { guid
   const [now, setting] = [context.clock.now(), standbySettingSchema.parse({})];
   await write(context, call, uses.map(volumeKey), (records) => {
     const puts = uses.flatMap(({ mount, ...id }, place) => {
-      const volume = ensureVolume(nounOf('volume', records[place]), id, now, () =>
+      const volume = ensureVolume(decodeRecord('volume', records[place]), id, now, () =>
         randomName(context.rng, 16),
       );
       const standby = { ...(volume.standby || { ...setting, since: now }), isForEach: mount.each };
       const line = { type: 'volume.changed', subject: volumeText(id), message: onText(standby) } as const;
       return [
         put(volumeKey(id), { ...volume, standby }),
-        ...(volume.standby ? [] : [journal(context, call, line)]),
+        ...(volume.standby ? [] : [putEvent(context, call, line)]),
       ];
     });
     return { puts, result: undefined };

@@ -35,7 +35,7 @@ export function foundSets(state: ClusterState, id?: VolumeId): Found[] {
   });
 }
 
-export const foundNoun = ({ hasCounted, replacedIn }: Found): string =>
+export const foundLabel = ({ hasCounted, replacedIn }: Found): string =>
   hasCounted !== true ? 'a copy' : replacedIn === undefined ? 'data' : 'older data';
 
 /** A set which shows that the record is not the latest state of this volume. */

@@ -12,7 +12,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
-import { journal, latestState, nounOf, put, write } from '../write.ts';
+import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { ensureVolume, startingEmpty } from './admit.ts';
 import { foundSets } from './found.ts';
 import { existingVolume, noSuchVolume } from './lookup.ts';
@@ -46,7 +46,7 @@ const createVolume: Handler<'createVolume'> = async (context, { params, body }, 
   const key = volumeKey(params);
   const now = context.clock.now();
   const { revision, result } = await write(context, call, [key], ([record]) => {
-    const before = nounOf('volume', record);
+    const before = decodeRecord('volume', record);
     refusePastLimit('volume', state.volumes.all.size, before === undefined ? 1 : 0);
     const ensured = ensureVolume(before, { ...params, ...body }, now, () => randomName(context.rng));
     const volume = body.empty === true ? startingEmpty(ensured) : ensured;
@@ -58,7 +58,7 @@ const createVolume: Handler<'createVolume'> = async (context, { params, body }, 
       subject: volumeText(params),
       message: `was created${how}${body.empty === true ? ', and is to start empty' : ''}`,
     } as const;
-    return { puts: [put(key, volume), journal(context, call, line)], result: { volume, isNew: true } };
+    return { puts: [put(key, volume), putEvent(context, call, line)], result: { volume, isNew: true } };
   });
   return { revision, volume: volumeView(state, result.volume, now), isNew: result.isNew };
 };
@@ -83,7 +83,7 @@ const removeVolume: Handler<'removeVolume'> = async (context, { params, query },
   const key = volumeKey(params);
   const subject = volumeText(params);
   const { revision } = await write(context, call, [key], ([record]) => {
-    const volume = nounOf('volume', record);
+    const volume = decodeRecord('volume', record);
     if (volume !== undefined && (query.ifId ?? volume.id) !== volume.id) {
       const message = `volume ${subject} was removed and created again meanwhile: nothing was changed`;
       throw new SkepError('ResourceConflict', message, {
@@ -101,7 +101,7 @@ const removeVolume: Handler<'removeVolume'> = async (context, { params, query },
       puts: [
         ...(next === undefined ? [] : [put(key, next)]),
         ...sets.map((set) => put(discardKey(set.cellId, set.id), { v: 1, ...set, at })),
-        journal(context, call, { type: 'volume.removed', subject, message }),
+        putEvent(context, call, { type: 'volume.removed', subject, message }),
       ],
       deletes:
         next === undefined && volume !== undefined

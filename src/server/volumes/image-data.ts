@@ -9,7 +9,7 @@ import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
-import { foldersAt, keptDays, plainFolder, volumeAbove, writesAlone } from '../../model/image-data.ts';
+import { directoriesAt, keptDays, plainDirectory, volumeAbove, writesAlone } from '../../model/image-data.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isSameVolume, unmounted, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
@@ -17,7 +17,7 @@ import { parseKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
-import { AskingDesk, runningImages } from '../images/images.ts';
+import { CellImageLookup, runningImages } from '../images/images.ts';
 
 const shownMax = 5;
 
@@ -33,40 +33,46 @@ const instancesOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =
  *
  * @param declared the `VOLUME`s of the images that run
  */
-export function foldersAtStake(state: ClusterState, lrp: DesiredLrp, declared: readonly string[]): string[] {
+export function directoriesAtStake(
+  state: ClusterState,
+  lrp: DesiredLrp,
+  declared: readonly string[],
+): string[] {
   // A migration often uses the image of its database. Nothing reads what it leaves there.
   if (lrp.completes === 'must') return [];
   const all = instancesOf(state, lrp.guid);
   const running = all.filter((one) => one.state === 'RUNNING');
   const isSafe = (path: string): boolean =>
     running.length > 0 &&
-    running.every((one) => [...foldersAt(one, 'volume'), ...foldersAt(one, 'joining')].includes(path));
-  const recorded = all.flatMap((one) => foldersAt(one, 'container'));
-  const folders = unmounted(declared.map(plainFolder), lrp).filter((path) => !isSafe(path));
+    running.every((one) =>
+      [...directoriesAt(one, 'volume'), ...directoriesAt(one, 'joining')].includes(path),
+    );
+  const recorded = all.flatMap((one) => directoriesAt(one, 'container'));
+  const folders = unmounted(declared.map(plainDirectory), lrp).filter((path) => !isSafe(path));
   return [...new Set([...folders, ...recorded])].sort();
 }
 
 /** All `VOLUME`s of the images that run, as far as the records say or the cells have just answered. */
-export function imageFolders({ images, replica: { state } }: ApiContext, lrp: DesiredLrp): string[] {
+export function imageDirectories({ images, replica: { state } }: ApiContext, lrp: DesiredLrp): string[] {
   const declared = runningImages(state, lrp).flatMap(([, image]) => images?.volumesOf(image) ?? []);
   const recorded = instancesOf(state, lrp.guid).flatMap(({ imageData }) => imageData?.folders ?? []);
-  return [...declared.map(plainFolder), ...recorded.map(({ path }) => path)];
+  return [...declared.map(plainDirectory), ...recorded.map(({ path }) => path)];
 }
 
 /** Asks the cells. Only an operator may decide that an instance starts without this data. */
-export async function foldersWithData(
+export async function directoriesWithData(
   context: ApiContext,
   lrp: DesiredLrp,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const desk = new AskingDesk(context);
+  const desk = new CellImageLookup(context);
   const running = runningImages(context.replica.state, lrp);
   const answers = await Promise.all(running.map(([cellId, image]) => desk.held([cellId], image, signal)));
   const images = answers.flatMap((held) => [...held.values()].flatMap((image) => image ?? []));
   if (running.length > 0 && images.length === 0) {
     throw new SkepError('Unavailable', 'no cell said whether its containers hold data');
   }
-  return foldersAtStake(
+  return directoriesAtStake(
     context.replica.state,
     lrp,
     images.flatMap(({ volumes }) => volumes),
@@ -90,7 +96,7 @@ export function newImageNotes(
       volumeOf(state, id)?.driver === undefined && usersOf(state, id).every(({ guid }) => guid === lrp.guid)
     );
   };
-  const folders = unmounted(declared.map(plainFolder), lrp).filter((path) => !willJoin(path));
+  const folders = unmounted(declared.map(plainDirectory), lrp).filter((path) => !willJoin(path));
   return folders.length === 0 ? [] : [unkeptText(lrp.guid, folders.sort())];
 }
 
@@ -101,7 +107,7 @@ export function leavingNotes(
 ): string[] {
   const notes = leaving.flatMap(({ guid, index }) => {
     const record = state.actual.get(guid as ProcessGuid)?.get(index)?.ordinary?.value;
-    const folders = record?.state === 'RUNNING' ? foldersAt(record, 'container') : [];
+    const folders = record?.state === 'RUNNING' ? directoriesAt(record, 'container') : [];
     return folders.length === 0 ? [] : leavesText(guid, folders);
   });
   return [...new Set(notes)];
@@ -117,7 +123,9 @@ const withImageData = (state: ClusterState): ActualLrp[] =>
 export function imageDataNotes(state: ClusterState): string[] {
   const byLrp = Map.groupBy(withImageData(state), ({ guid }) => guid);
   const notes = [...byLrp].flatMap(([guid, all]) => {
-    const at = (place: 'container' | 'joining') => [...new Set(all.flatMap((one) => foldersAt(one, place)))];
+    const at = (place: 'container' | 'joining') => [
+      ...new Set(all.flatMap((one) => directoriesAt(one, place))),
+    ];
     return [
       ...(at('container').length > 0 ? [unkeptText(guid, at('container'))] : []),
       ...at('joining').map(
@@ -153,9 +161,9 @@ function foldersBelow(state: ClusterState, volume: Volume) {
         )
         .map((folder) => {
           const { path = '', subpath } = volumeAbove(lrp, folder.path) ?? {};
-          const below = plainFolder(`${subpath ?? ''}/${folder.path.slice(plainFolder(path).length)}`).slice(
-            1,
-          );
+          const below = plainDirectory(
+            `${subpath ?? ''}/${folder.path.slice(plainDirectory(path).length)}`,
+          ).slice(1);
           return { ...folder, below, of: instanceName(guid, actual.index) };
         });
     }),
@@ -163,17 +171,17 @@ function foldersBelow(state: ClusterState, volume: Volume) {
 }
 
 /** Where the volume holds such a `VOLUME`, or will when its container ends. Only its home has marks of that. */
-export const joinedFolders = (state: ClusterState, volume: Volume): string[] => [
+export const joinedDirectories = (state: ClusterState, volume: Volume): string[] => [
   ...new Set(foldersBelow(state, volume).flatMap(({ place, below }) => (place === 'container' ? [] : below))),
 ];
 
-export const folderOutside = (state: ClusterState, volume: Volume) =>
+export const directoryOutside = (state: ClusterState, volume: Volume) =>
   foldersBelow(state, volume).find(({ place }) => place !== 'volume');
 
 /** Whoever has set up backups or a standby copy believes that they hold all below the mount. */
 export function outsideProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   if ((volume.backup ?? volume.standby) === undefined) return [];
-  const outside = folderOutside(state, volume);
+  const outside = directoryOutside(state, volume);
   if (outside === undefined) return [];
   const { of, path, place } = outside;
   const text = `its backups and copies lack the data of ${of} in ${path}, a VOLUME of the image`;

@@ -10,7 +10,7 @@ import { askCell, askCells } from '../ask-cell.ts';
 import { awayCells } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
-import { journal, latestState, write } from '../write.ts';
+import { latestState, putEvent, write } from '../write.ts';
 import { keepsImageData } from './image-data.ts';
 
 const deadlineMs = 15_000;
@@ -60,7 +60,7 @@ const removeKeptData: Handler<'removeKeptData'> = async (context, { params }, ca
   const removed = await ask(context, cellId, { action: 'remove', id }, call);
   const lines = removed.map(({ of: subject, path }) => {
     const message = `its kept data of ${path} was deleted on ${cellId}`;
-    return journal(context, call, { type: 'volume.removed', subject, message, cellId });
+    return putEvent(context, call, { type: 'volume.removed', subject, message, cellId });
   });
   await write(context, call, [], () => ({ puts: lines, result: undefined }));
   return {};

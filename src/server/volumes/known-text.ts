@@ -6,10 +6,10 @@ import type { Volume } from '../../model/volume.ts';
 import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
-import { type Found, foundNoun } from './found.ts';
+import { type Found, foundLabel } from './found.ts';
 
 /** A volume that would start empty, and the data that is probably meant. */
-export interface Known {
+export interface KnownDataMatch {
   readonly wanted: VolumeId;
   /** A volume of another application, or a set that only a cell knows. */
   readonly data: Volume | Found;
@@ -19,9 +19,9 @@ export interface Known {
 
 const shownMax = 20;
 
-export const isFound = (data: Known['data']): data is Found => 'volumeId' in data;
+export const isFound = (data: KnownDataMatch['data']): data is Found => 'volumeId' in data;
 
-export function knownText({ wanted, data, dockerName }: Known): string {
+export function knownText({ wanted, data, dockerName }: KnownDataMatch): string {
   const start = `volume ${volumeText(wanted)} would start empty, but`;
   const alike = `has the same name in Docker, ${dockerName},`;
   if (!isFound(data)) {
@@ -29,7 +29,7 @@ export function knownText({ wanted, data, dockerName }: Known): string {
     const why = dockerName === undefined ? 'belongs to the same mount' : alike;
     return `${start} volume ${volumeText(data)} ${why} and holds ${amount} on ${data.home}`;
   }
-  const place = `has ${foundNoun(data)} of it from an earlier cluster, in ${data.folder}`;
+  const place = `has ${foundLabel(data)} of it from an earlier cluster, in ${data.folder}`;
   return dockerName === undefined
     ? `${start} ${data.cellId} ${place}`
     : `${start} volume ${volumeText(data)} ${alike} and ${data.cellId} ${place}`;
@@ -45,19 +45,20 @@ export function stopCommands(state: ClusterState, id: VolumeId): string[] {
   return [...new Set(commands)];
 }
 
-const bringCommands = ({ wanted, data }: Known): string[] => [
+const bringCommands = ({ wanted, data }: KnownDataMatch): string[] => [
   ...(isFound(data) ? [`skep volume use ${volumeText(data)} ${data.id}`] : []),
   ...(isSameVolume(wanted, data) ? [] : [`skep volume rename ${volumeText(data)} ${volumeText(wanted)}`]),
 ];
 
-const emptyCommand = ({ wanted }: Known): string => `skep volume create ${volumeText(wanted)} --empty`;
+const emptyCommand = ({ wanted }: KnownDataMatch): string =>
+  `skep volume create ${volumeText(wanted)} --empty`;
 
 /** For an instance that waits. It continues by itself after either command. */
-export const waysOn = (known: Known): string =>
+export const waysOn = (known: KnownDataMatch): string =>
   `to bring the data over: ${bringCommands(known).join(' && ')}; or to start empty: ${emptyCommand(known)}`;
 
 /** Each command ends its line, so that people can copy it. */
-export function knownRefusal(state: ClusterState, all: readonly Known[]): SkepError {
+export function knownRefusal(state: ClusterState, all: readonly KnownDataMatch[]): SkepError {
   const shown = all.slice(0, shownMax);
   const holders = shown.flatMap(({ data }) => (isFound(data) ? [] : data));
   const users = [...new Set(holders.flatMap((one) => usersOf(state, one).map(({ guid }) => guid)))];

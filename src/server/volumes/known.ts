@@ -11,7 +11,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 import { type ApiContext, currentState } from '../context.ts';
 import { entryOf, entryReader, nameByEntry, plainName, possibleNames } from './docker-names.ts';
 import { type Found, foundSets, latestSet } from './found.ts';
-import { isFound, type Known, knownRefusal } from './known-text.ts';
+import { isFound, type KnownDataMatch, knownRefusal } from './known-text.ts';
 
 /** An LRP or a task. */
 interface Work extends Mounting {
@@ -52,13 +52,16 @@ export function newVolumesOf(state: ClusterState, domain: string, all: readonly 
 }
 
 /** By each name that it may have in Docker: what holds data. Volumes come before sets, and newer ones first. */
-function holdersOf(state: ClusterState, found: ReadonlyMap<string, Found[]>): Map<string, Known['data'][]> {
+function holdersOf(
+  state: ClusterState,
+  found: ReadonlyMap<string, Found[]>,
+): Map<string, KnownDataMatch['data'][]> {
   const volumes = [...state.volumes.all.values()]
     .map(({ value }) => value)
     .filter(({ isNew, driver }) => isNew !== true && driver === undefined)
     .sort((a, b) => b.createdAt - a.createdAt);
   const sets = [...found.values()].flatMap((all) => latestSet(all) ?? []);
-  const holders = new Map<string, Known['data'][]>();
+  const holders = new Map<string, KnownDataMatch['data'][]>();
   for (const data of [
     ...volumes,
     ...sets.filter((set) => volumeOf(state, set)?.isNew ?? !volumeOf(state, set)),
@@ -68,7 +71,7 @@ function holdersOf(state: ClusterState, found: ReadonlyMap<string, Found[]>): Ma
   return holders;
 }
 
-const adoptedName = (data: Known['data']): string[] =>
+const adoptedName = (data: KnownDataMatch['data']): string[] =>
   isFound(data) || data.adopted === undefined ? [] : [data.adopted.name];
 
 /** @param entries those of the Compose file that is being planned. Absent: the stored files count */
@@ -77,13 +80,13 @@ export async function knownData(
   ids: readonly VolumeId[],
   signal: AbortSignal,
   entries?: readonly ApplicationVolume[],
-): Promise<Known[]> {
+): Promise<KnownDataMatch[]> {
   if (ids.length === 0) return [];
   const { state } = context.replica;
   const found = Map.groupBy(foundSets(state), volumeText);
   const holders = holdersOf(state, found);
   const storedEntry = entryReader(context, signal);
-  const inOtherApplication = async (wanted: VolumeId): Promise<Known | undefined> => {
+  const inOtherApplication = async (wanted: VolumeId): Promise<KnownDataMatch | undefined> => {
     const others = (name: string) =>
       (holders.get(name) ?? []).filter(({ domain }) => domain !== wanted.domain);
     if (entries === undefined && possibleNames(wanted).flatMap(others).length === 0) return undefined;
@@ -99,7 +102,7 @@ export async function knownData(
     }
     return undefined;
   };
-  const all: Known[] = [];
+  const all: KnownDataMatch[] = [];
   for (const wanted of ids) {
     const data = latestSet(found.get(volumeText(wanted)) ?? []);
     const known = data === undefined ? await inOtherApplication(wanted) : { wanted, data };

@@ -3,7 +3,7 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { engineSockets } from '../../model/host-mounts.ts';
 import { hasMounts, type VolumeMount, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { hostFoldersOf, volumeOf } from '../../store/core/volumes.ts';
+import { hostDirectoriesOf, volumeOf } from '../../store/core/volumes.ts';
 
 const mostOf = ({ autoscale, instances }: DesiredLrp): number => autoscale?.max ?? instances;
 
@@ -21,7 +21,7 @@ function standingNotes(state: ClusterState, lrp: DesiredLrp): string[] {
     (use) =>
       use.mount.each !== true && use.mount.readOnly !== true && volumeOf(state, use)?.driver === undefined,
   );
-  const folders = (lrp.placement.sticky ? [] : hostFoldersOf(state, lrp))
+  const folders = (lrp.placement.sticky ? [] : hostDirectoriesOf(state, lrp))
     .filter(({ source, readOnly }) => readOnly !== true && !engineSockets.includes(source))
     .map(({ source }) => source);
   return [

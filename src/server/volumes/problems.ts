@@ -15,7 +15,7 @@ import { volumeText, waysWithoutHome } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import { backupDueAt } from './backups/schedule.ts';
-import { earlierData, type Found, foundNoun, foundSets, laterSet } from './found.ts';
+import { earlierData, type Found, foundLabel, foundSets, laterSet } from './found.ts';
 import { outsideProblems } from './image-data.ts';
 import { waysOn } from './known-text.ts';
 import { laterWriterProblems } from './later-writers.ts';
@@ -146,7 +146,7 @@ export function foundProblem(set: Found): VolumeProblem {
   const name = volumeText(set);
   return {
     severity: 'warning',
-    text: `${cellId} has ${foundNoun(set)} of epoch ${epoch} that the records do not name, in ${folder}`,
+    text: `${cellId} has ${foundLabel(set)} of epoch ${epoch} that the records do not name, in ${folder}`,
     hint: `to run on it: skep volume use ${name} ${id}. To delete it: skep volume rm ${name}@${id}`,
   };
 }
@@ -203,7 +203,7 @@ const draftOf = (code: ProblemCode, name: string, { severity, text, hint }: Volu
 });
 
 /** An old copy needs nobody at once, so `skep status` has it among its notes. */
-export function asideNotes({ volumes }: ClusterState): string[] {
+export function oldCopyNotes({ volumes }: ClusterState): string[] {
   const aside = [...volumes.all.values()].flatMap(({ value: volume }) =>
     volume.sets
       .filter(({ kind }) => kind === 'aside')

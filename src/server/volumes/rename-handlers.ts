@@ -7,7 +7,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { readRevision } from '../applications/records.ts';
 import type { Handler } from '../context.ts';
 import { sealedPut } from '../routes/https/sealed.ts';
-import { journal, latestState, nounOf, put, write } from '../write.ts';
+import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { storedRepository } from './backups/repository.ts';
 import { entryOf } from './docker-names.ts';
 import { existingVolume, noSuchVolume } from './lookup.ts';
@@ -32,7 +32,7 @@ const renameVolume: Handler<'renameVolume'> = async (context, { params: from, bo
     repository && (await sealedPut(context, backupKeysKey('backup', to), JSON.stringify(repository), signal));
   const keys = [volumeKey(from), volumeKey(to), { unique: 'backup-targets' }];
   const { revision, result } = await write(context, call, keys, ([source, target]) => {
-    const [volume, taken] = [nounOf('volume', source), nounOf('volume', target)];
+    const [volume, taken] = [decodeRecord('volume', source), decodeRecord('volume', target)];
     if (volume === undefined) throw noSuchVolume(state, from);
     if (volume.id !== seen.id || volume.backup?.since !== seen.backup?.since) {
       const message = `somebody else has just changed volume ${oldText}: nothing was changed`;
@@ -44,8 +44,8 @@ const renameVolume: Handler<'renameVolume'> = async (context, { params: from, bo
     const puts = [
       put(volumeKey(to), next),
       ...(sealed ? [sealed] : []),
-      journal(context, call, { type: 'volume.renamed', subject: oldText, message: `is now ${newText}` }),
-      journal(context, call, { type: 'volume.renamed', subject: newText, message: `was ${oldText}` }),
+      putEvent(context, call, { type: 'volume.renamed', subject: oldText, message: `is now ${newText}` }),
+      putEvent(context, call, { type: 'volume.renamed', subject: newText, message: `was ${oldText}` }),
     ];
     if (taken?.home !== undefined) {
       // Its home may have made the empty directory already.

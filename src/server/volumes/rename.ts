@@ -3,11 +3,11 @@ import { SkepError } from '../../base/core/errors.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
-import { jobNouns } from '../../model/volume-job.ts';
+import { jobLabels } from '../../model/volume-job.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
-import { isGoing } from '../applications/records.ts';
+import { isApplying } from '../applications/records.ts';
 import { stopCommands } from './known-text.ts';
 
 const conflict = (message: string, hint: string) => new SkepError('ResourceConflict', message, { hint });
@@ -16,7 +16,7 @@ function refuseBusy(volume: Volume): void {
   const text = volumeText(volume);
   if (volume.job === undefined) return;
   throw conflict(
-    `volume ${text} is busy with a ${jobNouns[volume.job.kind]}`,
+    `volume ${text} is busy with a ${jobLabels[volume.job.kind]}`,
     `wait for it: skep volume show ${text}; or end it: skep volume cancel ${text}`,
   );
 }
@@ -44,7 +44,7 @@ export function refuseSource(state: ClusterState, volume: Volume): void {
     throw conflict(`volume ${text} is used by ${[...names].join(', ')}`, hint);
   }
   const application = state.applications.get(volume.domain)?.value;
-  if (application !== undefined && isGoing(application) && application.apply.kind !== 'down')
+  if (application !== undefined && isApplying(application) && application.apply.kind !== 'down')
     throw conflict(
       `${volume.domain} is being applied, and a service that is not applied yet may mount volume ${text}`,
       'try again when that has ended: skep apps',

@@ -4,7 +4,7 @@ import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { EventType } from '../../model/event.ts';
 import type { Volume } from '../../model/volume.ts';
-import { type JobOf, jobNouns, type VolumeJob } from '../../model/volume-job.ts';
+import { type JobOf, jobLabels, type VolumeJob } from '../../model/volume-job.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type Alongside, changeVolumes, type VolumeChange, type VolumeLine } from './change.ts';
@@ -57,7 +57,7 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
     this.save(change).catch(() => undefined);
   }
 
-  /** Makes the last change, ends the job and lifts the hold. With `type` the journal gets the text. */
+  /** Makes the last change, ends the job and lifts the hold. With `type` the event log gets the text. */
   async finish(change: Change, text: string, type?: EventType, alongside?: Alongside): Promise<void> {
     const end = { at: this.context.clock.now(), outcome: 'done', text } as const;
     await this.save((volume) => jobEnded(change(volume), end), type && { type, message: text }, alongside);
@@ -88,7 +88,7 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
       const { text } = endOf(volume);
       // A job that is due fails again and again. One line says all.
       if (this.job.by === undefined && volume.ended?.[kind]?.text === text) return undefined;
-      return { type: 'volume.failed', message: `the ${jobNouns[kind]} was given up: ${text}` };
+      return { type: 'volume.failed', message: `the ${jobLabels[kind]} was given up: ${text}` };
     };
     await this.#write(ids, line, (volume) =>
       isOurs(volume) ? jobEnded(change(volume), endOf(volume)) : volume,

@@ -82,11 +82,11 @@ function isInPlace(state: ClusterState, volume: Volume, cell: CellId | undefined
 }
 
 /** Undefined: no refresh is wanted, or none is possible now. */
-function dueAt(state: ClusterState, volume: Volume, wished: CellId | undefined): Millis | undefined {
+function dueAt(state: ClusterState, volume: Volume, requested: CellId | undefined): Millis | undefined {
   const { standby, home, data, isNew, hold } = volume;
   if (!standby || home === undefined || isNew === true || hold !== undefined) return undefined;
   if (!hasSet(state, { cellId: home, id: data }) || !hasTarget(state, volume)) return undefined;
-  const at = refreshAt(volume, standby, isInPlace(state, volume, wished));
+  const at = refreshAt(volume, standby, isInPlace(state, volume, requested));
   const cellId = standbyCopyOf(volume)?.cellId;
   if (cellId === undefined || state.cells.has(cellId)) return at;
   // The brain notes the loss a moment later, unless an operator has forgotten the cell.

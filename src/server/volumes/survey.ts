@@ -10,7 +10,7 @@ const deadlineMs = 15_000;
 /** A cell that is away counts as silent, until somebody forgets it. */
 export async function surveyCells(
   context: ApiContext,
-  wish: { readonly volumes: string[]; readonly isMeasured: boolean },
+  request: { readonly volumes: string[]; readonly isMeasured: boolean },
   signal: AbortSignal,
 ): Promise<Survey> {
   const { cells, roster } = context.replica.state;
@@ -19,7 +19,7 @@ export async function surveyCells(
   const { answers, silent } = await askCells(
     context,
     'engineSurvey',
-    toEach(cells.keys(), wish),
+    toEach(cells.keys(), request),
     signal,
     deadlineMs,
   );

@@ -4,11 +4,11 @@ import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { kinOf, usersOf, volumeOf } from '../../store/core/volumes.ts';
+import { linkedVolumes, usersOf, volumeOf } from '../../store/core/volumes.ts';
 
 /** The volume first, and then those at its home that something mounts together with it. */
 export function togetherWith(state: ClusterState, volume: Volume): [Volume, ...Volume[]] {
-  const kin = kinOf(state, [volume]).flatMap((id) => volumeOf(state, id) ?? []);
+  const kin = linkedVolumes(state, [volume]).flatMap((id) => volumeOf(state, id) ?? []);
   return [volume, ...kin.filter(({ id, home }) => id !== volume.id && home === volume.home)];
 }
 

@@ -17,7 +17,7 @@ import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import { currentState, type Handler } from '../context.ts';
 import { followWarnings, pauseFollowing } from '../follow/records.ts';
 import { refuseRemoved } from '../lrps/lrps.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { changeVolumes } from './change.ts';
 import { type Found, foundSets } from './found.ts';
 import { noSuchVolume } from './lookup.ts';
@@ -127,7 +127,7 @@ const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, 
   const key = volumeKey(params);
   const keys = [key, discardKey(set.cellId, set.id)];
   const { result } = await write<{ job?: string }>(context, call, keys, ([record, discard]) => {
-    const volume = nounOf('volume', record);
+    const volume = decodeRecord('volume', record);
     if (discard !== undefined)
       throw new SkepError('ResourceNotFound', `${subject}@${set.id} was removed meanwhile`);
     if (volume?.id === volumeId) {
@@ -151,7 +151,7 @@ const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, 
     const next: Volume = { v: 1, ...params, createdAt: now, ...settings, ...data };
     const message = `the data ${set.id} on ${set.cellId} counts now`;
     return {
-      puts: [put(key, next), journal(context, call, { type: 'volume.switched', subject, message })],
+      puts: [put(key, next), putEvent(context, call, { type: 'volume.switched', subject, message })],
       result: {},
     };
   });

@@ -57,7 +57,7 @@ const snapshot = (from: number, to: number, cellId = 'a'): DataSet => ({
 const written = (name: string, definition: number, sets: DataSet[] = [], home = 'a'): Volume =>
   buildVolume(name, home, { sets, writers: [{ ...db, definition, update: `u${definition}` }] });
 
-function scene(generation: number, volumes: Volume[], mounts = [mountOf('data')]) {
+function fixture(generation: number, volumes: Volume[], mounts = [mountOf('data')]) {
   const desired = buildDesired({ guid: 'db', generation, instances: 2, mounts });
   const definitions = [1, 2, 3].map((number) => [
     definitionKey(desired.guid, number),
@@ -73,7 +73,7 @@ function scene(generation: number, volumes: Volume[], mounts = [mountOf('data')]
 }
 
 test('an undo returns to before the last update, and names the other users', () => {
-  const { plan } = scene(3, [written('data', 3, [snapshot(1, 2), snapshot(2, 3)])]);
+  const { plan } = fixture(3, [written('data', 3, [snapshot(1, 2), snapshot(2, 3)])]);
   expect(plan()).toMatchObject({
     from: 3,
     to: 2,
@@ -84,7 +84,7 @@ test('an undo returns to before the last update, and names the other users', () 
 });
 
 test('after a plain rollback it returns only the data', () => {
-  expect(scene(1, [written('data', 1, [snapshot(1, 2), snapshot(2, 1)])]).plan()).toMatchObject({
+  expect(fixture(1, [written('data', 1, [snapshot(1, 2), snapshot(2, 1)])]).plan()).toMatchObject({
     from: 1,
     to: 1,
   });
@@ -92,7 +92,7 @@ test('after a plain rollback it returns only the data', () => {
 
 test('a volume without a snapshot may stay only if the new definition has not written to it', () => {
   const plan = (second: Volume) =>
-    scene(2, [written('own.0', 2, [snapshot(1, 2)]), second], [mountOf('own', { each: true })]).plan();
+    fixture(2, [written('own.0', 2, [snapshot(1, 2)]), second], [mountOf('own', { each: true })]).plan();
   expect(plan(written('own.1', 1)).volumes.map(({ snapshot }) => snapshot?.id)).toEqual(['s12', undefined]);
   expect(() => plan(written('own.1', 2, [], 'ext4'))).toThrow('volume own.1: snapshots need XFS or btrfs');
 });
@@ -103,11 +103,11 @@ test.each([
   ['is away', written('data', 2, [snapshot(1, 2, 'gone')], 'gone')],
   ['with a driver', buildVolume('data', undefined, { driver: nfs })],
 ])('an undo is refused: %s', (words, volume) => {
-  expect(() => scene(2, [volume]).plan()).toThrow(words);
+  expect(() => fixture(2, [volume]).plan()).toThrow(words);
 });
 
 test('the plan of an update says where it keeps no snapshot', () => {
-  const { state, desired } = scene(
+  const { state, desired } = fixture(
     1,
     [written('data', 1), written('logs', 1, [], 'ext4')],
     [mountOf('data'), mountOf('logs')],
@@ -121,7 +121,7 @@ test('the plan of an update says where it keeps no snapshot', () => {
 test('an update that returns says that the data has not, if its definition wrote to it', () => {
   const change = { ...policy, from: 1, to: 2, back };
   const rollout = { id: 'u2', guid: 'db' as ProcessGuid, change } as Rollout;
-  const said = (volume: Volume) => dataAfterReturn(scene(1, [volume]).state, rollout);
+  const said = (volume: Volume) => dataAfterReturn(fixture(1, [volume]).state, rollout);
   expect(said(written('data', 2, [snapshot(1, 2)]))).toContain('skep rollback db --data');
   expect(said(written('data', 2, [], 'ext4'))).toContain('skep volume restore data');
   expect(said(written('data', 1))).toBeUndefined();
@@ -129,7 +129,7 @@ test('an update that returns says that the data has not, if its definition wrote
 
 test('the advice after a failed image names only a way that exists', () => {
   const hint = (volume: Volume) => {
-    const { state, desired } = scene(1, [volume]);
+    const { state, desired } = fixture(1, [volume]);
     return dataReturnHint(state, desired, 2);
   };
   const plain = written('data', 2, [], 'ext4');

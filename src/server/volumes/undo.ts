@@ -19,7 +19,7 @@ import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { mountersOf } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
 import { livingLrp } from '../lrps/lrps.ts';
-import { journal, put } from '../write.ts';
+import { put, putEvent } from '../write.ts';
 import type { Alongside } from './change.ts';
 import { foundSets } from './found.ts';
 import type { JobKind } from './jobs.ts';
@@ -159,7 +159,7 @@ function returnOf({ context, job, signal }: RunningJob<'undo'>): Alongside {
       const call = { actor: job.by ?? '', signal };
       const stillCrashed = crashed.filter(({ revision }, at) => instances[at]?.revision === revision);
       return {
-        puts: [...next, journal(context, call, { type: 'lrp.changed', subject: guid, message })],
+        puts: [...next, putEvent(context, call, { type: 'lrp.changed', subject: guid, message })],
         deletes: [...(rollout === undefined ? [] : [rollout]), ...stillCrashed].map(({ key }) => key),
       };
     },

@@ -7,7 +7,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import { foundSets } from './found.ts';
-import { folderOutside } from './image-data.ts';
+import { directoryOutside } from './image-data.ts';
 import { foundProblem, volumeProblems } from './problems.ts';
 
 function homeState({ cells, cellSpecs }: ClusterState, { home }: Volume): Pick<VolumeView, 'homeState'> {
@@ -29,7 +29,7 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
     ...(disk?.freeMb !== undefined && { freeBytes: disk.freeMb * 2 ** 20 }),
     users: usersOf(state, volume),
     mountedBy: [...new Set(mounters)],
-    ...(folderOutside(state, volume) && { isPartial: true }),
+    ...(directoryOutside(state, volume) && { isPartial: true }),
     problems: [...volumeProblems(state, volume, now), ...foundSets(state, volume).map(foundProblem)],
   };
 }

@@ -6,7 +6,7 @@ import { type DesiredLrpInput, desiredLrpSpecSchema, desireLrp } from '../../mod
 import type { ProcessGuid } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { routeSchema } from '../../model/route.ts';
-import { decode, encode, type Noun } from './codec.ts';
+import { decode, encode, type RecordValue } from './codec.ts';
 import type { Key } from './keys.ts';
 
 const kinds: readonly Key['kind'][] = [
@@ -53,7 +53,7 @@ describe('what an older release would drop makes format 2, which it leaves alone
     desireLrp(desiredLrpSpecSchema.parse({ ...spec, ...more }), 5, 'e');
   const settings = (serviceRange: string) => ({ ...defaultBrainSettings, serviceRange });
 
-  test.each<[string, Key['kind'], Noun, number]>([
+  test.each<[string, Key['kind'], RecordValue, number]>([
     ['ports', 'desired', lrpOf({ ports: [80] }), 1],
     ['exposed ports', 'desired', lrpOf({ expose: [{ port: 80 }] }), 2],
     ['a name', 'desired', lrpOf({ service: { name: 'db' } }), 2],

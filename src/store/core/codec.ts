@@ -8,18 +8,18 @@ import type { Route } from '../../model/route.ts';
 import { formatsOf } from './formats.ts';
 import { type Key, parseKey } from './keys.ts';
 import { type Kind, kindRows, type RecordOf } from './kinds.ts';
-import { quickReads } from './quick-nouns.ts';
+import { quickReads } from './quick-records.ts';
 
 /** The type of record that a kind of key holds. */
-export type Noun<K extends Kind = Key['kind']> = RecordOf<K>;
+export type RecordValue<K extends Kind = Key['kind']> = RecordOf<K>;
 
 export type Decoded<K extends Kind> =
-  | { readonly ok: true; readonly value: Noun<K> }
+  | { readonly ok: true; readonly value: RecordValue<K> }
   | { readonly ok: false; readonly reason: string };
 
 export const formatOf = formatsOf(allCapabilities);
 
-export function encode<K extends Kind>(kind: K, value: Readonly<Noun<K>>): string {
+export function encode<K extends Kind>(kind: K, value: Readonly<RecordValue<K>>): string {
   const stored = kind === 'desired' ? withExactImage(value as DesiredLrp) : value;
   const v = formatOf(kind, value);
   if (v === 1) return JSON.stringify(stored);
@@ -51,7 +51,7 @@ function wholeRoute(json: unknown): unknown {
 }
 
 /** For a caller that writes records of any kind. */
-export function encodeAt(key: string, value: Noun): string {
+export function encodeAt(key: string, value: RecordValue): string {
   const kind = parseKey(key)?.kind;
   if (kind === undefined) throw new Error(`${key} is not the key of a record`);
   return encode(kind, value);
@@ -92,9 +92,9 @@ export function decode<K extends Kind>(kind: K, text: string): Decoded<K> {
   if (later !== undefined) return { ok: false, reason: `v: a later release wrote it, in format ${later}` };
   if (kind === 'desired') withShortImage(json);
   const quick = quickReads[kind]?.(json);
-  if (quick !== undefined) return { ok: true, value: quick as Noun<K> };
+  if (quick !== undefined) return { ok: true, value: quick as RecordValue<K> };
   const parsed = kindRows[kind].schema.safeParse(json);
-  if (parsed.success) return { ok: true, value: parsed.data as Noun<K> };
+  if (parsed.success) return { ok: true, value: parsed.data as RecordValue<K> };
   const issue = parsed.error.issues[0];
   return { ok: false, reason: `${issue?.path.join('.') || 'record'}: ${issue?.message ?? 'is malformed'}` };
 }

@@ -3,7 +3,7 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import type { PublicAddresses } from '../../model/public-address.ts';
 import type { EdgeSettings, Route } from '../../model/route.ts';
 import type { HttpsSettings, RouteCertificate } from '../../model/route-certificate.ts';
-import type { Noun } from './codec.ts';
+import type { RecordValue } from './codec.ts';
 import type { Key } from './keys.ts';
 
 interface Stored<T> {
@@ -36,7 +36,7 @@ export class EdgeRecords implements EdgeState {
   settings: Stored<EdgeSettings> | undefined;
 
   /** @param record of the kind that the key says. Undefined: it is gone. */
-  set(key: EdgeKey, record: Stored<Noun> | undefined): void {
+  set(key: EdgeKey, record: Stored<RecordValue> | undefined): void {
     switch (key.kind) {
       case 'publicAddresses':
         this.addresses = record as Stored<PublicAddresses> | undefined;

@@ -33,7 +33,7 @@ export interface EtcdTls {
 }
 
 /** etcd's own directory. It is separate, because etcd warns about every file that it does not know. */
-export const etcdDataFolder = (dataDir: string): string => `${dataDir}/data`;
+export const etcdDataDirectory = (dataDir: string): string => `${dataDir}/data`;
 
 const mib = 1024 * 1024;
 
@@ -62,7 +62,7 @@ const tuning = [
 export function etcdArgs(config: EtcdMemberConfig): string[] {
   return [
     `--name=${config.name}`,
-    `--data-dir=${etcdDataFolder(config.dataDir)}`,
+    `--data-dir=${etcdDataDirectory(config.dataDir)}`,
     `--listen-client-urls=${config.clientUrl}`,
     `--advertise-client-urls=${config.clientUrl}`,
     `--listen-peer-urls=${config.peerUrl}`,

@@ -1,4 +1,4 @@
-/** Reads the log and the metrics of etcd 3.4 to 3.7: why it ended, who votes, and its figures. */
+/** Reads the log and the metrics of etcd 3.4 to 3.7: why it ended, who votes, and its metrics. */
 import type { ErrorCode } from '../../base/core/errors.ts';
 
 /**

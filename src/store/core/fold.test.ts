@@ -5,10 +5,10 @@ import { newActualLrp } from '../../model/actual-lrp.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, desiredLrpSpecSchema, desireLrp } from '../../model/desired-lrp.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { desireTask, type Task, taskSpecSchema } from '../../model/task.ts';
-import { encode, encodeAt, type Noun } from './codec.ts';
+import { encode, encodeAt, type RecordValue } from './codec.ts';
 import { MutableState } from './fold.ts';
 import {
   actualKey,
@@ -28,8 +28,8 @@ const cellB = 'cell-b' as CellId;
 const guidOf = (text: string): InstanceGuid => text as InstanceGuid;
 
 let revision = 1;
-/** A put of a noun (or of raw text) at the next revision. */
-const put = (key: string, value: Noun | string): Change => ({
+/** A put of a record (or of raw text) at the next revision. */
+const put = (key: string, value: RecordValue | string): Change => ({
   key,
   record: { key, value: typeof value === 'string' ? value : encodeAt(key, value), revision: ++revision },
 });
@@ -47,7 +47,7 @@ const claimed = (index: number, cellId: CellId, instance: string, more: Partial<
 function task(guid: string, change: Partial<Task> = {}): Task {
   return { ...desireTask(taskSpecSchema.parse({ guid, image: 'busybox' }), 1), ...change };
 }
-const event = (at: number): JournalEvent => ({ v: 1, type: 'lrp.desired', at, subject: 'web', message: 'm' });
+const event = (at: number): ClusterEvent => ({ v: 1, type: 'lrp.desired', at, subject: 'web', message: 'm' });
 function presence(cellId: CellId): CellPresence {
   const capacity = { memoryMb: 1, diskMb: 1, containers: 1 };
   const engine = { ok: true, name: 'docker' };
@@ -293,7 +293,7 @@ describe('corrupt records', () => {
 describe('the journal', () => {
   test('keeps the newest, oldest first, whatever the order they come in', () => {
     const state = new MutableState();
-    const max = defaults.eventJournalMax;
+    const max = defaults.eventsMax;
     apply(state, ...Array.from({ length: max }, (_, i) => put(eventKey(1_000 + i, 'a'), event(1_000 + i))));
     const touched = apply(state, put(eventKey(1_500, 'b'), event(1_500)), put(eventKey(1, 'late'), event(1)));
     expect(touched.events).toEqual(['0000000001500-b']);

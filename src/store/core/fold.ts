@@ -7,17 +7,17 @@ import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Secret } from '../../model/secret.ts';
 import { hasSecrets, usesOfOne } from '../../model/secret-use.ts';
 import type { Task } from '../../model/task.ts';
 import { Claims, claimant, isSameClaim, logKeeper, taskHolder } from './claims.ts';
-import { decode, type Noun } from './codec.ts';
+import { decode, type RecordValue } from './codec.ts';
 import { type ClusterCounts, Counts } from './counts.ts';
 import { EdgeRecords, isEdgeKey } from './edge-records.ts';
+import { EventLog } from './event-log.ts';
 import { type Indexes, withIndex } from './indexes.ts';
-import { Journal } from './journal.ts';
 import { type Key, type KeyOf, parseKey, taskKey } from './keys.ts';
 import { LrpWatch } from './lrp-watch.ts';
 import { misplaced } from './misplaced.ts';
@@ -31,7 +31,7 @@ import { Touches, touchAssignments, touchConcerned, touchUsers } from './touches
 import type { Versioned } from './versioned.ts';
 import { VolumeRecords } from './volume-records.ts';
 
-type Actual = Versioned<Noun<'actual'>>;
+type Actual = Versioned<RecordValue<'actual'>>;
 
 /** How many records are read in one step. This takes about 10 ms. */
 const recordsPerStep = 1_000;
@@ -52,7 +52,7 @@ export class MutableState extends SimpleRecords implements ClusterState {
   cells = new Map<CellId, Versioned<CellPresence>>();
   corrupt = new Map<string, string>();
   lrpWatch = new LrpWatch();
-  #journal = new Journal(defaults.eventJournalMax);
+  #eventLog = new EventLog(defaults.eventsMax);
   #claims = new Claims();
   #counts = new Counts();
   readonly #own = new OwnWrites();
@@ -71,16 +71,16 @@ export class MutableState extends SimpleRecords implements ClusterState {
     return this.#order;
   }
 
-  get events(): ReadonlyMap<string, JournalEvent> {
-    return this.#journal.events;
+  get events(): ReadonlyMap<string, ClusterEvent> {
+    return this.#eventLog.events;
   }
 
-  get lastBackups(): ReadonlyMap<string, JournalEvent> {
-    return this.#journal.lastBackups;
+  get lastBackups(): ReadonlyMap<string, ClusterEvent> {
+    return this.#eventLog.lastBackups;
   }
 
   get requests(): Requests {
-    return this.#journal.requests;
+    return this.#eventLog.requests;
   }
 
   get claimsByCell(): ReadonlyMap<CellId, ReadonlyMap<string, ActualRef>> {
@@ -138,7 +138,7 @@ export class MutableState extends SimpleRecords implements ClusterState {
   #become(fresh: MutableState): void {
     // This copies the public fields. The private ones follow.
     Object.assign(this, fresh);
-    this.#journal = fresh.#journal;
+    this.#eventLog = fresh.#eventLog;
     this.#claims = fresh.#claims;
     this.#counts = fresh.#counts;
     this.#order = fresh.#order;
@@ -186,9 +186,9 @@ export class MutableState extends SimpleRecords implements ClusterState {
   #read<K extends Key['kind']>(
     key: Key & { readonly kind: K },
     record: StoredRecord | undefined,
-  ): Versioned<Noun<K>> | undefined {
+  ): Versioned<RecordValue<K>> | undefined {
     if (record === undefined) return undefined;
-    const own = this.#own.take(record.key, record.value) as Noun<K> | undefined;
+    const own = this.#own.take(record.key, record.value) as RecordValue<K> | undefined;
     const decoded =
       own === undefined ? decode<K>(key.kind, record.value) : ({ ok: true, value: own } as const);
     const reason = decoded.ok ? misplaced(key, decoded.value) : decoded.reason;
@@ -279,9 +279,9 @@ export class MutableState extends SimpleRecords implements ClusterState {
     setInOrder(this.tasks, this.#order.tasks, key.guid, record);
   }
 
-  #setEvent(key: KeyOf<'event'>, record: Versioned<JournalEvent> | undefined, touched: Touches): void {
-    if (record === undefined) return this.#journal.delete(key.id);
-    if (this.#journal.put(key.id, record.value)) touched.events.push(key.id);
+  #setEvent(key: KeyOf<'event'>, record: Versioned<ClusterEvent> | undefined, touched: Touches): void {
+    if (record === undefined) return this.#eventLog.delete(key.id);
+    if (this.#eventLog.put(key.id, record.value)) touched.events.push(key.id);
   }
 }
 

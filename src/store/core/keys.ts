@@ -90,7 +90,7 @@ export const strayEndKey = (guid: ProcessGuid): string => keyOf('strayEnd', { gu
 export const serverKey = (server: string): string => keyOf('server', { server });
 
 /** Certificates, tokens and users. The replica reads only the revocations: `parseKey` does not know the other keys. */
-export const authoritiesKey = `${root}auth/ca`;
+export const caSetKey = `${root}auth/ca`;
 export const tokenPrefix = `${root}auth/token/`;
 export const userPrefix = `${root}auth/user/`;
 /** The newest certificate of each host, by name. */

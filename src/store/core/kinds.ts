@@ -9,7 +9,7 @@ import { cellPresenceSchema, domainSchema, leaderSchema, serverSchema } from '..
 import { type BrainSettings, brainSettingsSchema, cellSpecSchema } from '../../model/cell-spec.ts';
 import { definitionSchema } from '../../model/definition.ts';
 import { type DesiredLrp, desiredLrpSchema } from '../../model/desired-lrp.ts';
-import { journalEventSchema } from '../../model/event.ts';
+import { clusterEventSchema } from '../../model/event.ts';
 import { followSchema } from '../../model/follow.ts';
 import { grantsSchema } from '../../model/grants.ts';
 import { imageWatchSchema } from '../../model/image-watch.ts';
@@ -150,7 +150,7 @@ export const recordKinds = {
   revoked: { path: 'auth/revoked/:serial', schema: revocationSchema, state: 'revoked', touches: 'revoked' },
   /** How far a change of the CAs is. Absent: there was none. */
   trust: { path: 'auth/trust', schema: trustSchema, state: 'trust', touches: 'trust' },
-  event: { schema: journalEventSchema },
+  event: { schema: clusterEventSchema },
   /** No server's copy holds revisions, so `parseKey` does not know their keys. */
   revision: { schema: revisionSchema },
 } as const satisfies Record<string, KindRow>;
@@ -167,7 +167,7 @@ export type KindWith<Column extends keyof KindRow> = {
 }[Kind];
 
 /** What the row of a kind says in a column. */
-export type Said<K extends Kind, Column extends keyof KindRow> = Rows[K][Column & keyof Rows[K]];
+export type KindColumn<K extends Kind, Column extends keyof KindRow> = Rows[K][Column & keyof Rows[K]];
 
 export type RecordOf<K extends Kind> = z.infer<Rows[K]['schema']>;
 
@@ -180,7 +180,7 @@ export type FieldsIn<Path> = Path extends `${infer First}/${infer Rest}`
 
 /** The fields of a record that its key has. A name that the schema lacks gets a type that no value has. */
 export type KeyFields<K extends Kind> = {
-  readonly [F in FieldsIn<Said<K, 'path'>>[number] & string]: RecordOf<K>[F & keyof RecordOf<K>];
+  readonly [F in FieldsIn<KindColumn<K, 'path'>>[number] & string]: RecordOf<K>[F & keyof RecordOf<K>];
 };
 
 export const isField = (part: string): boolean => part.startsWith(':') || part.startsWith('#');

@@ -8,10 +8,10 @@ import { hasCrashedOften } from '../../model/crash-loop.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
-import { serves, type Trouble, troubleOf } from '../../model/trouble.ts';
+import { type InstanceProblem, instanceProblemOf, serves } from '../../model/instance-problem.ts';
 import type { ActualSlots, Versioned } from './versioned.ts';
 
-interface Unwell {
+interface Unhealthy {
   wanted: number;
   /** Wanted instances that do not serve. Below 0 while some stop. */
   missing: number;
@@ -27,7 +27,7 @@ interface Unwell {
 }
 
 /** Where to look for the reason of a problem. */
-interface UnwellIndexes {
+interface UnhealthyIndexes {
   /** Without those that only start, or run again after a crash. */
   readonly troubled: Iterable<number>;
   readonly crashedOften: Iterable<number>;
@@ -49,7 +49,7 @@ export interface LrpsNow {
 }
 
 export class LrpWatch {
-  readonly #unwell = new Map<ProcessGuid, Unwell>();
+  readonly #unwell = new Map<ProcessGuid, Unhealthy>();
   readonly #down = new Set<ProcessGuid>();
   readonly #shaken = new Set<ProcessGuid>();
   // Time decides what becomes of these.
@@ -63,9 +63,9 @@ export class LrpWatch {
     const wanted = wantedOf(after);
     const more = wanted - wantedOf(before);
     if (more === 0) return;
-    const unwell = this.#of(guid, wanted);
-    unwell.missing += more;
-    this.#sort(guid, unwell, (after ?? before)?.updatedAt ?? 0);
+    const unhealthy = this.#of(guid, wanted);
+    unhealthy.missing += more;
+    this.#sort(guid, unhealthy, (after ?? before)?.updatedAt ?? 0);
   }
 
   /**
@@ -82,19 +82,19 @@ export class LrpWatch {
     const is = conditionOf(after);
     if (was.trouble === is.trouble && was.isServing === is.isServing && was.recoveredAt === is.recoveredAt)
       return;
-    const unwell = this.#of(guid, wantedOf(lrps.get(guid)?.value));
-    unwell.missing += Number(was.isServing) - Number(is.isServing);
-    tally(unwell, was, -1);
-    tally(unwell, is, 1);
-    unwell.recoveredAt = Math.max(unwell.recoveredAt, is.recoveredAt ?? 0);
+    const unhealthy = this.#of(guid, wantedOf(lrps.get(guid)?.value));
+    unhealthy.missing += Number(was.isServing) - Number(is.isServing);
+    tally(unhealthy, was, -1);
+    tally(unhealthy, is, 1);
+    unhealthy.recoveredAt = Math.max(unhealthy.recoveredAt, is.recoveredAt ?? 0);
     const record = (after.ordinary ?? after.suspect ?? after.evacuating)?.value;
     const last = record ?? (before?.ordinary ?? before?.suspect ?? before?.evacuating)?.value;
     if (last !== undefined)
-      note(unwell, last.index, is.trouble, record !== undefined && hasCrashedOften(record));
+      note(unhealthy, last.index, is.trouble, record !== undefined && hasCrashedOften(record));
     if (record !== undefined && is.trouble === 'unready' && wasReady(before, record))
-      unwell.unreadyAt = (unwell.unreadyAt ?? new Map()).set(record.index, record.updatedAt);
-    else if (last !== undefined) unwell.unreadyAt?.delete(last.index);
-    this.#sort(guid, unwell, last?.updatedAt ?? 0);
+      unhealthy.unreadyAt = (unhealthy.unreadyAt ?? new Map()).set(record.index, record.updatedAt);
+    else if (last !== undefined) unhealthy.unreadyAt?.delete(last.index);
+    this.#sort(guid, unhealthy, last?.updatedAt ?? 0);
     // An instance that has run for long and then fails its readiness check is not starting.
     const startsSince = this.#starting.get(guid);
     if (is.trouble === 'unready' && startsSince !== undefined && record?.turnedAwayAt === undefined)
@@ -111,7 +111,7 @@ export class LrpWatch {
     return this.#unwell.get(guid)?.unreadyAt?.get(index);
   }
 
-  indexes(guid: ProcessGuid): UnwellIndexes {
+  indexes(guid: ProcessGuid): UnhealthyIndexes {
     const { troubled = [], crashedOften = [] } = this.#unwell.get(guid) ?? {};
     return { troubled, crashedOften };
   }
@@ -126,16 +126,16 @@ export class LrpWatch {
     const down: ProcessGuid[] = [];
     const shaken: ProcessGuid[] = [];
     for (const [guid, since] of this.#starting) {
-      const unwell = this.#unwell.get(guid);
+      const unhealthy = this.#unwell.get(guid);
       // A start soon after a crash is part of the problem, or a crash loop would leave the list at each start.
       const hasCrashed =
-        unwell !== undefined &&
-        unwell.count.recovered > 0 &&
-        now - unwell.recoveredAt < defaults.crashResetAfterMs;
+        unhealthy !== undefined &&
+        unhealthy.count.recovered > 0 &&
+        now - unhealthy.recoveredAt < defaults.crashResetAfterMs;
       // An instance that was ready has started, however young it is.
-      const hasFailed = hasCrashed || (unwell?.unreadyAt?.size ?? 0) > 0;
+      const hasFailed = hasCrashed || (unhealthy?.unreadyAt?.size ?? 0) > 0;
       if (now - since < defaults.startLateMs && !hasFailed) continue;
-      const isDown = unwell !== undefined && unwell.missing >= unwell.wanted;
+      const isDown = unhealthy !== undefined && unhealthy.missing >= unhealthy.wanted;
       (isDown ? down : shaken).push(guid);
     }
     const starting = this.#starting.size - down.length - shaken.length;
@@ -146,7 +146,7 @@ export class LrpWatch {
     return { down: groupOf(this.#down, down), shaken: groupOf(this.#shaken, shaken), starting };
   }
 
-  #of(guid: ProcessGuid, wanted: number): Unwell {
+  #of(guid: ProcessGuid, wanted: number): Unhealthy {
     const known = this.#unwell.get(guid);
     if (known !== undefined) {
       known.wanted = wanted;
@@ -166,7 +166,7 @@ export class LrpWatch {
    * Puts the LRP into the one group where it belongs.
    * @param at when it changed
    */
-  #sort(guid: ProcessGuid, { wanted, missing, count, recoveredAt }: Unwell, at: Millis): void {
+  #sort(guid: ProcessGuid, { wanted, missing, count, recoveredAt }: Unhealthy, at: Millis): void {
     const startsSince = this.#starting.get(guid);
     this.#down.delete(guid);
     this.#shaken.delete(guid);
@@ -192,7 +192,7 @@ function wasReady(before: ActualSlots | undefined, record: ActualLrp): boolean {
 }
 
 interface Condition {
-  readonly trouble: Trouble | undefined;
+  readonly trouble: InstanceProblem | undefined;
   readonly isServing: boolean;
   /** When it was started again after a crash. */
   readonly recoveredAt?: Millis | undefined;
@@ -204,26 +204,31 @@ function conditionOf(slots: ActualSlots | undefined): Condition {
   if (slots === undefined) return nothing;
   const { ordinary, suspect, evacuating } = slots;
   const records = { ordinary: ordinary?.value, suspect: suspect?.value, evacuating: evacuating?.value };
-  const trouble = troubleOf(records);
+  const trouble = instanceProblemOf(records);
   const isBack = trouble === 'recovered' || trouble === 'unready' || trouble === 'moving';
   const recoveredAt = isBack && records.ordinary?.crashCount ? records.ordinary.since : undefined;
   return { trouble, isServing: serves(records), recoveredAt };
 }
 
 /** A start counts as missing only. A move is no trouble while the old instance serves. */
-function tally({ count }: Unwell, { trouble, recoveredAt }: Condition, sign: 1 | -1): void {
+function tally({ count }: Unhealthy, { trouble, recoveredAt }: Condition, sign: 1 | -1): void {
   if (recoveredAt !== undefined) count.recovered += sign;
-  if (isTroubled(trouble)) count[trouble === 'unready' || trouble === 'moving' ? trouble : 'hard'] += sign;
+  if (isUnhealthy(trouble)) count[trouble === 'unready' || trouble === 'moving' ? trouble : 'hard'] += sign;
 }
 
-const isTroubled = (trouble: Trouble | undefined): boolean =>
-  trouble !== undefined && trouble !== 'starting' && trouble !== 'recovered';
+const isUnhealthy = (problem: InstanceProblem | undefined): boolean =>
+  problem !== undefined && problem !== 'starting' && problem !== 'recovered';
 
-function note(unwell: Unwell, index: number, trouble: Trouble | undefined, crashesOften: boolean): void {
-  if (isTroubled(trouble)) unwell.troubled = (unwell.troubled ?? new Set()).add(index);
-  else unwell.troubled?.delete(index);
-  if (crashesOften) unwell.crashedOften = (unwell.crashedOften ?? new Set()).add(index);
-  else unwell.crashedOften?.delete(index);
+function note(
+  unhealthy: Unhealthy,
+  index: number,
+  problem: InstanceProblem | undefined,
+  crashesOften: boolean,
+): void {
+  if (isUnhealthy(problem)) unhealthy.troubled = (unhealthy.troubled ?? new Set()).add(index);
+  else unhealthy.troubled?.delete(index);
+  if (crashesOften) unhealthy.crashedOften = (unhealthy.crashedOften ?? new Set()).add(index);
+  else unhealthy.crashedOften?.delete(index);
 }
 
 const groupOf = (set: ReadonlySet<ProcessGuid>, more: readonly ProcessGuid[]): LrpGroup => ({

@@ -3,14 +3,14 @@
  * agree.
  */
 import { type Route, routeName } from '../../model/route.ts';
-import type { Noun } from './codec.ts';
+import type { RecordValue } from './codec.ts';
 import type { Key } from './keys.ts';
 import { fieldsInKey } from './kinds.ts';
 
 /** Names the field that contradicts the key, with both values. Undefined when they agree. */
 export function misplaced<K extends Key['kind']>(
   key: Key & { readonly kind: K },
-  value: Noun<K>,
+  value: RecordValue<K>,
 ): string | undefined {
   return contradiction(key, value as Said);
 }

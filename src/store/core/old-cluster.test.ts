@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildTask, clusterRecords } from '../../../test/kit/builders.ts';
 import { quorumSchema, serversRejoinMs } from '../../model/quorum.ts';
 import { rosterSchema } from '../../model/roster.ts';
-import { decode, type Noun } from './codec.ts';
+import { decode, type RecordValue } from './codec.ts';
 import { certificatePrefix, type Key, parseKey, root } from './keys.ts';
 import { OldCluster } from './old-cluster.ts';
 
-function heritage(records: Parameters<typeof clusterRecords>[0]): Map<string, Noun> {
+function heritage(records: Parameters<typeof clusterRecords>[0]): Map<string, RecordValue> {
   const old = new OldCluster();
   for (const [key, value] of clusterRecords(records)) old.see(key, value);
   return new Map(

@@ -2,12 +2,12 @@
  * Which request changed an LRP, a task, an application or a cell last. The event of a change is stored with the change,
  * so every server knows this, and no other record needs an id.
  */
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import { requestTrailMs } from '../../model/event.ts';
 import type { Millis } from '../../model/ids.ts';
 
 type Kind = 'lrp' | 'task' | 'application' | 'cell';
-type About = Pick<JournalEvent, 'type' | 'subject' | 'cause'>;
+type About = Pick<ClusterEvent, 'type' | 'subject' | 'cause'>;
 
 export interface Requests {
   /** Undefined when no request has changed it lately. */
@@ -23,16 +23,16 @@ function keyOf({ type, subject }: About): string {
 }
 
 export class LastRequests implements Requests {
-  readonly #events = new Map<string, JournalEvent>();
+  readonly #events = new Map<string, ClusterEvent>();
 
   /** A change without an id, such as one of autoscaling, ends the trail of the request before it. */
-  note(event: JournalEvent): void {
+  note(event: ClusterEvent): void {
     if (event.actor === undefined) return;
     const key = keyOf(event);
     if (event.at >= (this.#events.get(key)?.at ?? 0)) this.#events.set(key, event);
   }
 
-  forget(event: JournalEvent | undefined): void {
+  forget(event: ClusterEvent | undefined): void {
     if (event?.actor !== undefined && this.#events.get(keyOf(event)) === event)
       this.#events.delete(keyOf(event));
   }

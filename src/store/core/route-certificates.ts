@@ -12,7 +12,7 @@ import type { ClusterState } from './state.ts';
 export const httpsSettingsOf = (state: ClusterState): HttpsSettings =>
   state.edge.https?.value ?? defaultHttpsSettings;
 
-/** A certificate, or the wish for one, and the hosts of routes that depend on it. */
+/** A certificate, or the request for one, and the hosts of routes that depend on it. */
 export interface CertificateUse {
   readonly certificate: RouteCertificate;
   readonly hosts: string[];

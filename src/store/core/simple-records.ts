@@ -4,22 +4,22 @@ import {
   type FieldsIn,
   fieldsInKey,
   type KeyFields,
+  type KindColumn,
   type KindWith,
   kindRows,
   type RecordOf,
-  type Said,
 } from './kinds.ts';
 import { setOrDelete } from './sorted-keys.ts';
 import type { Versioned } from './versioned.ts';
 
 export type SimpleKind = KindWith<'state'>;
 
-type Holder<K extends SimpleKind, Fields = FieldsIn<Said<K, 'path'>>> = Fields extends []
+type Holder<K extends SimpleKind, Fields = FieldsIn<KindColumn<K, 'path'>>> = Fields extends []
   ? Versioned<RecordOf<K>> | undefined
   : ReadonlyMap<Fields extends [unknown] ? KeyFields<K>[keyof KeyFields<K>] : string, Versioned<RecordOf<K>>>;
 
-export type SimpleState = { readonly [K in SimpleKind as Said<K, 'state'>]: Holder<K> };
-export type Flags = Record<Said<KindWith<'touches'>, 'touches'>, boolean>;
+export type SimpleState = { readonly [K in SimpleKind as KindColumn<K, 'state'>]: Holder<K> };
+export type Flags = Record<KindColumn<KindWith<'touches'>, 'touches'>, boolean>;
 
 type Properties = Record<string, unknown>;
 

@@ -7,7 +7,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Secret } from '../../model/secret.ts';
 import type { Task } from '../../model/task.ts';
@@ -54,10 +54,10 @@ export interface ClusterState extends SimpleState {
   readonly volumes: VolumeState;
   readonly tasks: ReadonlyMap<TaskGuid, Versioned<Task>>;
   readonly cells: ReadonlyMap<CellId, Versioned<CellPresence>>;
-  /** The journal, oldest first, by event id. */
-  readonly events: ReadonlyMap<string, JournalEvent>;
+  /** The event log, oldest first, by event id. */
+  readonly events: ReadonlyMap<string, ClusterEvent>;
   /** By server: the newest event about its backups of the store. */
-  readonly lastBackups: ReadonlyMap<string, JournalEvent>;
+  readonly lastBackups: ReadonlyMap<string, ClusterEvent>;
   readonly requests: Requests;
   /** Records that cannot be read, and why. Skep does not touch what they describe. */
   readonly corrupt: ReadonlyMap<string, string>;

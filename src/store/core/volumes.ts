@@ -1,7 +1,7 @@
 /** What the API and the brain ask about volumes: where one is, and who mounts it. */
 
 import { cellOfIndex, type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
-import { boundFolder, type HostPath } from '../../model/host-mounts.ts';
+import { boundDirectory, type HostPath } from '../../model/host-mounts.ts';
 import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { ownUsesOf } from '../../model/schedule.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -153,7 +153,7 @@ export function volumesKept(state: ClusterState, guid: ProcessGuid): Volume[] {
  * These volumes, and all that must lie on the same cell because something mounts them together. So two services that
  * start first do not take two volumes apart that a third one needs.
  */
-export function kinOf(state: ClusterState, ids: readonly VolumeId[]): VolumeId[] {
+export function linkedVolumes(state: ClusterState, ids: readonly VolumeId[]): VolumeId[] {
   const found = new Map(ids.map((id) => [id.name, id]));
   for (const id of found.values()) {
     for (const use of usersOf(state, id).flatMap((user) => mountedWith(state, user, id))) {
@@ -177,11 +177,11 @@ function mountedWith(state: ClusterState, user: VolumeUser, id: VolumeId): Volum
 }
 
 /** What it mounts of the host, also through a volume with `o=bind`. */
-export function hostFoldersOf(state: ClusterState, work: Mounting): HostPath[] {
+export function hostDirectoriesOf(state: ClusterState, work: Mounting): HostPath[] {
   const { domain } = work;
   return allMounts(work).flatMap((mount) => {
     const folder: HostPath | undefined =
-      mount.kind === 'host' ? mount : boundFolder(volumeOf(state, { domain, name: mount.volume }) ?? {});
+      mount.kind === 'host' ? mount : boundDirectory(volumeOf(state, { domain, name: mount.volume }) ?? {});
     return folder
       ? [{ source: folder.source, readOnly: folder.readOnly === true || mount.readOnly === true }]
       : [];

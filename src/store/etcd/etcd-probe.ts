@@ -1,10 +1,10 @@
-/** Asks one etcd member about its health, its figures and its alarms: for the doctor. */
+/** Asks one etcd member about its health, its metrics and its alarms: for the doctor. */
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { histogramQuantile, metricLabel, metricValue } from '../core/etcd-output.ts';
-import type { EtcdFigures } from '../members.ts';
+import type { EtcdMetrics } from '../members.ts';
 import type { StoreCredentials } from './grpc.ts';
 import { callMember, memberClient } from './member-client.ts';
 import { alarmType, everyAlarm, maintenance } from './messages.ts';
@@ -18,14 +18,14 @@ export interface EtcdProbeOptions {
 
 const deadlineMs = 3_000;
 
-/** Throws `Unavailable` when the member does not even return its figures. */
-export async function probeEtcd(options: EtcdProbeOptions): Promise<EtcdFigures> {
+/** Throws `Unavailable` when the member does not even return its metrics. */
+export async function probeEtcd(options: EtcdProbeOptions): Promise<EtcdMetrics> {
   const { clientUrl, credentials, clock, signal } = options;
   const client = memberClient(clientUrl, credentials);
   const call = { clock, signal, deadlineMs, what: `metrics of the etcd member at ${clientUrl}` };
   try {
     const text = await callMember(call, () => metricsOf(options));
-    // Only a quorum tells of alarms: a member that is cut off has its figures all the same.
+    // Only a quorum tells of alarms: a member that is cut off has its metrics all the same.
     const [unhealthy, told] = await Promise.all([
       askHealth(options),
       client.call(maintenance.alarm, everyAlarm, call).catch(() => undefined),

@@ -13,7 +13,7 @@ import { isShortage } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
 import { defaults } from '../../model/defaults.ts';
-import { etcdDataFolder } from '../core/etcd-args.ts';
+import { etcdDataDirectory } from '../core/etcd-args.ts';
 import type { EtcdExit } from '../core/etcd-output.ts';
 import { parseCmdline, parseStat } from '../core/proc.ts';
 import { etcdLogPath } from './hand-over.ts';
@@ -77,7 +77,7 @@ async function inspect(pid: number, binary: string, dataDir: string): Promise<Et
   }
   const [command = '', ...args] = words;
   if (basename(command) !== basename(binary)) return undefined;
-  if (!args.includes(`--data-dir=${etcdDataFolder(dataDir)}`)) return undefined;
+  if (!args.includes(`--data-dir=${etcdDataDirectory(dataDir)}`)) return undefined;
   const stat = statOf(pid);
   return stat && !stat.dead ? { pid, startTime: stat.startTime, args, ended: undefined } : undefined;
 }

@@ -20,7 +20,7 @@ class FakeStream extends EventEmitter {
   }
 }
 
-function scene() {
+function fixture() {
   const streams: FakeStream[] = [];
   const connect = () =>
     ({ makeBidiStreamRequest: () => streams[streams.push(new FakeStream()) - 1] }) as unknown as Connection;
@@ -38,7 +38,7 @@ function scene() {
 }
 
 test('a stream has one question at a time, and is used again after its answer', () => {
-  const { streams, results, ask } = scene();
+  const { streams, results, ask } = fixture();
   ask('a');
   ask('b');
   streams[1]?.answer(0);
@@ -49,7 +49,7 @@ test('a stream has one question at a time, and is used again after its answer', 
 });
 
 test('a member that answers nothing gets 256 streams, and one that answers gets up to 1,024', () => {
-  const { streams, askMany } = scene();
+  const { streams, askMany } = fixture();
   askMany(3_000);
   expect(streams).toHaveLength(256);
   for (const stream of streams) stream.answer();
@@ -58,7 +58,7 @@ test('a member that answers nothing gets 256 streams, and one that answers gets 
 });
 
 test('questions for one lease share an answer only if it is sent after both', () => {
-  const { streams, results, ask, askMany } = scene();
+  const { streams, results, ask, askMany } = fixture();
   askMany(256);
   ask('0');
   ask('0');
@@ -69,7 +69,7 @@ test('questions for one lease share an answer only if it is sent after both', ()
 });
 
 test('a question that is taken back is not sent, and a stream without an answer is given up', () => {
-  const { streams, results, ask, askMany } = scene();
+  const { streams, results, ask, askMany } = fixture();
   const [late, cancelled] = askMany(256);
   ask('never').takeBack(true);
   ask('next');
@@ -82,7 +82,7 @@ test('a question that is taken back is not sent, and a stream without an answer 
 });
 
 test('a stream that breaks fails only its own question, and is not used again', () => {
-  const { streams, results, ask, askMany } = scene();
+  const { streams, results, ask, askMany } = fixture();
   askMany(3);
   streams[0]?.answer();
   streams[0]?.emit('end');
@@ -93,7 +93,7 @@ test('a stream that breaks fails only its own question, and is not used again', 
 });
 
 test('the streams of an old connection end as soon as they are idle', () => {
-  const { streams, ask, askMany, renew } = scene();
+  const { streams, ask, askMany, renew } = fixture();
   askMany(2);
   streams[0]?.answer();
   renew();
@@ -104,7 +104,7 @@ test('the streams of an old connection end as soon as they are idle', () => {
 });
 
 test('closing fails all questions, also those that wait, and leaves no stream', () => {
-  const { keepAlives, streams, results, askMany } = scene();
+  const { keepAlives, streams, results, askMany } = fixture();
   askMany(300);
   keepAlives.close();
   expect(results.filter((result) => result.endsWith('failed'))).toHaveLength(300);

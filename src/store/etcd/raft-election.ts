@@ -6,7 +6,7 @@
  * There is one exception. If the agent of Raft's leader is dead but its etcd still runs, the record expires. Then any
  * other server with a voting member takes it, until Raft's leader has an agent again.
  */
-import { type Clock, nap, pause, toNextBeat } from '../../base/clock.ts';
+import { type Clock, pause, toNextBeat, wakeableSleep } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Election } from '../election.ts';
@@ -34,7 +34,7 @@ export function raftElection(options: RaftElectionOptions): Election {
 /** The waits begin short after each sign of a change, because etcd logs a change before its status shows it. */
 function pollWaits({ clock, watch }: RaftElectionOptions, longMs: number, until: AbortSignal): Rule['wait'] {
   const shortMs = defaults.raftStirredPollMs;
-  const rest = nap(clock, until);
+  const rest = wakeableSleep(clock, until);
   let waitMs: number = shortMs;
   let isStirred = false;
   watch?.(() => {

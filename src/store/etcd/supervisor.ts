@@ -8,19 +8,19 @@ import { backoffMs } from '../../base/core/backoff.ts';
 import { isShortage } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
+import { favourProcess } from '../../base/cpu-share.ts';
 import type { Log } from '../../base/log.ts';
-import { favourProcess } from '../../base/processor-share.ts';
 import { defaults } from '../../model/defaults.ts';
 import { argsThatDiffer, type EtcdMemberConfig, type EtcdTls, etcdArgs } from '../core/etcd-args.ts';
 import { explainExit } from '../core/etcd-output.ts';
 import {
   diskRefusal,
-  isStillborn,
+  hasNeverServed,
   markFirstStart,
   markServed,
-  moveAside,
-  prepareFolder,
-} from './data-folder.ts';
+  prepareDirectory,
+  renameToOld,
+} from './data-directory.ts';
 import { type EtcdProcess, endEtcd, findEtcd, isAlive, spawnEtcd, waitForEnd } from './etcd-process.ts';
 import type { StoreCredentials } from './grpc.ts';
 import { handOver, logSize, logTail, rotateLog } from './hand-over.ts';
@@ -197,7 +197,7 @@ class Supervision implements EtcdSupervisor {
   /** Takes over the running etcd of this directory, or starts one. */
   async #obtain(): Promise<EtcdProcess> {
     const { binary, dataDir, clientUrl, peerUrl, log, clock } = this.#options;
-    await prepareFolder(dataDir);
+    await prepareDirectory(dataDir);
     const wanted = etcdArgs(this.#options);
     const living = await findEtcd(binary, dataDir);
     if (living) {
@@ -233,8 +233,8 @@ class Supervision implements EtcdSupervisor {
 
   async #beginAnew(): Promise<void> {
     const { dataDir, clock, log } = this.#options;
-    const movedTo = await moveAside(dataDir, clock.now());
-    await prepareFolder(dataDir);
+    const movedTo = await renameToOld(dataDir, clock.now());
+    await prepareDirectory(dataDir);
     this.#mustBeginAnew = false;
     log.warn('etcd.begun_anew', {
       movedTo,
@@ -346,7 +346,7 @@ class Supervision implements EtcdSupervisor {
     const living = this.#process;
     if (living === undefined || this.#mustBeginAnew) return;
     try {
-      if (!(await isStillborn(this.#options, this.#logStart))) return;
+      if (!(await hasNeverServed(this.#options, this.#logStart))) return;
       this.#mustBeginAnew = true;
       this.#options.log.warn('etcd.never_served', { pid: living.pid });
       await endEtcd(living, this.#options.clock);

@@ -8,7 +8,7 @@ import { type LogBuffer, linesOf } from './logs/log-buffer.ts';
 import { stateName } from './subject.ts';
 
 /** A log shows this line for an instance that has no container now: its state, and why. */
-export function standingNote(instance: ActualLrp): string {
+export function instanceStateNote(instance: ActualLrp): string {
   const { guid, index, state, crashCount, placementError } = instance;
   const crashes =
     crashCount === 0 ? '' : `, ${crashCount} ${crashCount === 1 ? 'crash' : 'crashes'} in a row`;

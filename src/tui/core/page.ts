@@ -11,7 +11,7 @@ import type { Status } from '../../api/status/status-shapes.ts';
 import type { ViewKind, ViewMessage, ViewQuery, ViewRow } from '../../api/views/view-shapes.ts';
 import type { ErrorBody } from '../../base/core/errors.ts';
 import type { PortPair } from '../../client/core/port-pair.ts';
-import type { JournalEvent } from '../../model/event.ts';
+import type { ClusterEvent } from '../../model/event.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ActionId } from './actions.ts';
 import type { LogRequest } from './log-request.ts';
@@ -43,7 +43,7 @@ export type Want =
   | { readonly kind: 'logs'; readonly id: string; readonly request: LogRequest }
   /** Answers once. */
   | { readonly kind: 'storedLogs'; readonly id: string; readonly ask: StoredAsk }
-  /** Journal events as they happen, of one subject or of all. The last 50 come first. */
+  /** Events as they happen, of one subject or of all. The last 50 come first. */
   | { readonly kind: 'events'; readonly id: string; readonly subject?: string | undefined }
   /** The forwards of this UI, as an answer. */
   | { readonly kind: 'forwards'; readonly id: string }
@@ -62,7 +62,7 @@ export type Data =
   /** `anew`: the feed has started again, and sends the earlier lines a second time. */
   | { readonly kind: 'logs'; readonly lines: readonly LogLine[]; readonly anew?: boolean }
   | { readonly kind: 'storedLogs'; readonly answer: StoredAnswer }
-  | { readonly kind: 'events'; readonly events: readonly (JournalEvent & { readonly id: string })[] }
+  | { readonly kind: 'events'; readonly events: readonly (ClusterEvent & { readonly id: string })[] }
   | {
       readonly kind: 'consoles';
       readonly consoles: readonly ConsoleInfo[];

@@ -118,7 +118,7 @@ function pageOf<T>(spec: RowsSpec<T>, state: State<T>): Page {
   };
 }
 
-function troubleOf({ newIn }: Pick<RowsSpec<unknown>, 'newIn'>, error: ErrorBody): string {
+function problemOf({ newIn }: Pick<RowsSpec<unknown>, 'newIn'>, error: ErrorBody): string {
   if (error.code !== 'ResourceNotFound' || newIn === undefined) return problemText(error);
   return `The server has an older release, which does not know ${newIn}. To upgrade it: skep upgrade`;
 }
@@ -138,12 +138,12 @@ function wrapped(lines: readonly TextLine[], columns: number, most: number): rea
 function laidOut<T>(spec: RowsSpec<T>, state: State<T>, context: PageContext, glyphs = asciiGlyphs) {
   const { answer, error, more } = state;
   const { columns, rows } = context.size;
-  const trouble = error && troubleOf(spec, error);
+  const problem = error && problemOf(spec, error);
   const content: Content =
     answer === undefined
-      ? { columns: [], rows: [], none: trouble ?? waitingText(context, spec.title) }
+      ? { columns: [], rows: [], none: problem ?? waitingText(context, spec.title) }
       : spec.content(answer, { ...context, glyphs, more });
-  const old: TextLine[] = answer && trouble ? [{ text: `this may be old: ${trouble}`, role: 'bad' }] : [];
+  const old: TextLine[] = answer && problem ? [{ text: `this may be old: ${problem}`, role: 'bad' }] : [];
   const texts = wrapped(
     [...old, ...(content.above ?? [])],
     columns,

@@ -83,7 +83,7 @@ describe('the reason', () => {
     key: 'web',
     values: { lrp: 'web', health, ready: 0, desired: 2, crashes: 0, why: 'a reason', ...values },
   });
-  const figures = { cpu: 31, memoryUsedMb: 420, memoryLimitPercent: 57 };
+  const metrics = { cpu: 31, memoryUsedMb: 420, memoryLimitPercent: 57 };
   const line = (row: ViewRow, columns = list, width = 80): string => {
     const severityOf = ({ values }: ViewRow) => values['health'] as 'ok' | 'warn' | 'bad';
     const table = view([row], { columns, severityOf });
@@ -91,11 +91,11 @@ describe('the reason', () => {
   };
   test('takes the place of figures that a row does not have, or that do not count', () => {
     expect(line(lrp('bad', {}))).toMatch(/^ ✗ web +0\/2 {8}a reason$/);
-    expect(line(lrp('bad', figures))).toMatch(/^ ✗ web +0\/2 {8}a reason$/);
+    expect(line(lrp('bad', metrics))).toMatch(/^ ✗ web +0\/2 {8}a reason$/);
     expect(line(lrp('ok', {}))).toMatch(/^ ✓ web +0\/2 {8}a reason$/);
   });
   test('stands beside figures that count', () => {
-    expect(line(lrp('warn', figures))).toMatch(/^ ! web +0\/2 +31 +420M +57 {2}a reason$/);
+    expect(line(lrp('warn', metrics))).toMatch(/^ ! web +0\/2 +31 +420M +57 {2}a reason$/);
   });
   test('leaves the figures of a host in trouble', () => {
     const host = {
@@ -112,7 +112,7 @@ describe('the reason', () => {
     expect(line(host, hosts, 132)).toContain('[||||      ] 42%');
   });
   test('and the name are the last to lose room', () => {
-    const text = line(lrp('warn', figures), list, 50);
+    const text = line(lrp('warn', metrics), list, 50);
     expect(text).toMatch(/^ ! web +0\/2 .*a reason$/);
     expect(text).not.toContain('420M');
   });

@@ -1,5 +1,5 @@
 /**
- * Draws a table: each row has a sign, a name, and figures, or the reason why there are no figures. It asks only for the
+ * Draws a table: each row has a sign, a name, and metrics, or the reason why there are no metrics. It asks only for the
  * visible rows, so a table of 250,000 rows costs as much as one of five.
  */
 import type { Severity, ViewColumn } from '../../api/views/view-columns.ts';
@@ -176,7 +176,7 @@ interface PlacedReason {
   readonly columns: number;
 }
 
-/** The reason stands in its own column. It also covers the figures if the row has none, or if it is broken. */
+/** The reason stands in its own column. It also covers the metrics if the row has none, or if it is broken. */
 function placedReason(
   view: TableView,
   row: ViewRow,
@@ -188,11 +188,11 @@ function placedReason(
   if (own === undefined) return undefined;
   const text = view.reasonOf?.(row) ?? String(row.values['why'] ?? '');
   const first = placed.findIndex(({ column }) => givesWay(column));
-  const figures = first < 0 ? [] : placed.slice(first, to);
-  const isUnknown = figures.every(({ column }) => !givesWay(column) || row.values[column.id] == null);
+  const metrics = first < 0 ? [] : placed.slice(first, to);
+  const isUnknown = metrics.every(({ column }) => !givesWay(column) || row.values[column.id] == null);
   // But the bars of a host stay, because its load is often the reason.
-  const isReplaced = isUnknown || (severity === 'bad' && !figures.some(({ column }) => column.bar === true));
-  const from = text !== '' && figures.length > 0 && isReplaced ? first : to;
+  const isReplaced = isUnknown || (severity === 'bad' && !metrics.some(({ column }) => column.bar === true));
+  const from = text !== '' && metrics.length > 0 && isReplaced ? first : to;
   const before = placed[from - 1];
   const x = from === to || before === undefined ? own.x : before.x + before.width + 2;
   return { text, from, to, x, columns: own.x + own.width - x };

@@ -1,7 +1,7 @@
 /** Console sessions in real containers: what a person sees, leaves and comes back to. */
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { Consoles } from '../../../src/agent/console/consoles.ts';
-import type { ConsoleEvent } from '../../../src/agent/console/journal.ts';
+import type { ConsoleEvent } from '../../../src/agent/console/events.ts';
 import { dockerRuntime } from '../../../src/agent/docker/docker-runtime.ts';
 import type { Container, Runtime } from '../../../src/agent/runtime.ts';
 import { xtermEmulator } from '../../../src/agent/terminal/xterm-emulator.ts';
@@ -43,7 +43,7 @@ function newConsoles(container = idle): Consoles {
     cellId: 'cell-1',
     runtime,
     createEmulator: xtermEmulator,
-    journal: { add: (event) => events.push(event), retry: () => undefined, done: Promise.resolve() },
+    events: { add: (event) => events.push(event), retry: () => undefined, done: Promise.resolve() },
     clock: systemClock,
     rng: systemRng,
     log: silentLog,

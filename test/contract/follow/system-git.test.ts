@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { secretFolder } from '../../../src/agent/host/secret-folder.ts';
+import { secretDirectory } from '../../../src/agent/host/secret-directory.ts';
+import { familyOf } from '../../../src/base/cpu-share.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
-import { familyOf } from '../../../src/base/processor-share.ts';
-import { readerProgram } from '../../../src/cli/app/reader/program.ts';
+import { readerProgram } from '../../../src/cli/git/reader/program.ts';
 import { type SystemGitOptions, systemGit } from '../../../src/server/follow/git/system-git.ts';
 import type { Source } from '../../../src/server/follow/git.ts';
 import { GitServer } from '../../kit/applications/git-server.ts';
@@ -25,7 +25,7 @@ const web = (more = '') => `services:\n  web:\n    image: web:1\n${more}`;
 
 let server: GitServer;
 let source: Source;
-const keys = () => secretFolder({ socket: server.at('socket'), dataDir: server.folder });
+const keys = () => secretDirectory({ socket: server.at('socket'), dataDir: server.folder });
 const gitWith = (options: Partial<SystemGitOptions> = {}) =>
   systemGit({
     folder: server.at('skep data'),

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { volumeFolders } from '../../../src/agent/host/volume-folders.ts';
+import { volumeDirectories } from '../../../src/agent/host/volume-directories.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 
 const parts = fileURLToPath(new URL('../../../packaging/install', import.meta.url));
@@ -26,7 +26,7 @@ test.each([
   onTestFinished(() => rmSync(root, { recursive: true }));
   const at = (path: string) => join(root, path);
   mkdirSync(at('data/pki'), { recursive: true });
-  const folders = volumeFolders({ dataDir: at('data'), volumeDir: at(place), clock: systemClock });
+  const folders = volumeDirectories({ dataDir: at('data'), volumeDir: at(place), clock: systemClock });
   await folders.begin({ id: 's1', volumeId: 'v1', domain: 'shop', name: 'db', epoch: 1 });
   writeFileSync(at(`${place}/other`), '');
   const paths = {
@@ -61,7 +61,7 @@ test.each([
   onTestFinished(() => rmSync(root, { recursive: true }));
   const data = join(root, 'data');
   mkdirSync(data);
-  const folders = volumeFolders({ dataDir: data, volumeDir: join(root, place), clock: systemClock });
+  const folders = volumeDirectories({ dataDir: data, volumeDir: join(root, place), clock: systemClock });
   await folders.begin({ id: 's1', volumeId: 'v1', domain: 'shop', name: 'db', epoch: 1 });
   if (!hasNote) rmSync(join(data, 'volume-folder'));
   const paths = { CONFIG: `${root}/etc/a`, LOG: `${root}/log/a`, DOCKERD_PID: `${root}/pid` };
@@ -106,7 +106,7 @@ test('a disk of its own for the volumes stays mounted, with the files of others'
     execFileSync('umount', [disk]);
     rmSync(root, { recursive: true });
   });
-  const folders = volumeFolders({ dataDir: data, clock: systemClock });
+  const folders = volumeDirectories({ dataDir: data, clock: systemClock });
   await folders.begin({ id: 's1', volumeId: 'v1', domain: 'shop', name: 'db', epoch: 1 });
   writeFileSync(join(disk, 'other'), '');
   const paths = { CONFIG: `${root}/etc/a`, LOG: `${root}/log/a`, DOCKERD_PID: `${root}/pid` };

@@ -19,13 +19,13 @@ import { dayMs } from '../../../src/model/route-certificate.ts';
 import { nodeAcme } from '../../../src/server/routes/acme/node-acme.ts';
 import { dnsProviderKey, root } from '../../../src/store/core/keys.ts';
 import { freePorts } from '../../kit/ports.ts';
-import { httpsScene, soon } from '../../kit/routes/https-scene.ts';
+import { httpsFixture, soon } from '../../kit/routes/https-fixture.ts';
 import { virtualClock } from '../../kit/virtual-clock.ts';
 
 const [httpPort = 0, badPort, advisingPort, providerPort, ...ports] = await freePorts(8);
 const [pebble = '', dns = '', zone = '', nobody] = ports.map((port) => `127.0.0.1:${port}`);
 let clock: Clock = systemClock;
-const { scene, lead, state, record, skep, route, issued, reason, pem, journal } = httpsScene(() =>
+const { scene, lead, state, record, skep, route, issued, reason, pem, journal } = httpsFixture(() =>
   nodeAcme({
     clock,
     log: silentLog,

@@ -15,7 +15,7 @@ import {
   status,
   take,
   usual,
-} from './proxy-scene.ts';
+} from './proxy-fixture.ts';
 
 const it = test.skipIf(because(reason));
 const versions = ['--http1.1', '--http2'];

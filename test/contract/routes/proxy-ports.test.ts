@@ -14,7 +14,7 @@ import {
   space,
   status,
   take,
-} from './proxy-scene.ts';
+} from './proxy-fixture.ts';
 
 const it = test.skipIf(because(reason));
 

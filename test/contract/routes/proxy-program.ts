@@ -20,8 +20,8 @@ import { keepServiceList } from '../../../src/router/list.ts';
 import { HaproxyProcess } from '../../../src/router/routes/proxy/haproxy-process.ts';
 import { HostProxy } from '../../../src/router/routes/proxy/host-proxy.ts';
 import { recordingLog } from '../../kit/recording-log.ts';
-import { startVisitors, type Visits } from '../../kit/routes/visitors.ts';
-import { optionDeeds } from './proxy-option-deeds.ts';
+import { startClients, type Visits } from '../../kit/routes/clients.ts';
+import { optionActions } from './proxy-option-actions.ts';
 
 const [folder = ''] = process.argv.slice(2);
 const { log } = recordingLog();
@@ -82,7 +82,7 @@ async function pause(response: ServerResponse): Promise<void> {
   response.end('second');
 }
 
-const deeds = {
+const actions = {
   agent(holdMs: number) {
     agent.abort();
     agent = new AbortController();
@@ -141,7 +141,7 @@ const deeds = {
     await once(server.listen(port, address), 'listening');
   },
   echoed: () => echoed,
-  ...optionDeeds,
+  ...optionActions,
   /** HAProxy runs on. */
   endAgent: () => agent.abort(),
   /** How many requests for `/die` or `/reset` have arrived. */
@@ -161,7 +161,7 @@ const deeds = {
   },
   close: (name: string) => void servers.get(name)?.close(),
   load(host: string, address?: string, keepAlive?: boolean) {
-    stopLoad = startVisitors(address ?? '127.0.0.1', [host], keepAlive);
+    stopLoad = startClients(address ?? '127.0.0.1', [host], keepAlive);
   },
   counts: () => stopLoad(),
   async openSocket(host: string) {
@@ -175,11 +175,11 @@ const deeds = {
     return heard.toString();
   },
 };
-export type Deeds = typeof deeds;
+export type ProxyActions = typeof actions;
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const [deed, ...args] = JSON.parse(line) as [keyof Deeds, ...unknown[]];
-  const act = async () => ({ value: await (deeds[deed] as (...all: unknown[]) => unknown)(...args) });
+  const [deed, ...args] = JSON.parse(line) as [keyof ProxyActions, ...unknown[]];
+  const act = async () => ({ value: await (actions[deed] as (...all: unknown[]) => unknown)(...args) });
   process.stdout.write(
     `${JSON.stringify(await act().catch((error: unknown) => ({ error: String(error) })))}\n`,
   );

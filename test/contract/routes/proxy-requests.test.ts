@@ -16,7 +16,7 @@ import {
   space,
   status,
   take,
-} from './proxy-scene.ts';
+} from './proxy-fixture.ts';
 
 const it = test.skipIf(because(reason));
 const isHaproxy3 = /version [3-9]/.test(String(spawnSync('haproxy', ['-v']).stdout));
@@ -126,7 +126,7 @@ it.for(versions)('answers 504 to a later read whose instance is too slow (%s)', 
 it.for(isHaproxy3 ? versions : [])('counts no error for a visitor who leaves (%s)', async (version) => {
   const host = `left${versions.indexOf(version)}.shop.test`;
   await takeSecured('left', [route(host, 'b')]);
-  const figures = async (...columns: string[]) => {
+  const metrics = async (...columns: string[]) => {
     const [titles = [], ...rows] = (await ask('stats')).split('\n').map((line) => line.split(','));
     const own = rows.find(([name, server]) => name === `${host}:b:8000` && server === 'BACKEND');
     return columns.map((column) => Number(own?.[titles.indexOf(column)]));
@@ -136,9 +136,9 @@ it.for(isHaproxy3 ? versions : [])('counts no error for a visitor who leaves (%s
     '-c',
     `exec ${curlCommand} ${version} 'https://${host}/{a,silent}' >/dev/null`,
   ]);
-  await soon(async () => expect(await figures('hrsp_2xx', 'scur')).toEqual([1, 1]));
+  await soon(async () => expect(await metrics('hrsp_2xx', 'scur')).toEqual([1, 1]));
   visitor.kill();
-  await soon(async () => expect(await figures('scur', 'hrsp_5xx')).toEqual([0, 0]));
+  await soon(async () => expect(await metrics('scur', 'hrsp_5xx')).toEqual([0, 0]));
 });
 
 it.for(versions)('treats a later write on a connection like the first (%s)', async (version) => {

@@ -8,7 +8,7 @@ import {
   certificate,
   curl,
   curlCommand,
-  folder,
+  directory,
   names,
   reason,
   route,
@@ -21,7 +21,7 @@ import {
   status,
   take,
   usual,
-} from './proxy-scene.ts';
+} from './proxy-fixture.ts';
 
 const it = test.skipIf(because(reason));
 
@@ -232,7 +232,7 @@ it('passes TCP on by port and by server name, beside HTTPS', async () => {
     '-accept',
     '198.19.1.1:8443',
     '-cert',
-    join(folder, 'shop.pem'),
+    join(directory, 'shop.pem'),
   ]);
   const targets = [{ guid: 'a', port: 8443 }];
   const certificates = [{ name: 'shop', hosts: ['shop.test'], serial: 'one' }];
@@ -379,6 +379,6 @@ it('outlives the agent, starts again without a server, and leaves nothing after 
   await ask('agent', 500);
   await soon(async () => expect(await names('shop.test')).toEqual(['a']));
   await ask('take', { routes: [], certificates: [], proxyFrom: [] });
-  await soon(async () => expect(existsSync(join(folder, 'proxy'))).toBe(false));
+  await soon(async () => expect(existsSync(join(directory, 'proxy'))).toBe(false));
   expect(await curl('shop.test')).toBe('exit 7');
 });

@@ -17,7 +17,7 @@ import {
   arp,
   datagram,
   everybody,
-  hearing,
+  frameListeners,
   ipv6,
   type Station,
   sendFrames,
@@ -65,7 +65,7 @@ interface Guest extends Station {
 }
 
 /** A host with one network, and a victim on it. */
-async function scene(change: Partial<Kernel> = {}) {
+async function fixture(change: Partial<Kernel> = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'skep-bound-'));
   const host = await open();
   // Without br_netfilter, as with Docker 28, no rule for IPv4 sees what neighbours send each other.
@@ -115,8 +115,8 @@ async function scene(change: Partial<Kernel> = {}) {
   await atVictim.serve('victim', 80);
   expect(await host.tcp(victim.ip, 80)).toBe(`victim hears ${gateway.ip}`);
   const [victimHears, hostHears] = [
-    await listen(atVictim, hearing.frames),
-    await listen(host, hearing.datagrams),
+    await listen(atVictim, frameListeners.frames),
+    await listen(host, frameListeners.datagrams),
   ];
   /** Which forged frames arrive. An honest one follows them. */
   async function forge(from: Namespace, own: Station): Promise<string[]> {
@@ -172,7 +172,7 @@ function forgeries(own: Station, victim: Station): string[] {
 
 describe.skipIf(because(noNamespaces()))('a kernel that cannot bind', () => {
   test('says so, serves all the same, and lets forged frames through', async () => {
-    const { router, place, start, forge, atVictim, lines } = await scene({
+    const { router, place, start, forge, atVictim, lines } = await fixture({
       refusal: async () => 'no bridge family',
     });
     expect([router.isOn, router.bindsAddresses, router.unbound]).toEqual([true, false, 'no bridge family']);
@@ -197,13 +197,13 @@ describe.skipIf(because(noNamespaces()))('a kernel that cannot bind', () => {
 });
 
 describe.skipIf(because(noNamespaces()))('a container that is bound to its addresses', () => {
-  let it: Awaited<ReturnType<typeof scene>>;
+  let it: Awaited<ReturnType<typeof fixture>>;
   let forger: Guest;
   let atForger: Namespace;
   let late: Guest;
 
   beforeAll(async () => {
-    it = await scene();
+    it = await fixture();
   }, 120_000);
 
   test('the kernel is asked whether it can bind', async () => {
@@ -233,7 +233,7 @@ describe.skipIf(because(noNamespaces()))('a container that is bound to its addre
   }, 60_000);
 
   test('has not drawn the traffic of its neighbour, and gets none that the bridge floods', async () => {
-    const forgerHears = await listen(atForger, hearing.frames);
+    const forgerHears = await listen(atForger, frameListeners.frames);
     expect(await it.host.tcp(it.victim.ip, 80)).toBe(`victim hears ${gateway.ip}`);
     await it.host.sh(`ip link set victim type bridge_slave learning off; ip link set victim type bridge_slave fdb_flush
       echo '<<for the victim>>' >/dev/udp/${it.victim.ip}/9; echo '<<end>>' >/dev/udp/${forger.ip}/9

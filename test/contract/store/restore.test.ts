@@ -18,20 +18,20 @@ import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { systemRng } from '../../../src/base/node/system-rng.ts';
 import { certificateFacts } from '../../../src/base/node/x509-facts.ts';
 import { type AgentConfig, checkAgentConfig } from '../../../src/daemon/core/agent-config.ts';
-import { lockDataFolder, readClusterId, writeClusterId } from '../../../src/daemon/data-folder.ts';
+import { lockDataDirectory, readClusterId, writeClusterId } from '../../../src/daemon/data-directory.ts';
 import { withEtcd } from '../../../src/daemon/new-store.ts';
-import { PkiFolder } from '../../../src/daemon/pki-files.ts';
+import { PkiDirectory } from '../../../src/daemon/pki-files.ts';
 import { recover } from '../../../src/daemon/recover.ts';
 import { type Restoration, restore } from '../../../src/daemon/restore.ts';
 import { writeBackupFile } from '../../../src/store/backup-file.ts';
 import { backupBytes } from '../../../src/store/backup-writer.ts';
 import { decode } from '../../../src/store/core/codec.ts';
-import { authoritiesKey, restoredKey, root, rosterKey, strayPrefix } from '../../../src/store/core/keys.ts';
+import { caSetKey, restoredKey, root, rosterKey, strayPrefix } from '../../../src/store/core/keys.ts';
 import { etcdBbs } from '../../../src/store/etcd/etcd-bbs.ts';
 import { endEtcd, findEtcd } from '../../../src/store/etcd/etcd-process.ts';
 import { startEtcd } from '../../../src/store/etcd/supervisor.ts';
 import { freePorts } from '../../kit/ports.ts';
-import { testAuthorities } from '../../kit/tls-server.ts';
+import { testCaSet } from '../../kit/tls-server.ts';
 
 const signal = new AbortController().signal;
 let folder: string;
@@ -117,7 +117,7 @@ test('founds a store with the cluster’s id; a second time the first is moved a
 }, 90_000);
 
 test('refusals change nothing: an agent that runs, another cluster, damage, records that cannot be read, a cell', async () => {
-  const lock = await lockDataFolder(dataDir);
+  const lock = await lockDataDirectory(dataDir);
   await expect(run()).rejects.toMatchObject({
     code: 'ResourceConflict',
     hint: expect.stringContaining('systemctl stop skep'),
@@ -209,10 +209,10 @@ test('recover: on a host that never was a server it refuses; on a lone one it ke
 test('a cluster with TLS is restored onto a host that never was in it, which signs for itself', async () => {
   const settings = { ...config, insecure: false };
   await expect(run({ settings })).rejects.toThrow('is of a cluster without TLS');
-  const authorities = await testAuthorities('skep-abc', systemClock.now());
-  await write([{ key: authoritiesKey, value: JSON.stringify(authorities) }]);
+  const authorities = await testCaSet('skep-abc', systemClock.now());
+  await write([{ key: caSetKey, value: JSON.stringify(authorities) }]);
   await run({ settings });
-  const host = new PkiFolder(dataDir).readHost();
+  const host = new PkiDirectory(dataDir).readHost();
   expect(host).toMatchObject({ clusterId: 'skep-abc', cluster: { ca: authorities.cluster.certificate } });
   expect(certificateFacts(host?.cluster.certificate ?? '').identity?.roles).toEqual(['server', 'cell']);
 }, 90_000);

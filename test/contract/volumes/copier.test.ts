@@ -12,7 +12,7 @@ import { CopyWire } from '../../../src/base/copy-wire.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { socketPair } from '../../kit/socket-pair.ts';
 import { fakeCopier } from '../../kit/volumes/fake-copier.ts';
-import { fakeVolumeFolders } from '../../kit/volumes/fake-volume-folders.ts';
+import { fakeVolumeDirectories } from '../../kit/volumes/fake-volume-directories.ts';
 import { smallDisk } from '../../kit/volumes/small-disk.ts';
 
 const { signal } = new AbortController();
@@ -64,7 +64,7 @@ function real() {
 }
 
 function fake() {
-  const folders = fakeVolumeFolders(systemClock);
+  const folders = fakeVolumeDirectories(systemClock);
   const make = async (files: Record<string, string>) => {
     const id = `set-${folders.sets.size}`;
     await folders.begin({ id, volumeId: 'v', domain: 'default', name: 'data', epoch: 1 });

@@ -8,7 +8,7 @@ import type { CellContext } from '../../../src/agent/cell-context.ts';
 import type { Assigned } from '../../../src/agent/core/assignments.ts';
 import { hostPaths } from '../../../src/agent/host/host-paths.ts';
 import { imageFiles } from '../../../src/agent/host/image-files.ts';
-import { volumeFolders } from '../../../src/agent/host/volume-folders.ts';
+import { volumeDirectories } from '../../../src/agent/host/volume-directories.ts';
 import { CellVolumes } from '../../../src/agent/volumes/cell-volumes.ts';
 import { ImageVolumes } from '../../../src/agent/volumes/image-volumes.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
@@ -24,14 +24,14 @@ const owner = { clusterId: 'c', cellId: 'a' };
 const patience = { timeout: 30_000 };
 
 /** db/0 runs as an older release started it: its data lies in a volume of the engine, below its volume. */
-async function scene(instances = 1) {
+async function fixture(instances = 1) {
   const dataDir = fs.mkdtempSync(join(tmpdir(), 'skep-image-volumes-'));
   const life = new AbortController();
   const { signal } = life;
   const source = join(dataDir, 'engine');
   fs.mkdirSync(source);
   fs.writeFileSync(join(source, 'orders'), 'order-1', { mode: 0o640 });
-  const folders = volumeFolders({ dataDir, clock });
+  const folders = volumeDirectories({ dataDir, clock });
   await folders.begin({ ...volume, id: 'set1' });
   await folders.complete('set1', { signal });
   const engine = fakeRuntime({ clock });
@@ -99,7 +99,7 @@ async function scene(instances = 1) {
 const text = (path: string): string => fs.readFileSync(path, 'utf8');
 
 test('it is in the volume when the container has gone, and only then does the engine lose it', async () => {
-  const { at, end, source, kept } = await scene();
+  const { at, end, source, kept } = await fixture();
   expect(fs.readdirSync(at())).toEqual([]);
   await end();
   expect(text(at('data/orders'))).toBe('order-1');
@@ -109,7 +109,7 @@ test('it is in the volume when the container has gone, and only then does the en
 });
 
 test('the cell tells a server whose directory has joined', async () => {
-  const { images, end } = await scene();
+  const { images, end } = await fixture();
   const owner = (subpath?: string) => images.ownerOf({ setId: 'set1', subpath, below: 'data' });
   expect(await owner()).toBeUndefined();
   await end();
@@ -118,7 +118,7 @@ test('the cell tells a server whose directory has joined', async () => {
 });
 
 test('it overwrites nothing that lay hidden in the volume', async () => {
-  const { at, end } = await scene();
+  const { at, end } = await fixture();
   fs.mkdirSync(at('data'));
   fs.writeFileSync(at('data/orders'), 'hidden');
   await end();
@@ -127,7 +127,7 @@ test('it overwrites nothing that lay hidden in the volume', async () => {
 });
 
 test('it follows no link that a container has left in the volume', async () => {
-  const { at, end, source } = await scene();
+  const { at, end, source } = await fixture();
   const outside = fs.mkdtempSync(`${source}-outside`);
   fs.symlinkSync(outside, at('data'));
   for (const link of ['.skep-joined', '.skep-joined.new', '.skep-joining'])
@@ -138,13 +138,13 @@ test('it follows no link that a container has left in the volume', async () => {
 });
 
 test('a move takes along what a crashed container has', async () => {
-  const { crash, move } = await scene();
+  const { crash, move } = await fixture();
   crash();
   expect(await move()).toBe('order-1');
 });
 
 test('while it cannot be copied, it stays and no move goes on without it', async () => {
-  const { files, end, move, kept } = await scene();
+  const { files, end, move, kept } = await fixture();
   const copy = vi.spyOn(files, 'copyIn').mockRejectedValue(new Error('No space left on device'));
   await end();
   expect(await kept()).toMatchObject([{ of: 'db/0', path: '/db/data' }]);
@@ -154,7 +154,7 @@ test('while it cannot be copied, it stays and no move goes on without it', async
 });
 
 test('after an agent died behind the copy, the next one does not copy over newer data', async () => {
-  const { files, at, end } = await scene();
+  const { files, at, end } = await fixture();
   fs.mkdirSync(at('data'));
   fs.writeFileSync(at('data/orders'), 'newer');
   await files.mark(at(), 'data', { owner: 'db/0', from: name });
@@ -163,7 +163,7 @@ test('after an agent died behind the copy, the next one does not copy over newer
 });
 
 test('below a volume that instances share it is kept, and the next agent knows that', async () => {
-  const { files, at, end, kept } = await scene(2);
+  const { files, at, end, kept } = await fixture(2);
   await end();
   expect(fs.readdirSync(at())).toEqual([]);
   await vi.waitFor(() => expect(files.readNotes()[0]?.bytes).toBeGreaterThan(0), patience);
@@ -171,14 +171,14 @@ test('below a volume that instances share it is kept, and the next agent knows t
 });
 
 test('an empty directory is not kept', async () => {
-  const { end, source } = await scene(2);
+  const { end, source } = await fixture(2);
   fs.rmSync(join(source, 'orders'));
   await end();
   await vi.waitFor(() => expect(fs.existsSync(source)).toBe(false), patience);
 });
 
 test('what a volume has adopted is never deleted as kept data', async () => {
-  const { images, folders, source, end, signal } = await scene(2);
+  const { images, folders, source, end, signal } = await fixture(2);
   await end();
   await folders.adopt({ ...volume, id: 'set2', volumeId: 'volume2' }, { name, path: source });
   await expect(images.answer({ action: 'remove', id: name }, signal)).rejects.toThrow('keeps no such data');

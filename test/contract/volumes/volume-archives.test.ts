@@ -12,8 +12,8 @@ import {
   adoptData,
   beginCell,
   cell,
+  directories,
   files,
-  folders,
   inNext,
   nextRelease,
   serve,
@@ -209,18 +209,21 @@ test('new data names the joined directories that it lacks', async () => {
     { ...set, id: 'old', volumeId: 'idle' },
     { ...set, volumeId: 'idle' },
   ];
-  for (const one of [old, next]) await folders().begin(one);
-  await folders().stamp(old.id, { hasCounted: true });
+  for (const one of [old, next]) await directories().begin(one);
+  await directories().stamp(old.id, { hasCounted: true });
   const marks = (...names: string[]) =>
     JSON.stringify(Object.fromEntries(names.map((name) => [name, { owner: 'db/0' }])));
-  fs.writeFileSync(join(folders().pathOf(old.id), '.skep-joined'), marks('empty', 'gone', 'full', 'marked'));
+  fs.writeFileSync(
+    join(directories().pathOf(old.id), '.skep-joined'),
+    marks('empty', 'gone', 'full', 'marked'),
+  );
   fs.writeFileSync(inNext('.skep-joined'), marks('marked'));
   shell('mkdir empty full; touch full/rows', inNext(''));
   const strict = { set: next, joined: ['full', 'other'], mustBeWhole: true };
   expect(JSON.parse(String(await serve({ action: 'completeSet', ...strict })))).toEqual({
     lacks: ['empty', 'gone', 'other'],
   });
-  expect((await folders().read(next.id))?.isComplete).toBe(false);
+  expect((await directories().read(next.id))?.isComplete).toBe(false);
   expect(JSON.parse(String(await serve({ action: 'completeSet', set: next })))).toEqual({
     lacks: ['empty', 'gone'],
   });

@@ -12,8 +12,8 @@ import {
   adoptData,
   beginCell,
   cell,
+  directories,
   files,
-  folders,
   inNext,
   nextRelease,
   serve,
@@ -86,7 +86,7 @@ describe('a backup', () => {
       await serve({ action: 'fetchBackup', set, repository, backupId: backup.id });
       expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('later');
       expect(fs.statSync(inNext('large')).mode & 0o777).toBe(0o640);
-      expect((await folders().read(set.id))?.isComplete).toBe(false);
+      expect((await directories().read(set.id))?.isComplete).toBe(false);
     },
   );
 
@@ -231,8 +231,8 @@ describe('a restore', () => {
   test('is not completed when its data has become a link', async () => {
     await restore((await backUp()).backup.id);
     shell('mv data away; ln -s away data', inNext('..'));
-    await expect(folders().complete(set.id, { signal })).rejects.toThrow('is a link');
-    expect((await folders().read(set.id))?.isComplete).toBe(false);
+    await expect(directories().complete(set.id, { signal })).rejects.toThrow('is a link');
+    expect((await directories().read(set.id))?.isComplete).toBe(false);
   });
 });
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { rsyncCopier } from '../../../src/agent/host/rsync-copier.ts';
-import { volumeFolders } from '../../../src/agent/host/volume-folders.ts';
+import { volumeDirectories } from '../../../src/agent/host/volume-directories.ts';
 import type { Runtime } from '../../../src/agent/runtime.ts';
 import { CellCopies } from '../../../src/agent/volumes/cell-copies.ts';
 import { CellVolumes } from '../../../src/agent/volumes/cell-volumes.ts';
@@ -48,7 +48,7 @@ const bytesRead = (): number =>
 function cellOn(disk: string) {
   const dataDir = mkdtempSync(join(disk, 'skep-copies-'));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
-  const [folders, copier] = [volumeFolders({ dataDir, clock }), rsyncCopier(clock)];
+  const [folders, copier] = [volumeDirectories({ dataDir, clock }), rsyncCopier(clock)];
   const runtime = { list: async () => [] } as unknown as Runtime;
   const owner = () => ({}) as never;
   const volumes = new CellVolumes({ volumeFolders: folders, runtime, clock, log, signal, owner });

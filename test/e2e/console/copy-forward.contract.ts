@@ -10,14 +10,18 @@ import { type E2eCluster, eventually, run, testImage } from '../../kit/e2e-clust
 import { longTest } from '../../kit/long-run.ts';
 import { skepProgram } from '../../kit/program.ts';
 
-interface Scene {
+interface Fixture {
   readonly cluster: E2eCluster;
   /** An instance on another host than the server that the commands ask. */
   readonly far: string;
 }
 
 /** Runs a script in a new directory, with `skep` as a command. */
-async function script({ cluster }: Scene, lines: string, directory = newDirectory(cluster)): Promise<string> {
+async function script(
+  { cluster }: Fixture,
+  lines: string,
+  directory = newDirectory(cluster),
+): Promise<string> {
   const env = { ...process.env, SKEP_SERVER: cluster.agents[0]?.api };
   const whole = `cd ${directory}; skep() { ${skepProgram.join(' ')} "$@"; }; exec 2>&1\n${lines}`;
   const { code, stdout } = await run('sh', ['-ec', whole], { env, deadlineMs: 180_000 });
@@ -28,7 +32,7 @@ async function script({ cluster }: Scene, lines: string, directory = newDirector
 const newDirectory = ({ folder }: E2eCluster): string => fs.mkdtempSync(join(folder, 'cp-'));
 
 /** Returns a function for each port, which sends a text, ends its half, and reads the answer. */
-async function forward({ cluster }: Scene, name: string, ...ports: number[]) {
+async function forward({ cluster }: Fixture, name: string, ...ports: number[]) {
   const child = startCli(cluster.agents[0]?.api ?? '', ['forward', name, ...ports.map((port) => `:${port}`)]);
   onTestFinished(() => child.kill());
   await child.until(/Ctrl-C ends it/);
@@ -41,14 +45,14 @@ async function forward({ cluster }: Scene, name: string, ...ports: number[]) {
 
 const get = 'GET /hostname HTTP/1.0\r\n\r\n';
 
-export function copyAndForward(scene: () => Scene): void {
+export function copyAndForward(fixture: () => Fixture): void {
   it('[diego 231, 232] cp copies a tree in and out, with its bytes, modes and owners', async () => {
-    const { cluster, far } = scene();
+    const { cluster, far } = fixture();
     const directory = newDirectory(cluster);
     fs.mkdirSync(join(directory, 'tree/sub'), { recursive: true });
     fs.writeFileSync(join(directory, 'tree/sub/data'), randomBytes(3 << 20), { mode: 0o640 });
     const said = await script(
-      scene(),
+      fixture(),
       `ln -s sub/data tree/link
       skep cp --chown 70:71 tree ${far}:/tmp
       skep cp -aq ${far}:/tmp/tree back
@@ -61,30 +65,30 @@ export function copyAndForward(scene: () => Scene): void {
   }, 120_000);
 
   it('[diego 230, 233] forward reaches ports that are not published, also on the loopback of the container', async () => {
-    const { far } = scene();
+    const { far } = fixture();
     const id = await script(
-      scene(),
+      fixture(),
       `skep exec ${far} -- sh -c 'httpd -p 8888 -h /etc; httpd -p 127.0.0.1:9999 -h /etc; hostname'`,
     );
-    const { child, ask } = await forward(scene(), far, 8888, 9999);
+    const { child, ask } = await forward(fixture(), far, 8888, 9999);
     for (const at of [0, 1])
       expect(await ask(at, get)).toMatch(new RegExp(`^HTTP/1.. 200 .*\r\n\r\n${id}$`, 's'));
     child.process.kill('SIGINT');
     expect([await child.ended, child.stderr()]).toEqual([130, 'Ctrl-C ends it.\n']);
   }, 120_000);
 
-  longTest('cp follows the path rules of docker cp, and passes a tar', () => pathRules(scene()), 300_000);
+  longTest('cp follows the path rules of docker cp, and passes a tar', () => pathRules(fixture()), 300_000);
   longTest(
     'cp and forward reach a task and a sidecar, and say what a read-only root refuses',
-    () => others(scene()),
+    () => others(fixture()),
     300_000,
   );
 }
 
-async function pathRules(scene: Scene): Promise<void> {
-  const { far } = scene;
+async function pathRules(fixture: Fixture): Promise<void> {
+  const { far } = fixture;
   const said = await script(
-    scene,
+    fixture,
     `mkdir -p d/e out; echo one >d/e/f
     skep cp -q d ${far}:/tmp/new; skep cp -q d/. ${far}:/tmp/new/e; skep cp -q d/e/f ${far}:tmp/new/g
     ln -s g l; tar cz l | skep cp -q - ${far}:/tmp/new
@@ -109,9 +113,9 @@ async function pathRules(scene: Scene): Promise<void> {
   ]);
 }
 
-async function others(scene: Scene): Promise<void> {
+async function others(fixture: Fixture): Promise<void> {
   const said = await script(
-    scene,
+    fixture,
     `echo hello >hostname
     skep run pair ${testImage} -q --stop-grace 0s --read-only --tmpfs /tmp -- sleep 1000
     skep update pair:side --image ${testImage} -q --yes --stop-grace 0s --healthy-for 0s --watch-for 0s -- httpd -f -p 7000 -h /www
@@ -123,8 +127,8 @@ async function others(scene: Scene): Promise<void> {
   );
   expect(said).toMatch(/\/etc is read-only in the container.*\/tmp is in the memory of the container/s);
   for (const name of ['pair', 'job']) {
-    const { ask } = await forward(scene, name, 7000);
+    const { ask } = await forward(fixture, name, 7000);
     await eventually(`${name} answers`, 30_000, async () => expect(await ask(0, get)).toMatch(/hello\n$/));
   }
-  await script(scene, 'skep rm pair --yes; skep task cancel job');
+  await script(fixture, 'skep rm pair --yes; skep task cancel job');
 }

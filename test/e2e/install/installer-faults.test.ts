@@ -22,7 +22,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type Installation, installation } from '../../kit/install/install.ts';
-import { type Deeds, deeds, shellReleases } from '../../kit/install/shell-release.ts';
+import { type InstallerSpy, shellReleases, spyOnInstaller } from '../../kit/install/shell-release.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { because, noRoot } from '../../kit/skips.ts';
 
@@ -33,7 +33,7 @@ const isWhole = process.env['SKEP_FAULTS'] === 'all';
 
 let folder: string;
 let here: Installation;
-let watched: Deeds;
+let watched: InstallerSpy;
 let files: { readonly old: string; readonly next: string; readonly broken: string };
 
 interface Ended {
@@ -146,7 +146,7 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skep-faults-'));
   here = await installation();
   bare();
-  watched = deeds(folder);
+  watched = spyOnInstaller(folder);
   here.env['PATH'] = `${watched.path}:${here.env['PATH']}`;
   const releases = shellReleases(folder);
   files = {

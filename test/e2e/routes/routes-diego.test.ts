@@ -6,7 +6,7 @@ import { serviceSettingsSchema } from '../../../src/model/service.ts';
 import { eventually, testImage } from '../../kit/e2e-cluster.ts';
 import { isLongRun } from '../../kit/long-run.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
-import type { Visits } from '../../kit/routes/visitors.ts';
+import type { Visits } from '../../kit/routes/clients.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';

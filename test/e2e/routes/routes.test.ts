@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
-import type { Visits } from '../../kit/routes/visitors.ts';
+import type { Visits } from '../../kit/routes/clients.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';

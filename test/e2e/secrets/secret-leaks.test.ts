@@ -12,7 +12,7 @@ import { Readable } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { secretFolder } from '../../../src/agent/host/secret-folder.ts';
+import { secretDirectory } from '../../../src/agent/host/secret-directory.ts';
 import { type RouteName, routes, watchQuerySchema } from '../../../src/api/endpoints.ts';
 import type { LogSearch } from '../../../src/api/logs/log-search.ts';
 import { metricsPath } from '../../../src/api/paths.ts';
@@ -42,7 +42,7 @@ const plain = draw();
 
 let cluster: TlsCluster;
 /** Where the cell keeps the files of its containers. It outlives the agent. */
-let inMemory: ReturnType<typeof secretFolder>;
+let inMemory: ReturnType<typeof secretDirectory>;
 let registryHost: string;
 const limits = { signal: new AbortController().signal, deadlineMs: 60_000 };
 const waitMs = 120_000;
@@ -126,7 +126,7 @@ beforeAll(async () => {
   await once(registry.listen(0, '127.0.0.1'), 'listening');
   registryHost = `127.0.0.1:${(registry.address() as AddressInfo).port}`;
   cluster = await tlsCluster();
-  inMemory = secretFolder({ socket: at('a/s.sock'), dataDir: at('a/data') });
+  inMemory = secretDirectory({ socket: at('a/s.sock'), dataDir: at('a/data') });
   await until('listCells', '"cellId":"a"');
   for (const name of ['db', 'rotated', 'restored'])
     await until('setSecret', '"version":1', { params: { name }, body: { base64: btoa(secret) } });

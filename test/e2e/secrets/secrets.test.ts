@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync, symlinkSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { packFolder } from '../../../src/base/folder-archive.ts';
+import { packDirectory } from '../../../src/base/directory-archive.ts';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
 
@@ -69,7 +69,7 @@ test("references are filled in and never shown, a folder arrives, and the image'
   const input = `FROM ${testImage}\nHEALTHCHECK --interval=200ms --retries=2 CMD test ! -e /sick\n`;
   execFileSync('docker', ['build', '--quiet', '--tag', image, '-'], { input, stdio: 'pipe' });
   const limits = { signal: AbortSignal.timeout(500_000) };
-  const base64 = (await packFolder(folder)).toString('base64');
+  const base64 = (await packDirectory(folder)).toString('base64');
   await cluster
     .client()
     .call('setSecret', { params: { name: 'site' }, query: { kind: 'file' }, body: { base64 } }, limits);

@@ -4,7 +4,7 @@ import type { AlertMessage } from '../../../src/api/alerts/alert-message.ts';
 import { type RouteInput, routes } from '../../../src/api/endpoints.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
-import type { HostTrouble } from '../../../src/model/host-trouble.ts';
+import type { HostProblem } from '../../../src/model/host-problem.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import { alerter } from '../../../src/server/alerts/loop.ts';
 import { watchMajority } from '../../../src/server/alerts/majority.ts';
@@ -22,7 +22,7 @@ import { FakeSender } from './fake-sender.ts';
 
 export const urlOf = (name: string): string => `https://${name}.test/s3cret`;
 /** An error. */
-export const fullDisk = (path = '/data'): HostTrouble => ({ code: 'disk.full', path, figure: 0 });
+export const fullDisk = (path = '/data'): HostProblem => ({ code: 'disk.full', path, figure: 0 });
 
 export class AlertWorld {
   readonly clock = virtualClock();
@@ -30,7 +30,7 @@ export class AlertWorld {
   readonly sender = new FakeSender(this.clock);
   readonly call: Call = { actor: 'ann', signal: new AbortController().signal };
   /** Of the host `a`. */
-  troubles: readonly HostTrouble[] = [];
+  troubles: readonly HostProblem[] = [];
   /** Each server's copy of the channels. */
   readonly files = new Map<string, string | undefined>();
   isDiskFull = false;

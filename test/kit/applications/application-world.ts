@@ -29,7 +29,7 @@ import {
 } from '../../../src/server/dispatcher/cell-instances.ts';
 import { follower } from '../../../src/server/follow/loop.ts';
 import { operations } from '../../../src/server/http/operations.ts';
-import { AskingDesk } from '../../../src/server/images/images.ts';
+import { CellImageLookup } from '../../../src/server/images/images.ts';
 import { imageWatcher } from '../../../src/server/images/watch/loop.ts';
 import { rehearser } from '../../../src/server/rehearsals/loop.ts';
 import { scheduleRunner } from '../../../src/server/schedules/loop.ts';
@@ -147,7 +147,7 @@ export class ApplicationWorld {
       ...names,
       ...tools,
     };
-    this.#context = { ...context, images: new AskingDesk(context) };
+    this.#context = { ...context, images: new CellImageLookup(context) };
   }
 
   #fromRegistry(request: StreamRequest): object | undefined {
@@ -253,19 +253,19 @@ export class ApplicationWorld {
     return await answer;
   }
 
-  plan(wish: ApplicationInput | Wish): Promise<ApplicationPlan> {
-    return this.call('planApplication', { params, body: 'name' in wish ? { spec: wish } : wish });
+  plan(request: ApplicationInput | Wish): Promise<ApplicationPlan> {
+    return this.call('planApplication', { params, body: 'name' in request ? { spec: request } : request });
   }
 
   /** Plans and applies, and does not wait. */
-  async apply(wish: ApplicationInput | Wish): Promise<string | undefined> {
-    const { basis } = await this.plan(wish);
-    const body = { ...('name' in wish ? { spec: wish } : wish), basis };
+  async apply(request: ApplicationInput | Wish): Promise<string | undefined> {
+    const { basis } = await this.plan(request);
+    const body = { ...('name' in request ? { spec: request } : request), basis };
     return (await this.call('applyApplication', { params, body })).id;
   }
 
-  async up(wish: ApplicationInput | Wish): Promise<ApplicationView> {
-    await this.apply(wish);
+  async up(request: ApplicationInput | Wish): Promise<ApplicationView> {
+    await this.apply(request);
     return await this.ended();
   }
 

@@ -15,7 +15,7 @@ export const fileItem = (text: string, access: Access = { mode: 0o444 }): DiskIt
   access,
 });
 
-export const folderItem = (digest = 'one'): DiskItem => ({
+export const directoryItem = (digest = 'one'): DiskItem => ({
   kind: 'folder',
   digest,
   packed: { base64: Buffer.from(digest).toString('base64') },

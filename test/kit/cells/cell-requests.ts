@@ -10,7 +10,7 @@ import { type ActualLrp, claim, newActualLrp } from '../../../src/model/actual-l
 import type { CellId, InstanceGuid, ProcessGuid } from '../../../src/model/ids.ts';
 import type { CellContext } from '../../../src/server/cell-report.ts';
 import { commitQueue } from '../../../src/server/dispatcher/cell-commits.ts';
-import { createCellJournal } from '../../../src/server/dispatcher/cell-journal.ts';
+import { createCellEvents } from '../../../src/server/dispatcher/cell-events.ts';
 import { answerCellRequest } from '../../../src/server/dispatcher/cell-requests.ts';
 import { decode } from '../../../src/store/core/codec.ts';
 import { type ActualSlot, actualKey } from '../../../src/store/core/keys.ts';
@@ -80,7 +80,7 @@ export class CellRequests {
       cellId,
       replica: seen,
       bbs,
-      journal: createCellJournal({ ...common, server: 's-1' }),
+      events: createCellEvents({ ...common, server: 's-1' }),
       reports: new Map(),
       dispatcher: { openStream: () => Promise.reject(new Error('no cell is connected')) },
       signal: life.signal,
@@ -124,14 +124,14 @@ export class CellRequests {
 
 /** Called once at the top of a test file; the answer gives the scene of the test that runs. */
 export function cellRequests(): () => CellRequests {
-  let scene: CellRequests | undefined;
+  let fixture: CellRequests | undefined;
   beforeEach(async () => {
-    scene = new CellRequests();
-    await scene.begin();
+    fixture = new CellRequests();
+    await fixture.begin();
   });
-  afterEach(() => scene?.life.abort());
+  afterEach(() => fixture?.life.abort());
   return () => {
-    if (scene === undefined) throw new Error('a scene is there only while a test runs');
-    return scene;
+    if (fixture === undefined) throw new Error('a scene is there only while a test runs');
+    return fixture;
   };
 }

@@ -1,9 +1,9 @@
 /** One cell with everything around it in memory, for tests of the cell's behaviour on a virtual clock. */
 
 import { type Cell, type CellConfig, type CellOptions, startCell } from '../../../src/agent/cell.ts';
-import type { Host, HostTroubles, OpenHostShell, Witness } from '../../../src/agent/host.ts';
-import type { SecretFolder } from '../../../src/agent/secrets/folder.ts';
-import type { VolumeFolders } from '../../../src/agent/volumes/folders.ts';
+import type { Host, HostProblemSource, OpenHostShell, Witness } from '../../../src/agent/host.ts';
+import type { SecretDirectory } from '../../../src/agent/secrets/directory.ts';
+import type { VolumeDirectories } from '../../../src/agent/volumes/directories.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import type { Log, LogFields } from '../../../src/base/log.ts';
 import { cellIdSchema } from '../../../src/model/ids.ts';
@@ -39,9 +39,9 @@ export interface CellWorldOptions {
   readonly hostShell?: OpenHostShell;
   readonly devices?: Host['devices'];
   readonly witness?: Witness;
-  readonly secretFolder?: SecretFolder;
-  readonly volumeFolders?: VolumeFolders;
-  readonly lacks?: HostTroubles;
+  readonly secretFolder?: SecretDirectory;
+  readonly volumeFolders?: VolumeDirectories;
+  readonly lacks?: HostProblemSource;
   readonly router?: Router;
   readonly stepHost?: CellOptions['stepHost'];
   readonly metrics?: CellOptions['metrics'];

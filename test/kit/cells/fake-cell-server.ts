@@ -13,7 +13,7 @@ import {
   type ServerMessage,
   type StreamRequest,
 } from '../../../src/api/cells/cell-protocol.ts';
-import { figuresMessageSchema, type NamedFigures } from '../../../src/api/cells/figures-message.ts';
+import { metricsMessageSchema, type NamedMetrics } from '../../../src/api/cells/metrics-message.ts';
 import { type RoutingMessage, routingMessageSchema } from '../../../src/api/services/service-list.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
@@ -77,9 +77,9 @@ export class FakeServers {
   knowsKept = true;
   /** What a welcome lists. */
   listed: readonly string[];
-  /** Whether the servers take figures. Those of older releases end the link instead. */
+  /** Whether the servers take metrics. Those of older releases end the link instead. */
   takesFigures = false;
-  readonly figures: NamedFigures[] = [];
+  readonly figures: NamedMetrics[] = [];
   /** Whether the servers have a list of services. Those of older releases end the link instead. */
   hasServices = false;
   knowsRequests = true;
@@ -270,7 +270,7 @@ export class FakeServers {
   async #answer(link: FakeSession, text: string): Promise<void> {
     const json = JSON.parse(text) as { readonly type: string };
     if (this.takesFigures && json.type === 'figures') {
-      const message = figuresMessageSchema.parse(json);
+      const message = metricsMessageSchema.parse(json);
       const { of = link.measured } = message;
       if (message.isAll) link.measured = of;
       this.figures.push({ ...message, of });

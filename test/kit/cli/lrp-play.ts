@@ -23,7 +23,7 @@ import { claimMutation, decisionMutation, refuseLrpMutation } from '../../../src
 import { settledOptions } from '../../../src/scheduler/core/plan/plan-cells.ts';
 import { towardsTarget } from '../../../src/scheduler/core/rebalance-step.ts';
 import { fullScope } from '../../../src/scheduler/core/scope.ts';
-import { encodeAt, type Noun } from '../../../src/store/core/codec.ts';
+import { encodeAt, type RecordValue } from '../../../src/store/core/codec.ts';
 import { inlineDefinition, lrpToStart, newNumber } from '../../../src/store/core/definitions.ts';
 import type { MutableState } from '../../../src/store/core/fold.ts';
 import { definitionKey, desiredKey, presenceKey, rolloutKey } from '../../../src/store/core/keys.ts';
@@ -144,7 +144,7 @@ export class LrpPlay {
     return desired;
   }
 
-  put(key: string, value: Noun | undefined): void {
+  put(key: string, value: RecordValue | undefined): void {
     this.#write(
       value === undefined
         ? { compare: [], puts: [], deletes: [key] }

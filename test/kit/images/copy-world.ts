@@ -19,7 +19,7 @@ import { createExplainer } from '../../../src/scheduler/planner.ts';
 import type { ApiContext, Dispatcher } from '../../../src/server/context.ts';
 import { jobKinds } from '../../../src/server/volumes/job-kinds.ts';
 import { volumeJobs } from '../../../src/server/volumes/jobs.ts';
-import { encodeAt, type Noun } from '../../../src/store/core/codec.ts';
+import { encodeAt, type RecordValue } from '../../../src/store/core/codec.ts';
 import { actualKey, desiredKey, leaderKey, presenceKey, volumeKey } from '../../../src/store/core/keys.ts';
 import { volumeOf } from '../../../src/store/core/volumes.ts';
 import { startApiServer } from '../api-server.ts';
@@ -27,7 +27,7 @@ import { buildActual, buildDesired } from '../builders.ts';
 import { runCli } from '../cli/cli-run.ts';
 import { socketPair } from '../socket-pair.ts';
 import { fakeCopier } from '../volumes/fake-copier.ts';
-import { fakeVolumeFolders } from '../volumes/fake-volume-folders.ts';
+import { fakeVolumeDirectories } from '../volumes/fake-volume-directories.ts';
 import { buildVolume, mountOf, volumeCell } from '../volumes/volume-play.ts';
 
 const names = ['data', 'wal'];
@@ -36,7 +36,7 @@ const volumeDisk = { folder: '/fake/volumes', freeMb: 1_000, totalMb: 2_000, can
 
 /** @param runsHere whether the container is on this cell now */
 function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) {
-  const folders = fakeVolumeFolders(clock);
+  const folders = fakeVolumeDirectories(clock);
   folders.state.canSnapshot = false;
   const copier = fakeCopier(folders, clock);
   const engine = { isPaused: false, pauses: 0, images: [] as string[] };
@@ -99,7 +99,7 @@ export async function copyWorld(lrp: Partial<Omit<DesiredLrp, 'guid'>> = {}) {
   const cell = (name: string) => copyCell(name, () => runsOn() === name, signal);
   const cells = { a: cell('a'), b: cell('b'), c: cell('c') };
   type Name = keyof typeof cells;
-  const put = (key: string, noun: Noun) => api.seed({ puts: [{ key, value: encodeAt(key, noun) }] });
+  const put = (key: string, noun: RecordValue) => api.seed({ puts: [{ key, value: encodeAt(key, noun) }] });
   const volume = (name = 'data') => volumeOf(replica.state, volumeIdOf(name)) as Volume;
   const join = (name: Name) =>
     put(presenceKey(name as CellId), volumeCell(name, { volumeDisk, zone: name === 'c' ? 'far' : 'near' }));

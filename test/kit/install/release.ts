@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { copyInstaller } from '../../../scripts/install-script.ts';
 import { archive, releaseBytes, writeSums } from '../../../scripts/release-file.ts';
-import { madeOnce, sharedFolder } from '../made-once.ts';
+import { madeOnce, sharedDirectory } from '../made-once.ts';
 import { checkout } from './install.ts';
 
 export interface ReleaseFactory {
@@ -19,13 +19,13 @@ export interface ReleaseFactory {
   /** A whole, signed release of this program under another version; its path. */
   whole(version: string): string;
   /** A signed file whose payload is nothing that could run; its path. */
-  tiny(name: string, wishes?: TinyWishes): string;
+  tiny(name: string, options?: TinyOptions): string;
   /** Signed, and its Node only says the version: for the role cli. */
   small(version: string): string;
   remove(): void;
 }
 
-export interface TinyWishes {
+export interface TinyOptions {
   readonly arch?: string;
   /** Somebody else's key signs it; null: nobody does. */
   readonly key?: KeyObject | null;
@@ -36,7 +36,7 @@ export interface TinyWishes {
 /** Builds what no other file of this run has built; everything of its own is removed by `remove`. */
 export function releaseFactory(): ReleaseFactory {
   const folder = mkdtempSync(join(tmpdir(), 'skep-releases-'));
-  const made = sharedFolder() ?? join(folder, 'made');
+  const made = sharedDirectory() ?? join(folder, 'made');
   mkdirSync(made, { recursive: true });
   const keyFile = join(madeOnce(made, 'key', writeKey), 'key.pem');
   const privateKey = createPrivateKey(readFileSync(keyFile));

@@ -98,7 +98,7 @@ const counted = [
 ];
 
 /** install.sh, run with these, is watched. */
-export interface Deeds {
+export interface InstallerSpy {
   /** To be put before PATH: also a Docker that answers and has nothing. */
   readonly path: string;
   /** For `--log`: says in which step a run is. */
@@ -109,7 +109,7 @@ export interface Deeds {
   reset(killAt: number | undefined): NodeJS.ProcessEnv;
 }
 
-export function deeds(folder: string): Deeds {
+export function spyOnInstaller(folder: string): InstallerSpy {
   const path = join(folder, 'deeds');
   const calls = join(folder, 'calls');
   const log = join(folder, 'log');

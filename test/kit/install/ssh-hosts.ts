@@ -15,7 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-export interface SshHostWishes {
+export interface SshHostOptions {
   readonly address?: string;
   /** Lines for sshd's config. They win over the usual ones. */
   readonly sshd?: readonly string[];
@@ -32,7 +32,7 @@ export interface SshHosts {
   /** With this, `ssh` reads the config of these hosts and no other. */
   readonly env: Readonly<Record<string, string>>;
   /** Returns the directory that install.sh takes for `/`. */
-  add(name: string, wishes?: SshHostWishes): string;
+  add(name: string, options?: SshHostOptions): string;
   remove(): void;
 }
 

@@ -1,15 +1,15 @@
 /**
  * A brain over the store in memory and its replica, on a virtual clock, and the few things that tests of it
- * do and ask: begin a term, put records, play the cells' part, read the journal.
+ * do and ask: begin a term, put records, play the cells' part, read the event log.
  */
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
-import type { JournalEvent } from '../../../src/model/event.ts';
+import type { ClusterEvent } from '../../../src/model/event.ts';
 import type { ProcessGuid, TaskGuid } from '../../../src/model/ids.ts';
 import type { Task } from '../../../src/model/task.ts';
 import { type Brain, createBrain } from '../../../src/scheduler/brain.ts';
-import type { BrainObserver, CellEar } from '../../../src/scheduler/ports.ts';
+import type { BrainObserver, CellContactSource } from '../../../src/scheduler/ports.ts';
 import { encode } from '../../../src/store/core/codec.ts';
 import { leaderKey } from '../../../src/store/core/keys.ts';
 import type { ClusterState } from '../../../src/store/core/state.ts';
@@ -41,7 +41,7 @@ export interface BrainBenchOptions {
   /** As if cells could reach the server only since the bench was built. */
   readonly isNew?: boolean;
   readonly observers?: readonly BrainObserver[];
-  readonly ear?: CellEar;
+  readonly ear?: CellContactSource;
 }
 
 /** @param onEnd registers what must be undone when the test has ended: vitest's `onTestFinished` */
@@ -114,7 +114,7 @@ export const suspect = (state: ClusterState, index = 0): ActualLrp | undefined =
 export const taskOf = (state: ClusterState): Task | undefined => state.tasks.get('job' as TaskGuid)?.value;
 export const claims = (state: ClusterState): Record<string, number> =>
   Object.fromEntries([...state.claimsByCell].map(([cellId, refs]) => [cellId, refs.size]));
-export const events = (state: ClusterState, type: JournalEvent['type']): string[] =>
+export const events = (state: ClusterState, type: ClusterEvent['type']): string[] =>
   [...state.events.values()]
     .filter((event) => event.type === type)
     .map(({ subject, message }) => `${subject}: ${message}`);

@@ -56,7 +56,7 @@ function generate(rng: Rng) {
   return { cells, desired, actual };
 }
 
-export interface Happening {
+export interface WorldChange {
   readonly lose?: readonly CellId[];
   readonly drain?: readonly CellId[];
   readonly scale?: { readonly guid: ProcessGuid; readonly instances: number };
@@ -68,7 +68,7 @@ export interface WentWhere {
 }
 
 /** Makes it happen to the state itself, converges until nothing is left to decide, and holds one auction. */
-export function brainWould(state: MutableState, happening: Happening): WentWhere {
+export function brainWould(state: MutableState, happening: WorldChange): WentWhere {
   apply(state, changesOf(state, happening));
   let unique = 0;
   const context = { now: builtAt + 1, unique: () => `u${unique++}` };
@@ -105,7 +105,7 @@ function apply(state: MutableState, texts: readonly Text[]): void {
   state.apply(changes, revision);
 }
 
-function changesOf(state: MutableState, { lose = [], drain = [], scale }: Happening): Text[] {
+function changesOf(state: MutableState, { lose = [], drain = [], scale }: WorldChange): Text[] {
   const texts: Text[] = lose.map((cellId) => [presenceKey(cellId), undefined]);
   for (const cellId of drain) {
     const by = { by: 'test', at: builtAt, reason: '' };

@@ -75,14 +75,14 @@ function chosenInputs({ lrps, tasks, cell }: Named): Record<string, Input[]> {
     ...lrps.flatMap((guid) => [{ target: `${guid}/0` }, { target: `${guid}/0`, previous: true }]),
     ...tasks.map((target) => ({ target, task: true })),
   ];
-  const wishes = [{ to: 1 }, { to: 2 }, { change: { logging: null } }, { change: { memoryMb: 17 } }];
+  const options = [{ to: 1 }, { to: 2 }, { change: { logging: null } }, { change: { memoryMb: 17 } }];
   return {
     story: lrps.map((name) => ({ params: { name }, query: { at: Date.now() } })),
     why: lrps.map((guid) => ({ params: { guid }, query: { index: 0 } })),
     traceConnection: lrps.map((guid) => ({ query: { to: `${guid}:80` } })),
     plan: [
       ...lrps.flatMap((guid) =>
-        wishes.map((wish) => ({ body: { kind: 'update', guid, takeOver: true, ...wish } })),
+        options.map((request) => ({ body: { kind: 'update', guid, takeOver: true, ...request } })),
       ),
       ...['drain', 'loseCells'].map((kind) => ({ body: { kind, cells: [cell] } })),
     ],

@@ -1,11 +1,11 @@
 /** A router without a kernel: gives places in turn, and notes what the cell says. */
-import type { HostTrouble } from '../../../src/model/host-trouble.ts';
+import type { HostProblem } from '../../../src/model/host-problem.ts';
 import type { Finishing, LocalContainer, Newcomer, Place, Router } from '../../../src/router/ports.ts';
 
 export interface FakeRouter extends Router {
   isOn: boolean;
   bindsAddresses: boolean;
-  troubles: readonly HostTrouble[];
+  troubles: readonly HostProblem[];
   /** Every list of containers, in order. */
   readonly told: (readonly LocalContainer[])[];
   readonly newcomers: Newcomer[];

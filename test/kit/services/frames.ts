@@ -46,7 +46,7 @@ export const sendFrames = (frames: readonly string[]): string =>
 const printNames = `$| = 1; print "ready\\n"; while (defined recv(S, $_, 2000, 0)) { print "$1\\n" if /<<(.*)>>/ }`;
 
 /** Perl programs that print the name of each frame: all that reach eth0, or those that the kernel gives to a program. */
-export const hearing = {
+export const frameListeners = {
   frames: `${rawSocket} ${printNames}`,
   datagrams: `socket(S, 2, 2, 0); bind(S, pack("S n x12", 2, ${framePort})) or die $!; ${printNames}`,
 };

@@ -27,7 +27,7 @@ const programs = {
   'udp-talk': './udp-talk.ts',
   'stream-talk': './stream-talk.ts',
   receiver: './receiver.ts',
-  visitors: '../routes/visitors.ts',
+  visitors: '../routes/clients.ts',
 };
 type Program = keyof typeof programs;
 

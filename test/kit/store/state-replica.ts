@@ -1,5 +1,5 @@
 /** A replica in a test's hands: records are put and taken by key, and its listeners are told as the real one tells. */
-import type { Noun } from '../../../src/store/core/codec.ts';
+import type { RecordValue } from '../../../src/store/core/codec.ts';
 import { encodeAt } from '../../../src/store/core/codec.ts';
 import { MutableState } from '../../../src/store/core/fold.ts';
 import type { ClusterState, Touched } from '../../../src/store/core/state.ts';
@@ -10,7 +10,7 @@ export interface StateReplica extends Replica {
   staleReason: string | undefined;
   readonly listeners: number;
   /** Writes records, undefined for one that goes, as one batch of changes. */
-  write(records: Readonly<Record<string, Noun | undefined>>): Touched;
+  write(records: Readonly<Record<string, RecordValue | undefined>>): Touched;
   /** Puts these records in, as one batch of changes. */
   put(records: ClusterRecords): Touched;
   /** Begins anew with these records, as after a compacted log. */

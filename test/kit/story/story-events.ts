@@ -2,9 +2,9 @@
 import type { Series } from '../../../src/api/metrics/history-shapes.ts';
 import { storyPage } from '../../../src/api/story/story-page.ts';
 import { storySchema } from '../../../src/api/story/story-shapes.ts';
-import type { EventType, JournalEvent } from '../../../src/model/event.ts';
+import type { ClusterEvent, EventType } from '../../../src/model/event.ts';
 import { composeStory, type Evidence } from '../../../src/server/story/core/compose.ts';
-import { kindOf, type Question, sceneOf } from '../../../src/server/story/core/scene.ts';
+import { kindOf, type Question, storyContextOf } from '../../../src/server/story/core/context.ts';
 import type { ClusterState } from '../../../src/store/core/state.ts';
 import { buildState } from '../builders.ts';
 
@@ -13,8 +13,8 @@ export const event = (
   time: string,
   type: EventType,
   subject: string,
-  more: Partial<JournalEvent> = {},
-): JournalEvent => ({
+  more: Partial<ClusterEvent> = {},
+): ClusterEvent => ({
   v: 1,
   at: at(time),
   type,
@@ -55,12 +55,12 @@ interface Given {
   readonly offsetMinutes?: number;
 }
 
-export function tell(events: readonly JournalEvent[], time: string, given: Given = {}) {
+export function tell(events: readonly ClusterEvent[], time: string, given: Given = {}) {
   const journal = new Map(events.toSorted((a, b) => a.at - b.at).map((one, id) => [`${id}`, one]));
   const built: ClusterState = buildState(given.records ?? {});
   const state = { ...built, events: journal, ...given.state } as ClusterState;
   const name = given.question?.name ?? 'web';
-  const scene = sceneOf(state, {
+  const scene = storyContextOf(state, {
     name,
     kind: kindOf(state, name) ?? 'lrp',
     at: at(time),

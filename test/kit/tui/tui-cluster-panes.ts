@@ -1,4 +1,4 @@
-/** What the panes beside the list show of the cluster in tui-cluster.ts: instances, output, reasons, figures, events. */
+/** What the panes beside the list show of the cluster in tui-cluster.ts: instances, output, reasons, metrics, events. */
 
 import { usageEveryMs, usageValuesMax } from '../../../src/api/cells/usage-shapes.ts';
 import type { Why } from '../../../src/api/status/why-shapes.ts';

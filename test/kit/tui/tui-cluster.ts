@@ -2,7 +2,7 @@
  * One cluster in three situations, as its server tells it: five hosts in two zones and fifteen LRPs, healthy and in
  * trouble, and the same hosts before anything runs. For golden screens and the pictures of the README.
  */
-import type { Status, Verdict } from '../../../src/api/status/status-shapes.ts';
+import type { Headline, Status } from '../../../src/api/status/status-shapes.ts';
 import type { ViewKind, ViewRow } from '../../../src/api/views/view-shapes.ts';
 import type { Millis } from '../../../src/model/ids.ts';
 import { clusterStatus } from './tui-data.ts';
@@ -17,7 +17,7 @@ const hour = 60 * minute;
 const day = 24 * hour;
 
 type Values = ViewRow['values'];
-const figures = (cpu: number, memoryUsedMb: number, memoryLimitPercent: number): Values => ({
+const metrics = (cpu: number, memoryUsedMb: number, memoryLimitPercent: number): Values => ({
   cpu,
   memoryUsedMb,
   memoryLimitPercent,
@@ -35,27 +35,27 @@ const gb = (amount: number): number => amount * 1_024;
 
 /** They run whatever else happens. */
 const steady: readonly ViewRow[] = [
-  lrp('auth', 'auth:1.14.2', 62 * day, 3, figures(31, 420, 57)),
-  lrp('billing', 'billing:4.0.1', 9 * day, 2, figures(12, 620, 63)),
-  lrp('gateway', 'haproxy:3.0', 62 * day, 2, figures(88, 90, 38)),
-  lrp('images', 'imgproxy:3.27', 41 * day, 2, figures(140, gb(1.4), 74)),
-  lrp('postgres', 'postgres:17.2', 62 * day, 1, figures(164, gb(6.1), 77)),
-  lrp('queue', 'rabbitmq:4.0', 62 * day, 1, figures(9, 480, 47)),
-  lrp('redis', 'redis:7.4', 62 * day, 1, figures(11, gb(1.2), 60)),
-  lrp('shop-web', 'shop-web:2.8.1', 6 * day, 4, figures(96, 640, 66)),
-  lrp('wiki', 'wiki:11', 30 * day, 1, figures(1, 210, 41)),
-  lrp('worker', 'worker:5.12', 9 * day, 8, figures(388, gb(2.4), 86)),
+  lrp('auth', 'auth:1.14.2', 62 * day, 3, metrics(31, 420, 57)),
+  lrp('billing', 'billing:4.0.1', 9 * day, 2, metrics(12, 620, 63)),
+  lrp('gateway', 'haproxy:3.0', 62 * day, 2, metrics(88, 90, 38)),
+  lrp('images', 'imgproxy:3.27', 41 * day, 2, metrics(140, gb(1.4), 74)),
+  lrp('postgres', 'postgres:17.2', 62 * day, 1, metrics(164, gb(6.1), 77)),
+  lrp('queue', 'rabbitmq:4.0', 62 * day, 1, metrics(9, 480, 47)),
+  lrp('redis', 'redis:7.4', 62 * day, 1, metrics(11, gb(1.2), 60)),
+  lrp('shop-web', 'shop-web:2.8.1', 6 * day, 4, metrics(96, 640, 66)),
+  lrp('wiki', 'wiki:11', 30 * day, 1, metrics(1, 210, 41)),
+  lrp('worker', 'worker:5.12', 9 * day, 8, metrics(388, gb(2.4), 86)),
 ];
 
 const lrps: Readonly<Record<Situation, readonly ViewRow[]>> = {
   empty: [],
   healthy: [
     ...steady,
-    lrp('mailer', 'mailer:3.2.1', 5 * hour, 2, figures(3, 190, 38)),
-    lrp('metrics', 'prometheus:3.1', 41 * day, 1, figures(22, 710, 69)),
-    lrp('reports', 'reports:1.9', 12 * day, 1, figures(74, gb(1.3), 43)),
-    lrp('search', 'opensearch:2.19', 41 * day, 1, figures(61, gb(9.8), 70)),
-    lrp('shop-api', 'shop-api:2.8.1', 6 * day, 6, figures(254, gb(2.2), 79)),
+    lrp('mailer', 'mailer:3.2.1', 5 * hour, 2, metrics(3, 190, 38)),
+    lrp('metrics', 'prometheus:3.1', 41 * day, 1, metrics(22, 710, 69)),
+    lrp('reports', 'reports:1.9', 12 * day, 1, metrics(74, gb(1.3), 43)),
+    lrp('search', 'opensearch:2.19', 41 * day, 1, metrics(61, gb(9.8), 70)),
+    lrp('shop-api', 'shop-api:2.8.1', 6 * day, 6, metrics(254, gb(2.2), 79)),
   ],
   trouble: [
     ...steady,
@@ -78,12 +78,12 @@ const lrps: Readonly<Record<Situation, readonly ViewRow[]>> = {
     }),
     lrp('reports', 'reports:1.9', 12 * day, 1, {
       ...warn('out of memory twice; at 94% again'),
-      ...figures(97, gb(1.9), 94),
+      ...metrics(97, gb(1.9), 94),
       crashes: 2,
     }),
     lrp('shop-api', 'shop-api:2.8.1', 6 * day, 6, {
       ...warn('/4 moves to host-c: pulling image'),
-      ...figures(212, gb(1.9), 81),
+      ...metrics(212, gb(1.9), 81),
       ready: 5,
       running: 5,
     }),
@@ -140,7 +140,7 @@ export function clusterRows(situation: Situation): Readonly<Record<ViewKind, rea
   };
 }
 
-const verdicts: Readonly<Record<Situation, Verdict>> = {
+const verdicts: Readonly<Record<Situation, Headline>> = {
   empty: {
     level: 'ok',
     items: [{ level: 'ok', text: '5 hosts are ready; nothing runs yet' }],

@@ -1,13 +1,13 @@
 /**
  * What the detail pages and the dialogs of the terminal UI are told of the cluster in tui-data.ts: records, samples,
- * journal, plans. Always the same. `detailData` answers any want of a page from it.
+ * event log, plans. Always the same. `detailData` answers any want of a page from it.
  */
 
 import type { DrainView } from '../../../src/api/cells/cell-shapes.ts';
 import type { CellView, LrpView } from '../../../src/api/endpoints.ts';
 import type { ListedInstance } from '../../../src/api/services/service-list.ts';
+import type { PlacementScores } from '../../../src/api/status/placement-scores.ts';
 import type { Plan } from '../../../src/api/status/plan-shapes.ts';
-import type { Standing } from '../../../src/api/status/standing.ts';
 import type { Why } from '../../../src/api/status/why-shapes.ts';
 import type { ActualLrp, Refusal } from '../../../src/model/actual-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
@@ -17,7 +17,7 @@ import type { LogLine } from '../../../src/tui/core/logs/log-buffer.ts';
 import type { Data, Want } from '../../../src/tui/core/page.ts';
 import { buildActual, buildCell, buildDesired, buildTask } from '../builders.ts';
 import { now } from './tui-data.ts';
-import { clusterEvents, instanceEvents } from './tui-journal.ts';
+import { clusterEvents, instanceEvents } from './tui-events.ts';
 import { sampleOf } from './tui-samples.ts';
 
 const second = 1_000;
@@ -128,7 +128,7 @@ const task = {
   action: { kind: 'run' as const, args: ['report', '--since', 'yesterday'] },
 };
 
-const standing: Standing = {
+const standing: PlacementScores = {
   summary:
     'cell host-11 would be better now: it runs fewer of its instances. Skep leaves it on host-03 until something moves it',
   rules: ['tag ssd', 'max per cell 4', 'spread by rack'],

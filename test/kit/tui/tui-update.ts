@@ -90,12 +90,12 @@ export const lrpView = (change: Partial<RolloutView> = {}): LrpView => ({
 });
 
 function instance(name: string, cell: string, number: number, values: ViewRow['values'] = {}): ViewRow {
-  const figures = { cpu: 40 + number, memoryUsedMb: 370 + 7 * number, memoryLimitPercent: 71 };
+  const metrics = { cpu: 40 + number, memoryUsedMb: 370 + 7 * number, memoryLimitPercent: 71 };
   const fine = { health: 'ok', why: '', state: 'RUNNING', crashes: 0, retryAt: null, ports: '' };
   const since = clusterNow - 3 * minute;
   return {
     key: `shop-api/${name}`,
-    values: { instance: `shop-api/${name}`, cell, since, ...fine, ...figures, definition: number, ...values },
+    values: { instance: `shop-api/${name}`, cell, since, ...fine, ...metrics, definition: number, ...values },
   };
 }
 

@@ -15,7 +15,7 @@ import { converge } from '../../../src/scheduler/core/converge.ts';
 import { claimMutation, decisionMutation, refuseLrpMutation } from '../../../src/scheduler/core/mutations.ts';
 import { settledOptions } from '../../../src/scheduler/core/plan/plan-cells.ts';
 import { fullScope } from '../../../src/scheduler/core/scope.ts';
-import { encodeAt, type Noun } from '../../../src/store/core/codec.ts';
+import { encodeAt, type RecordValue } from '../../../src/store/core/codec.ts';
 import { inlineDefinition } from '../../../src/store/core/definitions.ts';
 import type { MutableState } from '../../../src/store/core/fold.ts';
 import { definitionKey, desiredKey, rolloutKey } from '../../../src/store/core/keys.ts';
@@ -56,7 +56,7 @@ export function playUpdate(state: MutableState, next: DesiredLrp, atOnce: number
   let now = builtAt + 60_000;
   let drawn = 0;
   const context = () => ({ now, unique: () => `u${drawn++}` });
-  const put = (key: string, value: Noun | undefined): void => {
+  const put = (key: string, value: RecordValue | undefined): void => {
     const revision = state.revision + 1;
     const record = value === undefined ? undefined : { key, value: encodeAt(key, value), revision };
     state.apply([{ key, record }], revision);
@@ -132,7 +132,7 @@ export function playUpdate(state: MutableState, next: DesiredLrp, atOnce: number
 
 const netInfo = { address: '127.0.0.1', instanceAddress: '127.0.0.1', ports: [] };
 
-function everythingServes(state: MutableState, put: (key: string, value: Noun) => void): void {
+function everythingServes(state: MutableState, put: (key: string, value: RecordValue) => void): void {
   for (const slots of [...state.actual.values()].flatMap((indexes) => [...indexes.values()])) {
     if (slots.ordinary !== undefined)
       put(slots.ordinary.key, { ...slots.ordinary.value, state: 'RUNNING', routable: true });

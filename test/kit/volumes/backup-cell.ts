@@ -8,9 +8,9 @@ import { onTestFinished } from 'vitest';
 import type { Owner } from '../../../src/agent/core/isolation.ts';
 import { imageFiles } from '../../../src/agent/host/image-files.ts';
 import { type ResticOptions, resticRepositories } from '../../../src/agent/host/restic.ts';
-import { secretFolder } from '../../../src/agent/host/secret-folder.ts';
+import { secretDirectory } from '../../../src/agent/host/secret-directory.ts';
+import { volumeDirectories } from '../../../src/agent/host/volume-directories.ts';
 import { volumeFiles } from '../../../src/agent/host/volume-files.ts';
-import { volumeFolders } from '../../../src/agent/host/volume-folders.ts';
 import type { Runtime } from '../../../src/agent/runtime.ts';
 import { BackupService } from '../../../src/agent/volumes/backups/service.ts';
 import { CellVolumes } from '../../../src/agent/volumes/cell-volumes.ts';
@@ -40,17 +40,17 @@ export const cell = {
   remappedTo: undefined as Owner | undefined,
 };
 
-export const folders = () => volumeFolders({ dataDir: cell.root, clock });
+export const directories = () => volumeDirectories({ dataDir: cell.root, clock });
 export const write = (name: string, text: string): void => fs.writeFileSync(join(cell.data, name), text);
-export const inNext = (name: string): string => join(folders().pathOf(set.id), name);
-export const sets = async () => (await folders().list()).map(({ id }) => id).sort();
+export const inNext = (name: string): string => join(directories().pathOf(set.id), name);
+export const sets = async () => (await directories().list()).map(({ id }) => id).sort();
 
 /** For `beforeEach`. */
 export async function beginCell(): Promise<() => void> {
   cell.root = fs.mkdtempSync(join(tmpdir(), 'skep-backups-'));
-  await folders().begin({ ...set, id: volume.data });
-  await folders().stamp(volume.data, { isComplete: true } as never);
-  cell.data = folders().pathOf(volume.data);
+  await directories().begin({ ...set, id: volume.data });
+  await directories().stamp(volume.data, { isComplete: true } as never);
+  cell.data = directories().pathOf(volume.data);
   cell.freeBytes = 2 ** 40;
   cell.remappedTo = undefined;
   write('ledger', 'first');
@@ -90,7 +90,7 @@ export async function serve(
   options: Partial<ResticOptions> = {},
   input: Uint8Array[] = [],
 ): Promise<Buffer> {
-  const disk = folders();
+  const disk = directories();
   const copy = disk.copy.bind(disk);
   disk.disk = async () => ({ totalBytes: 2 ** 40, freeBytes: cell.freeBytes, canSnapshot: cell.canSnapshot });
   disk.copy = async (from, to) => {
@@ -106,7 +106,7 @@ export async function serve(
     signal,
     owner: () => ({}) as never,
   });
-  const keyFolder = secretFolder({ socket: join(cell.root, 'socket'), dataDir: cell.root });
+  const keyFolder = secretDirectory({ socket: join(cell.root, 'socket'), dataDir: cell.root });
   const repositories = resticRepositories({
     backupFolders: [join(cell.root, 'backups')],
     cacheFolder: join(cell.root, 'cache'),
@@ -136,8 +136,8 @@ export async function adoptData(): Promise<void> {
   onTestFinished(() => fs.rmSync(disk, { recursive: true }));
   const path = join(disk, '_data');
   fs.cpSync(cell.data, path, { recursive: true });
-  await folders().remove(volume.data, { signal });
-  await folders().adopt({ ...set, id: volume.data }, { name: 'shop_data', path });
+  await directories().remove(volume.data, { signal });
+  await directories().adopt({ ...set, id: volume.data }, { name: 'shop_data', path });
   cell.data = path;
 }
 

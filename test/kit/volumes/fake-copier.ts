@@ -3,14 +3,14 @@ import { text } from 'node:stream/consumers';
 import type { Copier } from '../../../src/agent/volumes/copier.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
-import type { FakeVolumeFolders } from './fake-volume-folders.ts';
+import type { FakeVolumeDirectories } from './fake-volume-directories.ts';
 
 export interface FakeCopier extends Copier {
   /** Change it to inject faults. `runMs`: how long each run takes, after it has read the files. */
   readonly state: { isInstalled: boolean; runMs: number };
 }
 
-export function fakeCopier(folders: FakeVolumeFolders, clock: Clock): FakeCopier {
+export function fakeCopier(folders: FakeVolumeDirectories, clock: Clock): FakeCopier {
   const state = { isInstalled: true, runMs: 0 };
   const setAt = (path: string) => {
     const set = [...folders.sets.values()].find(({ label }) => folders.pathOf(label.id) === path);

@@ -10,7 +10,7 @@ import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import type { Mount } from '../../../src/model/mount.ts';
 import { newVolume, type Volume, volumeRecords } from '../../../src/model/volume.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
-import { encode, encodeAt, type Noun } from '../../../src/store/core/codec.ts';
+import { encode, encodeAt, type RecordValue } from '../../../src/store/core/codec.ts';
 import { inlineDefinition } from '../../../src/store/core/definitions.ts';
 import {
   definitionKey,
@@ -36,8 +36,8 @@ export const volumeCell = (cellId: string, change: Parameters<typeof buildCell>[
 /** A volume that holds data on `home`, or one with a driver. */
 export function buildVolume(text: string, home: string | undefined, change: Partial<Volume> = {}): Volume {
   const drawn = ['id', 'set'].map((word) => `${word}-${text.replace(/\W/g, '-')}`);
-  const wish = { ...volumeIdOf(text), home: home as CellId | undefined, driver: change.driver };
-  const { isNew: _new, ...volume } = newVolume(wish, builtAt, () => drawn.shift() as string);
+  const request = { ...volumeIdOf(text), home: home as CellId | undefined, driver: change.driver };
+  const { isNew: _new, ...volume } = newVolume(request, builtAt, () => drawn.shift() as string);
   return { ...volume, ...change };
 }
 
@@ -66,7 +66,7 @@ export async function volumePlay(records: ClusterRecords, ...volumes: Volume[]) 
         expect(names, 'an instance and its replacement write to one volume').toEqual([...new Set(names)]);
     }
   };
-  const set = async (key: string, value: Noun | undefined): Promise<void> => {
+  const set = async (key: string, value: RecordValue | undefined): Promise<void> => {
     await bench.change(key, value && encodeAt(key, value));
     await step();
   };

@@ -8,7 +8,7 @@ import type { HostMounts } from '../../../src/model/host-mounts.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
 import type { Volume } from '../../../src/model/volume.ts';
 import { createDispatcher } from '../../../src/server/dispatcher/dispatcher.ts';
-import { encodeAt, type Noun } from '../../../src/store/core/codec.ts';
+import { encodeAt, type RecordValue } from '../../../src/store/core/codec.ts';
 import { actualKey, desiredKey, volumeKey } from '../../../src/store/core/keys.ts';
 import { volumeOf } from '../../../src/store/core/volumes.ts';
 import { buildActual, buildDesired } from '../builders.ts';
@@ -18,7 +18,7 @@ import { fakeRuntime } from '../cells/fake-runtime.ts';
 import { fakeEmulator } from '../console/fake-emulator.ts';
 import { recordingLog } from '../recording-log.ts';
 import { socketPair } from '../socket-pair.ts';
-import { fakeHostPaths, fakeVolumeFolders } from './fake-volume-folders.ts';
+import { fakeHostPaths, fakeVolumeDirectories } from './fake-volume-directories.ts';
 
 export const dataVolume = { domain: 'default', name: 'data' } as const;
 
@@ -51,7 +51,7 @@ export async function volumeWorld(allowed: Partial<HostMounts> = {}) {
     log: silentLog,
   });
   const runtime = fakeRuntime({ clock });
-  const folders = fakeVolumeFolders(clock);
+  const folders = fakeVolumeDirectories(clock);
   const links = new Map<string, string>();
   const hostPaths = fakeHostPaths(allowed, links);
   const { log, lines } = recordingLog();
@@ -92,7 +92,7 @@ export async function volumeWorld(allowed: Partial<HostMounts> = {}) {
     dispatcher.close();
     server.life.abort();
   });
-  const put = (key: string, noun: Noun) => server.put(key, encodeAt(key, noun));
+  const put = (key: string, noun: RecordValue) => server.put(key, encodeAt(key, noun));
   return {
     server,
     clock,

@@ -1,5 +1,5 @@
 /** Row 71: real containers on a host with a small MTU, of which one forges frames while no agent runs. */
-import { arp, datagram, hearing, type Station, sendFrames } from '../../kit/services/frames.ts';
+import { arp, datagram, frameListeners, type Station, sendFrames } from '../../kit/services/frames.ts';
 import { webServer } from '../../kit/services/web-lrps.ts';
 import { startAgent, stopAgent } from '../hosts/cluster.ts';
 import { addressOf, must } from '../hosts/rig.ts';
@@ -63,7 +63,7 @@ async function forgeries(row: Row, forger: Guest, victim: Guest): Promise<void> 
     await row.took(`"${last}" arrives`, Date.now(), 20_000, () => must(host, `grep ${last} /tmp/heard`));
     return (await must(host, 'cat /tmp/heard')).trim().split('\n');
   };
-  await must(host, `${victim.inside} timeout 60 perl -e '${hearing.frames}' >/tmp/heard 2>&1 &`);
+  await must(host, `${victim.inside} timeout 60 perl -e '${frameListeners.frames}' >/tmp/heard 2>&1 &`);
   await heard('ready');
   await must(host, `${forger.inside} ${sendFrames(frames)}`);
   const forged = (await heard('honest')).filter((name) => name !== 'ready' && name !== 'honest');

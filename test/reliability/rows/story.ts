@@ -1,6 +1,6 @@
 /** Row 89: `skep why --at` tells of a kill for memory after the containers are gone. The row prints each page. */
 import { timeWord } from '../../../src/api/story/story-command.ts';
-import type { JournalEvent } from '../../../src/model/event.ts';
+import type { ClusterEvent } from '../../../src/model/event.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { startReceivers, urls } from '../hosts/alert-receivers.ts';
 import { image } from '../hosts/load.ts';
@@ -20,9 +20,9 @@ async function runs(row: Row, name: string, flags: string, program: string): Pro
   return guid;
 }
 
-const firstEvent = (name: string, type: string): Promise<JournalEvent> =>
+const firstEvent = (name: string, type: string): Promise<ClusterEvent> =>
   eventually(`${type} of ${name}`, 240_000, async () => {
-    const events = JSON.parse(await must('h1', `skep events ${name} --since 1h -o json`)) as JournalEvent[];
+    const events = JSON.parse(await must('h1', `skep events ${name} --since 1h -o json`)) as ClusterEvent[];
     const found = events.find((event) => event.type === type);
     if (found === undefined) throw new Error('not yet');
     return found;

@@ -22,11 +22,11 @@ const nodeFlags = [
 export const searchInProcess: RunSearch = async (job, options) => {
   const { searchProgram } = await import('./search-program.ts');
   const input = Readable.from([Buffer.from(JSON.stringify(job))]);
-  const { status, said } = await runProgram(process.execPath, [...nodeFlags, searchProgram], {
+  const { status, stderr } = await runProgram(process.execPath, [...nodeFlags, searchProgram], {
     ...options,
     input,
   });
   if (status === 0) return;
-  const why = status < 0 ? 'it was killed, or ran out of memory' : /^\w*Error\b.*/m.exec(said)?.[0];
+  const why = status < 0 ? 'it was killed, or ran out of memory' : /^\w*Error\b.*/m.exec(stderr)?.[0];
   throw new SkepError('Internal', `the search on the cell failed: ${why ?? `status ${status}`}`);
 };

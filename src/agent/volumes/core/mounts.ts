@@ -1,5 +1,5 @@
 /** What the engine is told to mount, and which containers must end before another may use their volume. */
-import type { ToldVolume } from '../../../api/volumes/volume-protocol.ts';
+import type { AssignedVolume } from '../../../api/volumes/volume-protocol.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { instanceName } from '../../../model/ids.ts';
 import { volumeText } from '../../../model/volume-use.ts';
@@ -9,7 +9,7 @@ import type { Container, ContainerIdentity, MountedSet } from '../../core/contai
 const sharedTypes = ['nfs', 'nfs4', 'cifs', 'smb3', 'ceph', 'tmpfs'];
 
 /** Throws `InvalidRequest` for what the cell does not allow. A volume with `o=bind` is a host directory and never comes here. */
-export function driverOf(record: ToldVolume, allowPrivileged: boolean) {
+export function driverOf(record: AssignedVolume, allowPrivileged: boolean) {
   const { name: driver = '', options = {} } = record.driver ?? {};
   const { type } = options;
   if (driver === 'local' && (type === undefined || !(allowPrivileged || sharedTypes.includes(type)))) {

@@ -1,9 +1,9 @@
 /** Compares the sets on a cell's disk with the records. Nothing here deletes a set only because no record names it. */
 import {
+  type AssignedVolume,
+  type AssignedVolumes,
   type DiskWriter,
   diskWritersMax,
-  type ToldVolume,
-  type ToldVolumes,
 } from '../../../api/volumes/volume-protocol.ts';
 import { type FoundSet, foundSetsMax, latestEpoch, volumeNotesMax } from '../../../model/volume-disk.ts';
 import { isSameVolume, volumeText } from '../../../model/volume-use.ts';
@@ -22,19 +22,19 @@ export const keepsAge = (stamp: Stamp): boolean =>
   Object.keys(stamp).every((key) => ['domain', 'name', 'filling', 'writtenBy'].includes(key));
 
 /** The set has seen a later state than the record says. The store was restored, or the server's copy is old. */
-function isAhead(label: SetLabel, record: ToldVolume): boolean {
+function isAhead(label: SetLabel, record: AssignedVolume): boolean {
   const isReplaced = label.id === record.data && label.replacedIn === record.epoch;
   return label.volumeId === record.volumeId && (isReplaced || latestEpoch(label) > record.epoch);
 }
 
 /** Whether the set is to be deleted. One that has counted never goes as a mere copy. */
 export const isDiscarded = (
-  { discards }: ToldVolumes,
+  { discards }: AssignedVolumes,
   { id, hasCounted }: Pick<SetLabel, 'id' | 'hasCounted'>,
 ): boolean => discards.some((one) => one.id === id && !(one.isCopy === true && hasCounted === true));
 
 /** What the label of a set must learn from the record. Undefined: nothing. */
-export function stampFor(label: SetLabel, record: ToldVolume, cellId: string): Stamp | undefined {
+export function stampFor(label: SetLabel, record: AssignedVolume, cellId: string): Stamp | undefined {
   if (label.volumeId !== record.volumeId || !label.isComplete || isAhead(label, record)) return undefined;
   const { domain, name } = record;
   const stamp = epochFor(label, record, cellId);
@@ -52,7 +52,7 @@ export function writersWith(
   return [...writers.filter(({ lrp }) => lrp !== writer.lrp), writer].slice(-diskWritersMax);
 }
 
-function epochFor(label: SetLabel, record: ToldVolume, cellId: string): Stamp | undefined {
+function epochFor(label: SetLabel, record: AssignedVolume, cellId: string): Stamp | undefined {
   if (record.home === cellId && record.data === label.id) {
     const isStamped = label.epoch === record.epoch && label.hasCounted === true;
     if (record.isNew === true || isStamped) return undefined;
@@ -69,8 +69,8 @@ function epochFor(label: SetLabel, record: ToldVolume, cellId: string): Stamp | 
  * @param path of the active copy
  */
 export function disagreement(
-  record: ToldVolume,
-  told: ToldVolumes,
+  record: AssignedVolume,
+  told: AssignedVolumes,
   labels: readonly SetLabel[],
   path: string,
 ): string | undefined {
@@ -95,7 +95,7 @@ export function disagreement(
 }
 
 /** Whether a container writes to a set that has stopped counting. An older record never says so. */
-export function isCutOff(mounted: MountedSet, told: ToldVolumes): boolean {
+export function isCutOff(mounted: MountedSet, told: AssignedVolumes): boolean {
   const record = told.records.find(({ volumeId }) => volumeId === mounted.volumeId);
   if (record?.data === mounted.setId) return false;
   return (
@@ -105,13 +105,13 @@ export function isCutOff(mounted: MountedSet, told: ToldVolumes): boolean {
 }
 
 /** An incomplete set that no job will continue with. */
-export function isAbandoned(label: SetLabel, { records }: ToldVolumes): boolean {
+export function isAbandoned(label: SetLabel, { records }: AssignedVolumes): boolean {
   if (label.isComplete || label.hasCounted === true) return false;
   const record = records.find(({ volumeId }) => volumeId === label.volumeId);
   return record === undefined || !(record.hasJob || names(record, label.id));
 }
 
-const names = ({ data, sets, spares }: ToldVolume, id: string): boolean =>
+const names = ({ data, sets, spares }: AssignedVolume, id: string): boolean =>
   data === id || spares.includes(id) || sets.some((set) => set.id === id);
 
 /**
@@ -120,7 +120,7 @@ const names = ({ data, sets, spares }: ToldVolume, id: string): boolean =>
  */
 export function notesOn(
   labels: readonly SetLabel[],
-  told: ToldVolumes,
+  told: AssignedVolumes,
   now: number,
 ): { readonly missing: string[]; readonly found: FoundSet[]; readonly moreFound: FoundSet[] } {
   const records = new Map(told.records.map((record) => [record.volumeId, record]));

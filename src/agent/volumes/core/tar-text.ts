@@ -5,9 +5,9 @@ export const tarFlags = ['--numeric-owner', '--xattrs', '--xattrs-include=*', '-
 
 export function programFailure(
   program: string,
-  { status, said }: { readonly status: number; readonly said: string },
+  { status, stderr }: { readonly status: number; readonly stderr: string },
 ): SkepError {
-  const lines = said.split('\n').filter((line) => line !== '' && !line.includes('Removing leading'));
+  const lines = stderr.split('\n').filter((line) => line !== '' && !line.includes('Removing leading'));
   const full = lines.find((line) => /No space left|quota exceeded|Wrote only/i.test(line));
   const reason = full ?? lines[0] ?? `${program} has exited with status ${status}`;
   return new SkepError(full === undefined ? 'Unavailable' : 'InsufficientResources', reason.slice(0, 500));
@@ -15,8 +15,8 @@ export function programFailure(
 
 const damage = /Unexpected EOF|not look like a tar|Skipping to next header|Archive is compressed|Malformed/;
 
-export function archiveRefusal(said: string, isDamaged = damage.test(said)): SkepError {
-  const why = said.replace(/^tar: /, '');
+export function archiveRefusal(stderr: string, isDamaged = damage.test(stderr)): SkepError {
+  const why = stderr.replace(/^tar: /, '');
   const [, outside] = /^(.*): Member name contains '\.\.'$/.exec(why) ?? [];
   if (outside !== undefined)
     return new SkepError(

@@ -4,7 +4,7 @@ import { formatMb } from '../../../base/core/text.ts';
 
 export const readOnlyPlaces = 'Under systemd the agent cannot write below /home, /root, /usr and /etc';
 
-export interface VolumeFolderFacts {
+export interface VolumeDirectoryFacts {
   readonly path: string;
   readonly isReadOnly: boolean;
   readonly freeBytes: number;
@@ -12,7 +12,7 @@ export interface VolumeFolderFacts {
 }
 
 /** A disk without snapshots is no fault: most hosts have ext4. */
-export function volumeFolderCheck(folder: Found<VolumeFolderFacts>): Check {
+export function volumeDirectoryCheck(folder: Found<VolumeDirectoryFacts>): Check {
   const id = 'volumes.folder';
   if ('missing' in folder) return check(id, 'bad', folder.missing, 'mount the disk of cell.volumeDir');
   const { path, isReadOnly, freeBytes, canSnapshot } = folder.found;

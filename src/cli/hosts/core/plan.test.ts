@@ -3,11 +3,11 @@ import { doorsOf, type Facts, parseFacts } from './facts.ts';
 import {
   type AddPlan,
   type ClusterNow,
+  type HostPlanOptions,
   installWords,
   planHosts,
   refusalsOf,
   type Seen,
-  type Wishes,
 } from './plan.ts';
 import { endText, planLines } from './plan-prose.ts';
 
@@ -20,7 +20,7 @@ const bare = (name: string, address: string, more: Partial<Facts> = {}): Seen =>
 });
 const some = (count: number): Seen[] =>
   Array.from({ length: count }, (_, at) => bare(`n${at}`, `10.0.0.${at + 1}`));
-const usual: Wishes = { mesh: undefined, addresses: new Map() };
+const usual: HostPlanOptions = { mesh: undefined, addresses: new Map() };
 const clusterOf = (servers: string[], cells: string[] = []): ClusterNow => ({
   id: 'c1',
   servers,
@@ -78,8 +78,8 @@ test('a server behind NAT is no door for a new host or a laptop', () => {
 });
 
 test('only a host that stays alone may have a loopback address', () => {
-  const wishes = { ...usual, addresses: new Map([['root@n0', '127.0.0.1']]) };
-  const refused = (count: number, cluster?: string) => refusalsOf(some(count), cluster, wishes).length;
+  const options = { ...usual, addresses: new Map([['root@n0', '127.0.0.1']]) };
+  const refused = (count: number, cluster?: string) => refusalsOf(some(count), cluster, options).length;
   expect([refused(1), refused(2), refused(1, 'c1')]).toEqual([0, 1, 1]);
 });
 
@@ -113,8 +113,8 @@ test.each([
   ['private addresses and --mesh', some(3), undefined, { ...usual, mesh: true }, true],
   ['a cluster without one', spread, clusterOf(['a']), usual, false],
   ['a cluster with one', some(1), { ...clusterOf(['a']), hasMesh: true }, usual, true],
-])('whether there is a mesh: %s', (_, hosts, cluster, wishes, hasMesh) =>
-  expect(planHosts(hosts, cluster, wishes).hasMesh).toBe(hasMesh),
+])('whether there is a mesh: %s', (_, hosts, cluster, options, hasMesh) =>
+  expect(planHosts(hosts, cluster, options).hasMesh).toBe(hasMesh),
 );
 
 const wordsOf = (plan: AddPlan, door: string | undefined): string[] =>
@@ -164,13 +164,13 @@ test.each([
 });
 
 test('only the founder gets the range, and only a run that was cut may name it again', () => {
-  const wishes = { ...usual, meshRange: '10.213.0.0/16' };
-  const words = wordsOf(planHosts(spread, undefined, wishes), 'rented:7400');
+  const options = { ...usual, meshRange: '10.213.0.0/16' };
+  const words = wordsOf(planHosts(spread, undefined, options), 'rented:7400');
   expect(words.map((one) => one.includes('--mesh-range 10.213.0.0/16'))).toEqual([true, false, false]);
   const cluster = meshOf(['a'], []);
-  expect(() => planHosts(offices, cluster, wishes)).toThrow('the range of a mesh cannot change');
+  expect(() => planHosts(offices, cluster, options)).toThrow('the range of a mesh cannot change');
   const founder = bare('a', '', { cluster: 'c1', name: 'a' });
-  expect(planHosts([founder, ...offices], cluster, wishes).hosts).toHaveLength(3);
+  expect(planHosts([founder, ...offices], cluster, options).hosts).toHaveLength(3);
 });
 
 test('without the mesh, the plan warns of public addresses and of a key that it replaces', () => {

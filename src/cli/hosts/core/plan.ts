@@ -22,7 +22,7 @@ export interface ClusterNow {
   readonly door: string;
 }
 
-export interface Wishes {
+export interface HostPlanOptions {
   /** Undefined: as the cluster has it. A new one gets it if a host has a public address. */
   readonly mesh: boolean | undefined;
   readonly meshRange?: string | undefined;
@@ -59,14 +59,23 @@ export interface Refusal {
 export const isNew = ({ action }: HostPlan): boolean => action === 'found' || action === 'join';
 
 /** Why hosts cannot be in this cluster, whatever their roles are. */
-export function refusalsOf(all: readonly Seen[], clusterId: string | undefined, wishes: Wishes): Refusal[] {
+export function refusalsOf(
+  all: readonly Seen[],
+  clusterId: string | undefined,
+  options: HostPlanOptions,
+): Refusal[] {
   return all.flatMap((host) => {
-    const error = refusalOf(host, all, clusterId, wishes);
+    const error = refusalOf(host, all, clusterId, options);
     return error === undefined ? [] : [{ destination: host.destination, error }];
   });
 }
 
-function refusalOf(host: Seen, all: readonly Seen[], clusterId: string | undefined, wishes: Wishes) {
+function refusalOf(
+  host: Seen,
+  all: readonly Seen[],
+  clusterId: string | undefined,
+  options: HostPlanOptions,
+) {
   const { destination, facts } = host;
   const refuse = (message: string, hint: string): SkepError =>
     new SkepError('InvalidStateTransition', message, { hint });
@@ -87,32 +96,36 @@ function refusalOf(host: Seen, all: readonly Seen[], clusterId: string | undefin
     const hint = `leave it out, or choose that cluster with --context or --new. To move the host, ${purge('/opt/skep/current')}`;
     return refuse(`it is in another cluster, ${facts.cluster}`, hint);
   }
-  if (facts.cluster === '' && addressOf(host, wishes) === undefined)
+  if (facts.cluster === '' && addressOf(host, options) === undefined)
     return refuse('it has no IPv4 address', 'give it one, or set it up with install.sh');
-  const wished = wishes.addresses.get(destination);
-  if (wished !== undefined && isLoopback(wished) && (all.length > 1 || clusterId !== undefined))
+  const requested = options.addresses.get(destination);
+  if (requested !== undefined && isLoopback(requested) && (all.length > 1 || clusterId !== undefined))
     return refuse(
-      `other hosts cannot reach it at ${wished}`,
+      `other hosts cannot reach it at ${requested}`,
       'give --address one of its network, or leave it out',
     );
   return undefined;
 }
 
-const addressOf = ({ destination, facts }: Seen, { addresses }: Wishes): string | undefined =>
+const addressOf = ({ destination, facts }: Seen, { addresses }: HostPlanOptions): string | undefined =>
   addresses.get(destination) ?? facts.addresses[0];
 
-/** @throws SkepError when the wishes do not fit the cluster, or a host can get no name */
-export function planHosts(all: readonly Seen[], cluster: ClusterNow | undefined, wishes: Wishes): AddPlan {
+/** @throws SkepError when the requests do not fit the cluster, or a host can get no name */
+export function planHosts(
+  all: readonly Seen[],
+  cluster: ClusterNow | undefined,
+  options: HostPlanOptions,
+): AddPlan {
   const fresh = all.filter(({ facts }) => facts.cluster === '');
-  const isPublic = (host: Seen): boolean => isPublicIpv4(addressOf(host, wishes) ?? '');
-  const hasMesh = cluster?.hasMesh ?? wishes.mesh ?? fresh.some(isPublic);
-  if (wishes.mesh === !hasMesh) {
+  const isPublic = (host: Seen): boolean => isPublicIpv4(addressOf(host, options) ?? '');
+  const hasMesh = cluster?.hasMesh ?? options.mesh ?? fresh.some(isPublic);
+  if (options.mesh === !hasMesh) {
     const [has, flag] = hasMesh ? ['a', '--no-mesh'] : ['no', '--mesh'];
     throw new SkepError('InvalidRequest', `this cluster has ${has} mesh, and a host cannot differ`, {
       hint: `leave out ${flag}, or make another cluster with --new`,
     });
   }
-  const { meshRange } = wishes;
+  const { meshRange } = options;
   // A run that was cut names the range again, and with it the founder.
   if (meshRange !== undefined && cluster !== undefined && fresh.length === all.length) {
     throw new SkepError('InvalidRequest', 'the range of a mesh cannot change', {
@@ -120,13 +133,13 @@ export function planHosts(all: readonly Seen[], cluster: ClusterNow | undefined,
     });
   }
   const first = fresh.find(isPublic) ?? fresh[0];
-  const door = cluster?.door ?? (first && addressOf(first, wishes)) ?? '';
+  const door = cluster?.door ?? (first && addressOf(first, options)) ?? '';
   // A private address helps the others only if it is in the network of the server that they join.
   const isReached = (host: Seen): boolean =>
     !hasMesh ||
     isPublic(host) ||
-    wishes.addresses.has(host.destination) ||
-    networkOf(addressOf(host, wishes) ?? '') === networkOf(door);
+    options.addresses.has(host.destination) ||
+    networkOf(addressOf(host, options) ?? '') === networkOf(door);
   const reached = fresh.filter(isReached);
   const ordered = [...reached, ...fresh.filter((host) => !isReached(host))];
   const hosts = cluster?.hosts.length ?? 0;
@@ -145,7 +158,7 @@ export function planHosts(all: readonly Seen[], cluster: ClusterNow | undefined,
       action: cluster === undefined && at === 0 ? 'found' : 'join',
       name,
       role: at < seats ? 'both' : 'cell',
-      address: isReached(host) ? addressOf(host, wishes) : undefined,
+      address: isReached(host) ? addressOf(host, options) : undefined,
       keepsKey: hosts + at < wantedServers,
     };
   });

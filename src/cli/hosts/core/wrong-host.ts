@@ -1,6 +1,6 @@
 /** Decides whether a login has reached the host that `skep host rm` should remove. */
 
-export interface Known {
+export interface ExpectedHost {
   readonly clusterId: string;
   /** Of the cluster's hosts. */
   readonly names: readonly string[];
@@ -17,7 +17,11 @@ interface Found {
 }
 
 /** What the login has reached instead. Undefined: it is the right host. */
-export function wrongHost({ name, cluster, serial }: Found, given: string, known: Known): string | undefined {
+export function wrongHost(
+  { name, cluster, serial }: Found,
+  given: string,
+  known: ExpectedHost,
+): string | undefined {
   if (name === '' || cluster === '') return 'a host that is in no cluster';
   if (cluster !== known.clusterId) return `${name} of another cluster`;
   if (known.names.includes(given) && name !== given) return `${name}, and not ${given}`;

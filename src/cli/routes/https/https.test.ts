@@ -4,14 +4,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { httpsScene, soon } from '../../../../test/kit/routes/https-scene.ts';
+import { httpsFixture, soon } from '../../../../test/kit/routes/https-fixture.ts';
 import { x509Maker } from '../../../base/node/x509-maker.ts';
 import { dayMs, defaultHttpsSettings } from '../../../model/route-certificate.ts';
 import { root, sealedKey } from '../../../store/core/keys.ts';
 import { edgeCertificates } from '../../../store/core/route-certificates.ts';
 
 const unasked = () => Promise.reject(new Error('internal names need no ACME'));
-const { scene, lead, state, skep, route, issued, pem, journal } = httpsScene(() => ({
+const { scene, lead, state, skep, route, issued, pem, journal } = httpsFixture(() => ({
   addresses: unasked,
   knock: unasked,
   renewalWindow: unasked,

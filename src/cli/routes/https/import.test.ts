@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { httpsScene, soon } from '../../../../test/kit/routes/https-scene.ts';
+import { httpsFixture, soon } from '../../../../test/kit/routes/https-fixture.ts';
 import { clusterLimits } from '../../../api/status/cluster-limits.ts';
 import { x509Maker } from '../../../base/node/x509-maker.ts';
 import { dayMs, letsEncrypt } from '../../../model/route-certificate.ts';
@@ -21,7 +21,7 @@ const signed = async (hostNames: string[], validity = days(-10, 80), by = real) 
   (await x509Maker.issue(by, request, { name: 'shop', addresses: [], hostNames }, validity)).certificate +
   by.certificate;
 
-const { scene, lead, state, record, skep, route, issued, pem } = httpsScene(() => ({
+const { scene, lead, state, record, skep, route, issued, pem } = httpsFixture(() => ({
   addresses: () => Promise.resolve(['192.0.2.1']),
   renewalWindow: async () => undefined,
   checkProvider: async () => undefined,

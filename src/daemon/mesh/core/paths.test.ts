@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { Sight } from '../../../api/mesh/mesh-list.ts';
+import type { PeerView } from '../../../api/mesh/mesh-list.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { afterProbe, chooseEndpoint, chooseRelay, type Health, type PathFacts, unprobed } from './paths.ts';
 
 const [r1, r2] = ['r1', 'r2'] as [CellId, CellId];
-const sight = (more: Partial<Sight> = {}): Sight => ({
+const sight = (more: Partial<PeerView> = {}): PeerView => ({
   name: 'peer' as CellId,
   isFresh: true,
   reachesYou: false,

@@ -2,7 +2,7 @@
  * Chooses the path to a peer. WireGuard drops a packet that comes from another peer than its source belongs to, so both
  * ends must choose alike. They do so by the same rules from the same facts, and need no leader for it.
  */
-import type { Sight } from '../../../api/mesh/mesh-list.ts';
+import type { PeerView } from '../../../api/mesh/mesh-list.ts';
 import type { CellId } from '../../../model/ids.ts';
 
 export type Health = 'works' | 'broken' | 'unknown';
@@ -35,7 +35,7 @@ export interface PathFacts {
   /** The other hosts with an endpoint, in the order of the list, each with the direct path from here. */
   readonly relays: ReadonlyMap<CellId, Health>;
   /** Undefined: no server answers. */
-  readonly sight: Sight | undefined;
+  readonly sight: PeerView | undefined;
 }
 
 /** The relay to use. Undefined: the direct path. */
@@ -57,7 +57,7 @@ export interface EndpointFacts {
   readonly current: string | undefined;
   /** From the peer's record. */
   readonly given: string | undefined;
-  readonly sight: Sight | undefined;
+  readonly sight: PeerView | undefined;
   /** Grows with time. */
   readonly turn: number;
 }

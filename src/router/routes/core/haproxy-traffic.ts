@@ -1,4 +1,4 @@
-/** Turns two readings of HAProxy's counters into figures for each route and target. */
+/** Turns two readings of HAProxy's counters into metrics for each route and target. */
 import type { EdgeTraffic } from '../../../api/routes/edge-shapes.ts';
 import { routeName } from '../../../model/route.ts';
 import type { StatRow, Stats } from './haproxy-stats.ts';
@@ -10,7 +10,7 @@ export interface Reading {
   readonly workers: ReadonlyMap<number, Stats>;
 }
 
-type Figures = Pick<EdgeTraffic[number], 'rate' | 'errorRate' | 'latencyMs' | 'open'>;
+type Metrics = Pick<EdgeTraffic[number], 'rate' | 'errorRate' | 'latencyMs' | 'open'>;
 
 export function trafficOf(
   targets: readonly Target[],
@@ -18,7 +18,7 @@ export function trafficOf(
   before: Reading | undefined,
 ): EdgeTraffic {
   const seconds = Math.max(now.at - (before?.at ?? 0), 1_000) / 1_000;
-  const figuresOf = (backend: string, isMeant: (row: StatRow) => boolean): Figures =>
+  const metricsOf = (backend: string, isMeant: (row: StatRow) => boolean): Metrics =>
     sum(
       [...now.workers].flatMap(([pid, stats]) => {
         const row = stats.get(backend)?.find(isMeant);
@@ -33,17 +33,17 @@ export function trafficOf(
       }),
     );
   return targets.flatMap(({ backend, route, guid, instances }) => {
-    const whole = figuresOf(backend, ({ server }) => server === 'BACKEND');
+    const whole = metricsOf(backend, ({ server }) => server === 'BACKEND');
     if (whole.rate + whole.errorRate + whole.open === 0) return [];
     const row = { route: routeName(route), guid, ...whole };
     if (!hasSlots(route)) return [row];
-    const each = instances.map(({ index, at }) => ({ index, ...figuresOf(backend, (one) => one.at === at) }));
+    const each = instances.map(({ index, at }) => ({ index, ...metricsOf(backend, (one) => one.at === at) }));
     return [{ ...row, instances: each }];
   });
 }
 
-function sum(parts: readonly Figures[]): Figures {
-  const total = (of: (part: Figures) => number): number => parts.reduce((all, part) => all + of(part), 0);
+function sum(parts: readonly Metrics[]): Metrics {
+  const total = (of: (part: Metrics) => number): number => parts.reduce((all, part) => all + of(part), 0);
   const rate = total((part) => part.rate);
   return {
     rate,

@@ -1,7 +1,7 @@
 /** What HAProxy does not serve on this host: whole for the commands that wait, and in short for the host's presence. */
 import { type EdgeGap, edgeGapsMax } from '../../../api/routes/edge-shapes.ts';
-import { troubleText } from '../../../api/status/status-text.ts';
-import type { HostTrouble } from '../../../model/host-trouble.ts';
+import { hostProblemText } from '../../../api/status/status-text.ts';
+import type { HostProblem } from '../../../model/host-problem.ts';
 
 export interface ProxyFaults {
   /** Why the newest list is not in force at all. */
@@ -14,18 +14,18 @@ export interface ProxyFaults {
   readonly certificates: ReadonlyMap<string, string>;
 }
 
-const mostPortTroubles = 8;
+const mostPortProblems = 8;
 
 const refusal = (route: string): string => `HAProxy refuses the settings of ${route}`;
 
-const portTroubles = (ports: ProxyFaults['ports']): HostTrouble[] =>
+const portProblems = (ports: ProxyFaults['ports']): HostProblem[] =>
   [...ports].map(([figure, reason]) => ({ code: 'network.route-port', figure, reason }));
 
-export function troublesOf({ failure, refused, ports, certificates }: ProxyFaults): HostTrouble[] {
+export function proxyProblems({ failure, refused, ports, certificates }: ProxyFaults): HostProblem[] {
   const reason = failure ?? refused.map(refusal)[0] ?? [...certificates.values()][0];
   return [
     ...(reason === undefined ? [] : [{ code: 'network.proxy', reason: reason.slice(0, 256) }]),
-    ...portTroubles(ports).slice(0, mostPortTroubles),
+    ...portProblems(ports).slice(0, mostPortProblems),
   ];
 }
 
@@ -36,7 +36,10 @@ export function gapsOf(
 ): EdgeGap[] {
   const closed: EdgeGap[] = [
     ...refused.map((route) => ({ route, reason: refusal(route) })),
-    ...portTroubles(ports).map((trouble) => ({ port: trouble.figure, reason: troubleText(trouble).what })),
+    ...portProblems(ports).map((problem) => ({
+      port: problem.figure,
+      reason: hostProblemText(problem).what,
+    })),
   ];
   const whole =
     failure ?? (closed.length > edgeGapsMax ? `over ${edgeGapsMax} routes are closed` : undefined);

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
-import { syncFolder, writeDurably } from '../../../base/durable.ts';
+import { syncDirectory, writeDurably } from '../../../base/durable.ts';
 import type { Kernel } from '../../kernel-port.ts';
 import { frontRules, noFrontRules } from '../core/haproxy-front.ts';
 
@@ -53,6 +53,6 @@ export class Front {
     await this.#nft(noFrontRules);
     await this.#linger();
     await rm(this.#path, { force: true });
-    if (existsSync(dirname(this.#path))) await syncFolder(dirname(this.#path));
+    if (existsSync(dirname(this.#path))) await syncDirectory(dirname(this.#path));
   }
 }

@@ -39,7 +39,7 @@ export class HaproxyProcess {
   readonly #options: ProcessOptions;
   /** The worker that was the only one at the last look. */
   #only: number | undefined;
-  /** When that worker gave its figures last. */
+  /** When that worker gave its metrics last. */
   #answeredAt = 0;
 
   constructor(options: ProcessOptions) {
@@ -66,7 +66,7 @@ export class HaproxyProcess {
     return { pid, mark: /^description: (\S+)/im.exec(info)?.[1] ?? '' };
   }
 
-  /** Whether this worker is the only one, and has given its figures lately. */
+  /** Whether this worker is the only one, and has given its metrics lately. */
   hasAnswered(pid: number | undefined, withinMs: number): boolean {
     const isFresh = this.#options.clock.monotonic() - this.#answeredAt < withinMs;
     return isFresh && pid !== undefined && pid === this.#only;

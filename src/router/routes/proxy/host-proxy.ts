@@ -13,7 +13,7 @@ import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import type { Rng } from '../../../base/core/rng.ts';
 import type { Log } from '../../../base/log.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
-import type { HostTrouble } from '../../../model/host-trouble.ts';
+import type { HostProblem } from '../../../model/host-problem.ts';
 import { edgePortsOf, frontPorts, isWebPort, routeName } from '../../../model/route.ts';
 import type { KnownServices, ListChange } from '../../core/list.ts';
 import { nameServers } from '../../core/names.ts';
@@ -27,10 +27,10 @@ import { openRequestsIn } from '../core/haproxy-requests.ts';
 import { hasClosedPorts, hasMark, portsIn, withClosedPorts } from '../core/haproxy-resume.ts';
 import type { Stats } from '../core/haproxy-stats.ts';
 import { hasSlots, routeId, serverCommands, type Target, targetsOf } from '../core/haproxy-targets.ts';
-import { gapsOf, type ProxyFaults, troublesOf } from '../core/proxy-gaps.ts';
+import { gapsOf, type ProxyFaults, proxyProblems } from '../core/proxy-gaps.ts';
 import { Front } from './front.ts';
 import { HaproxyProcess, type ProcessOptions, type Worker } from './haproxy-process.ts';
-import { digest, ProxyFolder } from './proxy-folder.ts';
+import { digest, ProxyDirectory } from './proxy-directory.ts';
 import { takenPorts } from './taken-ports.ts';
 import { TrafficMeter } from './traffic-meter.ts';
 
@@ -49,7 +49,7 @@ const lookMs = 2_000;
 const certificatesLookMs = 10_000;
 /** A host that loses its routes serves on for this time, while its public addresses move. */
 const lingerMs = 2_000;
-/** How long the figures wait for a new list to come into force. */
+/** How long the metrics wait for a new list to come into force. */
 const settleMs = 3_000;
 const pollMs = 25;
 const stillLoading = 'HAProxy is still loading the routes';
@@ -57,7 +57,7 @@ const stillLoading = 'HAProxy is still loading the routes';
 export class HostProxy implements Edge, ProxyState {
   readonly #options: HostProxyOptions;
   readonly #haproxy: HaproxyProcess;
-  readonly #folder: ProxyFolder;
+  readonly #folder: ProxyDirectory;
   readonly #meter: TrafficMeter;
   readonly #front: Front;
   #loops: { readonly proxy: Loop; readonly certificates: Loop; readonly end: AbortController } | undefined;
@@ -81,13 +81,13 @@ export class HostProxy implements Edge, ProxyState {
   /** The serials of the certificates that HAProxy shows, by their names. */
   #shown: ReadonlyMap<string, string> = new Map();
   #changed = (): void => undefined;
-  troubles: readonly HostTrouble[] = [];
+  troubles: readonly HostProblem[] = [];
   behind: ProxyState['behind'];
 
   constructor(options: HostProxyOptions) {
     this.#options = options;
     this.#haproxy = new HaproxyProcess(options);
-    this.#folder = new ProxyFolder(options.folder, (path) => this.#haproxy.check(path));
+    this.#folder = new ProxyDirectory(options.folder, (path) => this.#haproxy.check(path));
     this.#meter = new TrafficMeter(this.#haproxy, options.clock, options.signal);
     this.#front = new Front(options);
     options.services.onChange((change) => this.#servicesChanged(change));
@@ -136,7 +136,7 @@ export class HostProxy implements Edge, ProxyState {
       if (!this.#isSeenWell()) this.#loops?.proxy.wake();
     });
     if (rows === undefined) throw new SkepError('Unavailable', this.#failure ?? 'HAProxy does not run');
-    // Figures go first: the routes that work need them to scale. The troubles of the host tell the rest.
+    // Metrics go first: the routes that work need them to scale. The troubles of the host tell the rest.
     if (rows.length === 0 && this.#failure !== undefined) throw new SkepError('Unavailable', this.#failure);
     return rows;
   }
@@ -147,7 +147,7 @@ export class HostProxy implements Edge, ProxyState {
     return openRequestsIn(await this.#haproxy.streams(), targetsOf(list.routes, known));
   }
 
-  /** The figures are read every 2 s. While they come from the right worker, no other question is needed. */
+  /** The metrics are read every 2 s. While they come from the right worker, no other question is needed. */
   #isSeenWell(): boolean {
     return this.#haproxy.hasAnswered(this.#pid, 1.5 * lookMs);
   }
@@ -311,7 +311,7 @@ export class HostProxy implements Edge, ProxyState {
     return true;
   }
 
-  /** Returns the figures of the worker. Old workers are told too, because requests may wait in them. */
+  /** Returns the metrics of the worker. Old workers are told too, because requests may wait in them. */
   async #moveServers(targets: readonly Target[], worker: Worker): Promise<Stats> {
     const commands = (stats: Stats): string[] =>
       targets.flatMap((one) => serverCommands(one, stats.get(one.backend)));
@@ -376,9 +376,9 @@ export class HostProxy implements Edge, ProxyState {
   }
 
   #report(): void {
-    const troubles = troublesOf(this.#faults());
-    if (JSON.stringify(troubles) === JSON.stringify(this.troubles)) return;
-    this.troubles = troubles;
+    const problems = proxyProblems(this.#faults());
+    if (JSON.stringify(problems) === JSON.stringify(this.troubles)) return;
+    this.troubles = problems;
     this.#changed();
   }
 }

@@ -1,6 +1,6 @@
 /** Finds the ports that HAProxy could not bind. With one such port it would neither start nor reload. */
 import { isPortInUse } from '../../../base/port-in-use.ts';
-import { outgoingConnection } from '../../../model/host-trouble.ts';
+import { outgoingConnection } from '../../../model/host-problem.ts';
 import type { Kernel } from '../../kernel-port.ts';
 
 /** Who has each of the TCP ports that are taken. */

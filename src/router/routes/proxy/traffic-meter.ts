@@ -1,4 +1,4 @@
-/** Asks HAProxy for its figures, and watches for requests that wait. */
+/** Asks HAProxy for its metrics, and watches for requests that wait. */
 import type { EdgeTraffic } from '../../../api/routes/edge-shapes.ts';
 import { type Clock, pause } from '../../../base/clock.ts';
 import { type RouteCount, RouteCounter } from '../core/haproxy-counts.ts';

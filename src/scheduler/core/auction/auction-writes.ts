@@ -1,13 +1,13 @@
-/** Turns the result of an auction into writes, and into lines of the journal. */
+/** Turns the result of an auction into writes, and into lines of the event log. */
 import type { ClaimTerms } from '../../../model/actual-lrp.ts';
 import type { Eviction, LrpWork, Placement } from '../../../model/auction.ts';
-import type { JournalEvent } from '../../../model/event.ts';
+import type { ClusterEvent } from '../../../model/event.ts';
 import { instanceName, type Millis } from '../../../model/ids.ts';
 import type { Mutation } from '../../../store/core/records.ts';
 import { rolloutMark } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { event, rejectedEvents, unplacedEvents } from '../brain-events.ts';
 import type { DecisionOf } from '../decision.ts';
-import { event, rejectedEvents, unplacedEvents } from '../journal.ts';
 import {
   assignMutation,
   claimMutation,
@@ -56,7 +56,7 @@ export const replacesOf = (written: readonly (Placed | Refused)[]): DecisionOf<'
   written.flatMap(({ waiting }) => waiting.replace ?? []);
 
 /** Lines for refusals that were written. */
-export function refusedEvents(written: readonly Refused[], now: Millis): JournalEvent[] {
+export function refusedEvents(written: readonly Refused[], now: Millis): ClusterEvent[] {
   const unplaced = (isMeant: (item: Refused) => boolean) =>
     written.filter(isMeant).map(({ waiting, refusal }) => ({ work: waiting.work, refusal }));
   const failed = unplaced(({ waiting, counts }) => counts && isLastTry(waiting));

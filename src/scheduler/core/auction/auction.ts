@@ -171,9 +171,9 @@ function placementOf(
   if (run.placements.length >= (run.options.explainMax ?? 0)) return { work, cellId };
   const second = bestOf(run, layout, work, live, position);
   const spread = work.kind === 'lrp' ? run.spread.of(work.guid) : undefined;
-  const scene = { pool: run.pool, layout, spread, weights: run.options.weights };
-  const chosen = scoredCell(scene, work, position);
-  const why = second < 0 ? { chosen } : { chosen, runnerUp: scoredCell(scene, work, second) };
+  const context = { pool: run.pool, layout, spread, weights: run.options.weights };
+  const chosen = scoredCell(context, work, position);
+  const why = second < 0 ? { chosen } : { chosen, runnerUp: scoredCell(context, work, second) };
   return { work, cellId, why };
 }
 

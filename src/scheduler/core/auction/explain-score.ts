@@ -23,7 +23,7 @@ export function taskBase(pool: Pool, weights: ScoreWeights): BaseOf {
     weights.locality * at(pool.tasks, position);
 }
 
-interface Scene {
+interface ScoreContext {
   readonly pool: Pool;
   /** The layout of the work. The cell is part of it. */
   readonly layout: Layout;
@@ -33,8 +33,8 @@ interface Scene {
 }
 
 /** @param position a cell that the work may go to */
-export function scoredCell(scene: Scene, work: Work, position: number): ScoredCell {
-  const { pool, layout, spread, weights } = scene;
+export function scoredCell(context: ScoreContext, work: Work, position: number): ScoredCell {
+  const { pool, layout, spread, weights } = context;
   const { cellId, zone } = pool.cells[position] as Pool['cells'][number];
   const leaf = layout.leaves[at(layout.leafOf, position)];
   const group = leaf?.group ?? -1;

@@ -28,7 +28,7 @@ const a = 'a' as CellId;
 const desired = [buildDesired({ memoryMb: 100, instances: 9 })];
 
 /** A state with a usage that hears of its changes. */
-class Scene {
+class Fixture {
   readonly usage = new KeptUsage();
   /** Hears the same, and is asked more seldom. */
   readonly late = new LateUsage();
@@ -74,7 +74,7 @@ const byId = (one: AuctionCell, other: AuctionCell): number => (one.cellId < oth
 const pick = <T>(rng: Rng, items: readonly T[]): T => items[intBetween(rng, 0, items.length - 1)] as T;
 
 /** One change of a small cluster: claims, tasks, definitions, cells and what operators do to them. */
-function change(rng: Rng, scene: Scene): void {
+function change(rng: Rng, fixture: Fixture): void {
   const [guid, cellId, index] = [
     pick(rng, ['web', 'api', 'db']),
     pick(rng, ['a', 'b', 'c']),
@@ -90,17 +90,17 @@ function change(rng: Rng, scene: Scene): void {
   switch (intBetween(rng, 0, 7)) {
     case 0:
     case 1:
-      return scene.put({ actual: [buildActual({ guid, index, state, presence, ...where, ...retire })] });
+      return fixture.put({ actual: [buildActual({ guid, index, state, presence, ...where, ...retire })] });
     case 2:
-      return scene.remove(actualKey(buildDesired({ guid }).guid, index));
+      return fixture.remove(actualKey(buildDesired({ guid }).guid, index));
     case 3:
-      return scene.put({
+      return fixture.put({
         desired: [
           buildDesired({ guid, memoryMb, fixedPorts, placement: placementSchema.parse({ notWith }) }),
         ],
       });
     case 4:
-      return scene.put({
+      return fixture.put({
         tasks: [
           buildTask({
             guid: `t${index}`,
@@ -111,11 +111,11 @@ function change(rng: Rng, scene: Scene): void {
         ],
       });
     case 5:
-      return scene.put({ cells: [buildCell(cellId, { capacity: { memoryMb: 100 * memoryMb } })] });
+      return fixture.put({ cells: [buildCell(cellId, { capacity: { memoryMb: 100 * memoryMb } })] });
     case 6:
-      return scene.remove(presenceKey(cellId as CellId));
+      return fixture.remove(presenceKey(cellId as CellId));
     default:
-      return scene.put({ specs: [buildDrained(cellId)] });
+      return fixture.put({ specs: [buildDrained(cellId)] });
   }
 }
 
@@ -124,57 +124,57 @@ test.each(Array.from({ length: 40 }, (_, seed) => seed))(
   (seed) => {
     const rng = seededRng(seed);
     const settings = brainSettingsSchema.parse({ v: 1, preemption: seed % 2 === 1 });
-    const scene = new Scene({ cells: ['a', 'b'], settings });
+    const fixture = new Fixture({ cells: ['a', 'b'], settings });
     for (let step = 0; step < 60; step++) {
-      change(rng, scene);
-      if (rng.next() < 0.05) scene.usage.doubt();
-      if (rng.next() < 0.5) expect(scene.cells()).toEqual(auctionCells(scene.state).sort(byId));
-      if (rng.next() < 0.1) expect(scene.lateCells()).toEqual(auctionCells(scene.state).sort(byId));
+      change(rng, fixture);
+      if (rng.next() < 0.05) fixture.usage.doubt();
+      if (rng.next() < 0.5) expect(fixture.cells()).toEqual(auctionCells(fixture.state).sort(byId));
+      if (rng.next() < 0.1) expect(fixture.lateCells()).toEqual(auctionCells(fixture.state).sort(byId));
     }
-    expect(scene.lateCells()).toEqual(auctionCells(scene.state).sort(byId));
-    expect(scene.cells()).toEqual(auctionCells(scene.state).sort(byId));
+    expect(fixture.lateCells()).toEqual(auctionCells(fixture.state).sort(byId));
+    expect(fixture.cells()).toEqual(auctionCells(fixture.state).sort(byId));
   },
 );
 
 test('an instance that is told to stop is no longer one that may be displaced', () => {
   const settings = brainSettingsSchema.parse({ v: 1, preemption: true });
   const running = buildActual({ state: 'RUNNING', cellId: 'a' });
-  const scene = new Scene({ desired, actual: [running], cells: ['a'], settings });
-  expect(scene.cells()[0]?.evictable).toMatchObject([{ leaving: false }]);
-  scene.put({ actual: [{ ...running, retire: { reason: 'makes room', since: 0 } }] });
-  expect(scene.cells()[0]?.evictable).toMatchObject([{ leaving: true }]);
+  const fixture = new Fixture({ desired, actual: [running], cells: ['a'], settings });
+  expect(fixture.cells()[0]?.evictable).toMatchObject([{ leaving: false }]);
+  fixture.put({ actual: [{ ...running, retire: { reason: 'makes room', since: 0 } }] });
+  expect(fixture.cells()[0]?.evictable).toMatchObject([{ leaving: true }]);
 });
 
 describe('room', () => {
   test('is told of when it grew, once, and only then', () => {
-    const scene = new Scene({ desired, cells: ['a'] });
+    const fixture = new Fixture({ desired, cells: ['a'] });
     const grew = (): boolean => {
-      scene.cells();
-      return scene.usage.takeGrown();
+      fixture.cells();
+      return fixture.usage.takeGrown();
     };
     expect([grew(), grew()]).toEqual([true, false]);
-    scene.put({ actual: [buildActual({ state: 'CLAIMED', cellId: 'a' })] });
+    fixture.put({ actual: [buildActual({ state: 'CLAIMED', cellId: 'a' })] });
     expect(grew()).toBe(false);
-    scene.put({ actual: [buildActual({ state: 'RUNNING', cellId: 'a' })] });
+    fixture.put({ actual: [buildActual({ state: 'RUNNING', cellId: 'a' })] });
     expect(grew()).toBe(true);
-    scene.remove(actualKey(desired[0]?.guid as never, 0));
+    fixture.remove(actualKey(desired[0]?.guid as never, 0));
     expect(grew()).toBe(true);
-    scene.put({ cells: [buildCell('a', { capacity: { memoryMb: 2_000 } })] });
+    fixture.put({ cells: [buildCell('a', { capacity: { memoryMb: 2_000 } })] });
     expect(grew()).toBe(true);
-    scene.put({ specs: [buildDrained('a')] });
-    scene.remove(presenceKey(a));
+    fixture.put({ specs: [buildDrained('a')] });
+    fixture.remove(presenceKey(a));
     expect(grew()).toBe(false);
-    expect(scene.cells()).toEqual([]);
+    expect(fixture.cells()).toEqual([]);
   });
   test('on a cell that may not be used is none', () => {
     const actual = [buildActual({ state: 'RUNNING' as const, cellId: 'a' })];
-    const scene = new Scene({ desired, actual, cells: ['a'], specs: [buildDrained('a')] });
-    scene.cells();
-    scene.usage.takeGrown();
-    scene.remove(actualKey(desired[0]?.guid as never, 0));
-    expect(scene.usage.takeGrown()).toBe(false);
-    scene.put({ cells: [buildCell('a', { engine: { ok: true, name: 'podman' } })] });
-    expect(scene.memoryMb()).toBe(0);
+    const fixture = new Fixture({ desired, actual, cells: ['a'], specs: [buildDrained('a')] });
+    fixture.cells();
+    fixture.usage.takeGrown();
+    fixture.remove(actualKey(desired[0]?.guid as never, 0));
+    expect(fixture.usage.takeGrown()).toBe(false);
+    fixture.put({ cells: [buildCell('a', { engine: { ok: true, name: 'podman' } })] });
+    expect(fixture.memoryMb()).toBe(0);
   });
 });
 
@@ -183,63 +183,63 @@ describe('a claim under way', () => {
   const key = actualKey(work.guid, 0);
   const waits = { desired, actual: [buildActual()], cells: ['a'] };
 
-  function claimed(): Scene {
-    const scene = new Scene(waits);
-    scene.cells();
-    scene.usage.takeGrown();
-    scene.usage.claim(a, key, work);
-    return scene;
+  function claimed(): Fixture {
+    const fixture = new Fixture(waits);
+    fixture.cells();
+    fixture.usage.takeGrown();
+    fixture.usage.claim(a, key, work);
+    return fixture;
   }
 
   test('has its room at once, and once when the state has it too', () => {
-    const scene = claimed();
-    expect(scene.memoryMb()).toBe(100);
-    scene.put({ actual: [buildActual({ state: 'CLAIMED', cellId: 'a' })] });
-    expect([scene.memoryMb(), scene.usage.tentativeCount]).toEqual([100, 0]);
-    expect(scene.cells()).toEqual(auctionCells(scene.state));
+    const fixture = claimed();
+    expect(fixture.memoryMb()).toBe(100);
+    fixture.put({ actual: [buildActual({ state: 'CLAIMED', cellId: 'a' })] });
+    expect([fixture.memoryMb(), fixture.usage.tentativeCount]).toEqual([100, 0]);
+    expect(fixture.cells()).toEqual(auctionCells(fixture.state));
   });
   test('takes what its definition says by then, once the state has it', () => {
-    const scene = claimed();
-    scene.put({ desired: [buildDesired({ memoryMb: 150, instances: 9 })] });
-    expect(scene.memoryMb()).toBe(100);
-    scene.put({ actual: [buildActual({ state: 'CLAIMED', cellId: 'a' })] });
-    expect([scene.memoryMb(), scene.usage.tentativeCount]).toEqual([150, 0]);
+    const fixture = claimed();
+    fixture.put({ desired: [buildDesired({ memoryMb: 150, instances: 9 })] });
+    expect(fixture.memoryMb()).toBe(100);
+    fixture.put({ actual: [buildActual({ state: 'CLAIMED', cellId: 'a' })] });
+    expect([fixture.memoryMb(), fixture.usage.tentativeCount]).toEqual([150, 0]);
   });
   test('counts as running when that is what comes back', () => {
-    const scene = claimed();
-    scene.put({ actual: [buildActual({ state: 'RUNNING', cellId: 'a' })] });
-    expect(scene.cells()).toEqual(auctionCells(scene.state));
+    const fixture = claimed();
+    fixture.put({ actual: [buildActual({ state: 'RUNNING', cellId: 'a' })] });
+    expect(fixture.cells()).toEqual(auctionCells(fixture.state));
   });
   test('keeps it while its cell is read anew, goes and comes back', () => {
-    const scene = claimed();
-    scene.usage.doubt();
-    expect(scene.memoryMb()).toBe(100);
-    scene.remove(presenceKey(a));
-    expect(scene.cells()).toEqual([]);
-    scene.put({ cells: ['a'] });
-    expect(scene.memoryMb()).toBe(100);
+    const fixture = claimed();
+    fixture.usage.doubt();
+    expect(fixture.memoryMb()).toBe(100);
+    fixture.remove(presenceKey(a));
+    expect(fixture.cells()).toEqual([]);
+    fixture.put({ cells: ['a'] });
+    expect(fixture.memoryMb()).toBe(100);
   });
   test('keeps it whatever else is heard of its record', () => {
-    const scene = claimed();
-    scene.put({ actual: [buildActual({ modificationIndex: 7 })], desired });
-    expect(scene.memoryMb()).toBe(100);
+    const fixture = claimed();
+    fixture.put({ actual: [buildActual({ modificationIndex: 7 })], desired });
+    expect(fixture.memoryMb()).toBe(100);
   });
   test('that was refused gives it back, which is news', () => {
-    const scene = claimed();
-    scene.usage.giveBack(scene.state, a, key);
-    expect([scene.memoryMb(), scene.usage.takeGrown()]).toEqual([0, true]);
+    const fixture = claimed();
+    fixture.usage.giveBack(fixture.state, a, key);
+    expect([fixture.memoryMb(), fixture.usage.takeGrown()]).toEqual([0, true]);
   });
   test('that came and went unseen gives it back when all is settled', () => {
-    const scene = claimed();
-    scene.usage.settle(scene.state);
-    expect([scene.memoryMb(), scene.usage.tentativeCount]).toEqual([0, 0]);
+    const fixture = claimed();
+    fixture.usage.settle(fixture.state);
+    expect([fixture.memoryMb(), fixture.usage.tentativeCount]).toEqual([0, 0]);
   });
   test('that may have been written or not counts as the state has it', () => {
-    const scene = claimed();
-    scene.usage.forget();
-    expect(scene.memoryMb()).toBe(0);
+    const fixture = claimed();
+    fixture.usage.forget();
+    expect(fixture.memoryMb()).toBe(0);
     const instanceGuid = 'i' as InstanceGuid;
-    scene.put({ actual: [buildActual({ state: 'CLAIMED', cellId: 'a', instanceGuid })] });
-    expect(scene.memoryMb()).toBe(100);
+    fixture.put({ actual: [buildActual({ state: 'CLAIMED', cellId: 'a', instanceGuid })] });
+    expect(fixture.memoryMb()).toBe(100);
   });
 });

@@ -13,7 +13,7 @@ import {
 } from '../../../../test/kit/builders.ts';
 import type { AuctionCell } from '../../../model/auction.ts';
 import { brainSettingsSchema } from '../../../model/cell-spec.ts';
-import type { HostTrouble } from '../../../model/host-trouble.ts';
+import type { HostProblem } from '../../../model/host-problem.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { placementSchema } from '../../../model/placement.ts';
 import { auction } from './auction.ts';
@@ -82,8 +82,8 @@ describe('a cell', () => {
     );
   });
   test('whose engine has no space for a container takes nothing; one whose agent lacks it does', () => {
-    const unusable = (trouble: HostTrouble) =>
-      auctionCells(buildState({ cells: [buildCell('a', { troubles: [trouble] })] }))[0]?.unusable;
+    const unusable = (problem: HostProblem) =>
+      auctionCells(buildState({ cells: [buildCell('a', { troubles: [problem] })] }))[0]?.unusable;
     const full = { code: 'disk.full', path: '/x', figure: 0 };
     expect(unusable({ ...full, ofEngine: true })).toBe('the disk of /x takes no new container');
     expect(unusable({ ...full, figure: 128, ofEngine: true })).toBeUndefined();

@@ -13,7 +13,7 @@ import type { UpdateQuestion } from './plan-update.ts';
 
 const web = 'web' as ProcessGuid;
 type Fields = Partial<Omit<DesiredLrp, 'guid'>>;
-interface Scene {
+interface Fixture {
   /** Of memory, on each cell. */
   readonly room: Readonly<Record<string, number>>;
   /** The cell of each instance. */
@@ -24,7 +24,7 @@ interface Scene {
 
 /** Each instance takes 100 MiB, unless the scene says otherwise. */
 function planned(
-  { room, on, lrp = {}, specs = [] }: Scene,
+  { room, on, lrp = {}, specs = [] }: Fixture,
   change: Fields = {},
   policy: Partial<UpdateQuestion> = {},
 ): PlanOutcome {
@@ -62,7 +62,7 @@ test('with room, every replacement starts beside its old instance', () => {
   expect(moves(outcome)).toHaveLength(3);
 });
 
-test.each<[string, Scene, string[]]>([
+test.each<[string, Fixture, string[]]>([
   ['no room', { room: { c1: 100, c2: 150 }, on: ['c1', 'c2'] }, ['0 c1 no-room', '1 c2 no-room']],
   [
     'a host port',
@@ -83,8 +83,8 @@ test.each<[string, Scene, string[]]>([
     { room: { c1: 900, c2: 900 }, on: ['c1', 'c2'], lrp: placement({ sticky: true }) },
     ['0 c1 sticky', '1 c2 sticky'],
   ],
-])('%s lets the old instances stop first, one after the other', (_, scene, expected) => {
-  const outcome = planned(scene);
+])('%s lets the old instances stop first, one after the other', (_, fixture, expected) => {
+  const outcome = planned(fixture);
   expect(firsts(outcome)).toEqual(expected);
   expect(moves(outcome)).toEqual(['0 c1>c1', '1 c2>c2']);
   expect(outcome.summary).toBe(
@@ -131,7 +131,7 @@ test('each of three cells keeps its instance', () => {
 });
 
 test('the only instance stops first only if somebody allows it', () => {
-  const full: Scene = { room: { c1: 150 }, on: ['c1'] };
+  const full: Fixture = { room: { c1: 150 }, on: ['c1'] };
   const refused = planned(full);
   expect(refused.unplaced).toMatchObject([{ index: 0, refusal: { cause: { code: 'no-room' } } }]);
   expect(refused.warnings).toEqual([expect.stringMatching(/^web has one instance, .* With --stop-first /)]);

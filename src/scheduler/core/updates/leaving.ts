@@ -6,8 +6,8 @@
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
+import { takesOver } from '../../../model/instance-problem.ts';
 import { isOutdated, type Rollout } from '../../../model/rollout.ts';
-import { takesOver } from '../../../model/trouble.ts';
 import { lrpToStart } from '../../../store/core/definitions.ts';
 import { cellSpecKey, rebalanceKey, rolloutKey } from '../../../store/core/keys.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
@@ -23,14 +23,14 @@ import {
   isReady,
   type Moment,
   progressOf,
-  type ReplacementVerdict,
+  type ReplacementHealth,
   stopGently,
 } from './replacement.ts';
 import { turnOf } from './rollout.ts';
 import { mayStopFirst } from './stop-first.ts';
 
 /** What the evacuating record of a wanted index needs. */
-export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp): ReplacementVerdict {
+export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp): ReplacementHealth {
   const { state, now } = moment;
   const record = slots.evacuating;
   if (record === undefined) return {};
@@ -91,7 +91,7 @@ function leavingLostCell(
   state: ClusterState,
   { ordinary, suspect }: ActualSlots,
   record: Versioned<ActualLrp>,
-): ReplacementVerdict {
+): ReplacementHealth {
   const old = record.value;
   // It may still write, so its replacement must know of it.
   if (writtenAlone(state, old).length > 0) return {};

@@ -45,7 +45,7 @@ export function waitsForImage(state: ClusterState, lrp: ActualLrp): boolean {
 }
 
 /** A decision about an instance, or when to look at it again. */
-export interface ReplacementVerdict {
+export interface ReplacementHealth {
   readonly decision?: LrpDecision | undefined;
   readonly dueAt?: Millis | undefined;
 }
@@ -76,7 +76,7 @@ export function stopGently(
   moment: Moment,
   record: Versioned<ActualLrp>,
   because: MoveCause,
-): ReplacementVerdict {
+): ReplacementHealth {
   const { now } = moment;
   const { routable, turnedAwayAt, netInfo } = record.value;
   if (turnedAwayAt === undefined && routable) return { decision: { kind: 'turnAway', record, because } };

@@ -9,7 +9,7 @@ import type { MoveCause } from '../../../model/move-cause.ts';
 import type { Rollout, RolloutChange, RolloutProblem } from '../../../model/rollout.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import type { DecisionOf } from '../decision.ts';
-import { problemOf } from './rollout-fate.ts';
+import { problemOf } from './turn-progress.ts';
 
 interface CommandVerdict {
   readonly decision?: DecisionOf<'failTask'>;

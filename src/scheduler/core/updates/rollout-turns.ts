@@ -25,8 +25,8 @@ import { fitsWhenEmpty } from '../plan/plan-cells.ts';
 import { lrpToPlace } from '../volumes/storage.ts';
 import { isReady } from './replacement.ts';
 import { commandOf } from './rollout-command.ts';
-import { type Fate, fateOf, noPlace, problemOf, type Work } from './rollout-fate.ts';
 import { lacksImage, mayStopFirst } from './stop-first.ts';
+import { noPlace, problemOf, type TurnProgress, turnProgress, type Work } from './turn-progress.ts';
 
 type Turn = Rollout['turns'][number];
 
@@ -42,18 +42,18 @@ interface Next {
 }
 
 /** A turn in progress. */
-interface Going {
+interface OpenTurn {
   readonly turn: Turn;
-  readonly fate: Exclude<Fate, { kind: 'over' | 'failed' }>;
+  readonly fate: Exclude<TurnProgress, { kind: 'over' | 'failed' }>;
 }
 
 export function nextTurns(work: Work): Next | RolloutProblem {
   const { now, rollout } = work;
   const waits = beforehand(work);
   if (waits !== undefined) return waits;
-  const going: Going[] = [];
+  const going: OpenTurn[] = [];
   for (const turn of rollout.turns) {
-    const fate = fateOf(work, turn);
+    const fate = turnProgress(work, turn);
     if (fate.kind === 'failed') return fate.problem;
     if (fate.kind !== 'over') going.push({ turn, fate });
   }
@@ -138,7 +138,7 @@ function preparing({ state, rollout }: Work): Next | RolloutProblem | undefined 
 }
 
 /** Whether none has found a place in time. While one of them gets on, it may still make room for the others. */
-function crowdedOut(work: Work, going: readonly Going[]): RolloutProblem | undefined {
+function crowdedOut(work: Work, going: readonly OpenTurn[]): RolloutProblem | undefined {
   const [first] = going;
   const isLate = going.every(({ fate }) => fate.kind === 'crowded' && fate.dueAt <= work.now);
   return isLate && first?.fate.kind === 'crowded'
@@ -147,7 +147,7 @@ function crowdedOut(work: Work, going: readonly Going[]): RolloutProblem | undef
 }
 
 /** Since when no replacement has found a place, although nothing else of the LRP is leaving one. */
-function crowdedSinceOf(work: Work, going: readonly Going[]): Millis | undefined {
+function crowdedSinceOf(work: Work, going: readonly OpenTurn[]): Millis | undefined {
   const { now, rollout } = work;
   const isCrowded = going.length > 0 && going.every(({ fate }) => fate.kind === 'crowded');
   return isCrowded && !isMakingRoom(work) ? Math.min(rollout.crowdedSince ?? now, now) : undefined;
@@ -166,7 +166,7 @@ function isMakingRoom({ state, rollout }: Work): boolean {
  * An old instance that must not stop, because its replacement would find no place even then. An update has time for it
  * until the turn ends, unless no cell could ever take the new definition.
  */
-function stuckOf(work: Work, going: readonly Going[]): RolloutProblem | undefined {
+function stuckOf(work: Work, going: readonly OpenTurn[]): RolloutProblem | undefined {
   const { state, rollout, desired } = work;
   for (const { turn, fate } of going) {
     if (fate.kind !== 'crowded' || mayStopFirst(work, fate.old)) continue;

@@ -26,11 +26,11 @@ import type { ClusterState } from '../../../store/core/state.ts';
 import { pauseUpdate, returnUpdate, type UpdateStep } from '../../../store/core/updates.ts';
 import type { ActualSlots, Versioned } from '../../../store/core/versioned.ts';
 import type { DecisionOf, LrpDecision } from '../decision.ts';
-import { isReady, type Moment, type ReplacementVerdict, stopGently } from './replacement.ts';
+import { isReady, type Moment, type ReplacementHealth, stopGently } from './replacement.ts';
 import { stepCommand } from './rollout-command.ts';
-import type { Work } from './rollout-fate.ts';
 import { nextTurns } from './rollout-turns.ts';
 import { mayStopFirst, mustStopFirst } from './stop-first.ts';
+import type { Work } from './turn-progress.ts';
 
 interface RolloutVerdict {
   /** This must be written before anything else is decided about the LRP. */
@@ -173,7 +173,7 @@ function causeOf(rollout: Rollout): MoveCause {
 }
 
 /** Begins the replacement of an instance that has its turn. The new one starts first, if both can run at once. */
-export function renewal(moment: Moment, slots: ActualSlots, desired: DesiredLrp): ReplacementVerdict {
+export function renewal(moment: Moment, slots: ActualSlots, desired: DesiredLrp): ReplacementHealth {
   const { state } = moment;
   const record = slots.ordinary;
   if (record === undefined || record.value.retire !== undefined) return {};

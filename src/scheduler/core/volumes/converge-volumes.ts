@@ -13,7 +13,7 @@ import type { ActualSlots, Versioned } from '../../../store/core/versioned.ts';
 import { volumeOf } from '../../../store/core/volumes.ts';
 import { isLost } from '../cell-watch.ts';
 import { isForgotten } from '../every-cell.ts';
-import { type Moment, type ReplacementVerdict, stopGently } from '../updates/replacement.ts';
+import { type Moment, type ReplacementHealth, stopGently } from '../updates/replacement.ts';
 
 /** Why nothing with these volumes may run on the cell now. A record that cannot be read stops nothing. */
 export function whyNotOn(
@@ -35,11 +35,11 @@ export function whyNotOn(
 }
 
 /** What must happen to an index before anything else. Undefined: its volumes ask for nothing. */
-export function volumeVerdict(
+export function volumeDecision(
   moment: Moment,
   { suspect, evacuating, ordinary }: ActualSlots,
   desired: DesiredLrp,
-): ReplacementVerdict | undefined {
+): ReplacementHealth | undefined {
   // Most LRPs never had a mount.
   if (!hasMounts(desired) && !moment.state.definitions.has(desired.guid)) return undefined;
   for (const record of [suspect, evacuating, ordinary]) {
@@ -53,7 +53,7 @@ function verdictOf(
   moment: Moment,
   record: Versioned<ActualLrp>,
   desired: DesiredLrp,
-): ReplacementVerdict | undefined {
+): ReplacementHealth | undefined {
   const { state } = moment;
   const { presence, retire, definition = 1 } = record.value;
   const cellId = claimant(record.value);

@@ -4,7 +4,7 @@ import { type CellId, instanceName, type ProcessGuid } from '../../../model/ids.
 import { isSameVolume, type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { kinOf, volumeOf, volumesOn } from '../../../store/core/volumes.ts';
+import { linkedVolumes, volumeOf, volumesOn } from '../../../store/core/volumes.ts';
 import { auctionSteps } from '../auction/auction.ts';
 import { settledOptions, withoutPreemption } from '../plan/plan-cells.ts';
 import type { PlannedVolume } from '../plan/plan-text.ts';
@@ -62,6 +62,6 @@ function isOfItsCell(state: ClusterState, id: VolumeId): boolean {
 function withoutHome(state: ClusterState, work: LrpWork): LrpWork {
   const { storage } = work;
   if (storage?.home === undefined) return work;
-  const kin = kinOf(state, storage.volumes).map(volumeKey);
+  const kin = linkedVolumes(state, storage.volumes).map(volumeKey);
   return { ...work, storage: { ...storage, home: undefined, wait: undefined, fresh: storage.volumes, kin } };
 }

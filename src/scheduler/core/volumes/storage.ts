@@ -20,7 +20,7 @@ import {
 import { lrpOf } from '../../../store/core/definitions.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { hostFoldersOf, kinOf, volumeOf } from '../../../store/core/volumes.ts';
+import { hostDirectoriesOf, linkedVolumes, volumeOf } from '../../../store/core/volumes.ts';
 import { lrpWork, taskWork } from '../auction/work.ts';
 import { isLost } from '../cell-watch.ts';
 
@@ -47,7 +47,7 @@ function storageOf(state: ClusterState, work: Mounting, place: Place): Storage {
   const records = ids.flatMap((id) => volumeOf(state, id) ?? []);
   const volumes = ids.filter((id) => volumeOf(state, id)?.driver === undefined);
   const fresh = volumes.filter((id) => !isHomed(volumeOf(state, id)));
-  const kin = kinOf(state, fresh);
+  const kin = linkedVolumes(state, fresh);
   const first = records.find(isHomed) ?? kin.map((id) => volumeOf(state, id)).find(isHomed);
   const needs = {
     volumes,
@@ -60,7 +60,7 @@ function storageOf(state: ClusterState, work: Mounting, place: Place): Storage {
     fresh,
     kin: kin.filter((id) => !isHomed(volumeOf(state, id))).map(volumeKey),
     drivers: [...new Set(records.flatMap(({ driver }) => driver?.name ?? []))],
-    folders: hostFoldersOf(state, work),
+    folders: hostDirectoriesOf(state, work),
     wait: waitOf(state, ids, records),
   };
   const read = ids
@@ -119,7 +119,7 @@ export function writtenAlone(state: ClusterState, instance: ActualLrp): VolumeUs
   );
 }
 
-/** For the journal: a volume that keeps the replacement of this instance from starting on another cell at once. */
+/** For the event log: a volume that keeps the replacement of this instance from starting on another cell at once. */
 export function tieOf(state: ClusterState, instance: ActualLrp): { readonly volume?: string } {
   const lrp = lrpOf(state, instance);
   if (lrp === undefined || !hasMounts(lrp)) return {};

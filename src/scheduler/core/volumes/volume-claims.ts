@@ -1,6 +1,6 @@
 /** What a claim means for the volumes of its work. */
 import type { Placement } from '../../../model/auction.ts';
-import type { JournalEvent } from '../../../model/event.ts';
+import type { ClusterEvent } from '../../../model/event.ts';
 import { instanceName, type Millis } from '../../../model/ids.ts';
 import { newVolume } from '../../../model/volume.ts';
 import { volumeText } from '../../../model/volume-use.ts';
@@ -9,7 +9,7 @@ import { volumeKey } from '../../../store/core/keys.ts';
 import type { Mutation } from '../../../store/core/records.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumeOf } from '../../../store/core/volumes.ts';
-import { event } from '../journal.ts';
+import { event } from '../brain-events.ts';
 import type { MutationContext } from '../mutations.ts';
 
 /** The claim holds only if its volumes are as the auction saw them. New ones get their home with it. */
@@ -40,7 +40,7 @@ export function oneForEachNewVolume<T extends { readonly placement: Placement }>
   });
 }
 
-export function homeEvents(placements: readonly Placement[], now: Millis): JournalEvent[] {
+export function homeEvents(placements: readonly Placement[], now: Millis): ClusterEvent[] {
   return placements.flatMap(({ work, cellId }) => {
     if (work.storage === undefined) return [];
     const user = work.kind === 'lrp' ? instanceName(work.guid, work.index) : `task ${work.guid}`;

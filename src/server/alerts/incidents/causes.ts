@@ -13,7 +13,7 @@ import { volumesOf, volumeText } from '../../../model/volume-use.ts';
 import { chosenEdgeHosts } from '../../../store/core/edge-hosts.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import type { UnwellInstance } from '../../lrps/unwell.ts';
+import type { UnhealthyInstance } from '../../lrps/unhealthy.ts';
 import { earlierRunText, noInstanceText } from '../../schedules/obstacles.ts';
 import { taskOf as taskOfRun } from '../../schedules/runs.ts';
 import { hostOf, lrpOf, targetsOf, taskOf, volumeIn } from './subjects.ts';
@@ -47,24 +47,24 @@ const onSameHost: Readonly<Partial<Record<ProblemCode, readonly ProblemCode[]>>>
 /** For so long after the loss of a host, it explains the errors of its routes. */
 const lossEchoMs = 5 * 60_000;
 
-export interface Scene {
+export interface CauseContext {
   readonly state: ClusterState;
   readonly now: Millis;
   /** For each `lrp.unhealthy`, the instances that should serve and do not. */
-  readonly failing: ReadonlyMap<FoundProblem, readonly UnwellInstance[]>;
+  readonly failing: ReadonlyMap<FoundProblem, readonly UnhealthyInstance[]>;
   /** The LRPs that ran on a lost host. */
   ranOn(host: string): ReadonlySet<ProcessGuid>;
 }
 
 export class Causes {
-  readonly #scene: Scene;
+  readonly #scene: CauseContext;
   readonly #byCode: ReadonlyMap<ProblemCode, readonly FoundProblem[]>;
   /** By code and the first part of the subject. */
   readonly #byOwner: ReadonlyMap<string, readonly FoundProblem[]>;
   readonly #byTask: ReadonlyMap<string | undefined, readonly FoundProblem[]>;
 
-  constructor(scene: Scene, problems: readonly FoundProblem[]) {
-    this.#scene = scene;
+  constructor(context: CauseContext, problems: readonly FoundProblem[]) {
+    this.#scene = context;
     this.#byCode = Map.groupBy(problems, ({ code }) => code);
     this.#byOwner = Map.groupBy(problems, ({ code, subject }) => `${code} ${subject.split(':')[0]}`);
     this.#byTask = Map.groupBy(problems, ({ concerns }) => concerns?.task);
@@ -133,7 +133,7 @@ export class Causes {
     return causes.includes(undefined) ? [] : causes;
   }
 
-  #ofInstance(guid: ProcessGuid, instance: UnwellInstance): FoundProblem | undefined {
+  #ofInstance(guid: ProcessGuid, instance: UnhealthyInstance): FoundProblem | undefined {
     const { ordinary, suspect, trouble, isLooping, index } = instance;
     if (isLooping || trouble === 'crashed') return this.#find(diskBroken, ordinary?.crashes?.at(-1)?.cellId);
     const lost = this.#find(['cell.lost'], suspect?.cellId);

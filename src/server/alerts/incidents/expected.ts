@@ -2,22 +2,22 @@
 import type { FoundProblem } from '../../../api/status/problem.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid, TaskGuid } from '../../../model/ids.ts';
-import { isTurn, serves } from '../../../model/trouble.ts';
+import { isTurn, serves } from '../../../model/instance-problem.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumesOn } from '../../../store/core/volumes.ts';
 import { triedIn } from '../../images/watch/findings.ts';
-import { type UnwellInstance, unwellInstances } from '../../lrps/unwell.ts';
+import { type UnhealthyInstance, unhealthyInstances } from '../../lrps/unhealthy.ts';
 import { patienceMs } from './policy.ts';
 
 /** The instances of an LRP that should serve by now, and do not. */
-export function failingInstances(state: ClusterState, guid: ProcessGuid, now: Millis): UnwellInstance[] {
+export function failingInstances(state: ClusterState, guid: ProcessGuid, now: Millis): UnhealthyInstance[] {
   const desired = state.desired.get(guid)?.value;
   if (desired === undefined) return [];
-  return unwellInstances(state, guid, now).filter((one) => now >= expectedUntil(state, desired, one));
+  return unhealthyInstances(state, guid, now).filter((one) => now >= expectedUntil(state, desired, one));
 }
 
-function expectedUntil(state: ClusterState, desired: DesiredLrp, instance: UnwellInstance): Millis {
+function expectedUntil(state: ClusterState, desired: DesiredLrp, instance: UnhealthyInstance): Millis {
   const { ordinary, suspect, trouble, isLooping } = instance;
   if (suspect !== undefined) return 0;
   const change = changeUntil(state, desired, instance);
@@ -39,7 +39,7 @@ function expectedUntil(state: ClusterState, desired: DesiredLrp, instance: Unwel
 }
 
 /** An update, a restart and the first `skep up` of a service judge their instances themselves. */
-function changeUntil(state: ClusterState, { guid, domain }: DesiredLrp, instance: UnwellInstance): Millis {
+function changeUntil(state: ClusterState, { guid, domain }: DesiredLrp, instance: UnhealthyInstance): Millis {
   const rollout = activeRollout(state, guid);
   const turn = rollout?.turns.find(({ index }) => index === instance.index);
   if (turn !== undefined && rollout?.change?.pause === undefined) return turn.since + patienceMs.change;

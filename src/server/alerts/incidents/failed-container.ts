@@ -10,7 +10,7 @@ import {
 } from '../../../model/ids.ts';
 import { hasSecrets } from '../../../model/secret-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { unwellInstances } from '../../lrps/unwell.ts';
+import { unhealthyInstances } from '../../lrps/unhealthy.ts';
 import type { Incident } from './incident.ts';
 
 export interface FailedContainer {
@@ -35,7 +35,7 @@ export function failedContainerOf(
   if ('task' in of) return ofTask(state, of.task as TaskGuid);
   const guid = of.lrp as ProcessGuid;
   if (of.which === 'update') return ofUpdate(state, guid);
-  const worst = of.which === 'serving' ? undefined : unwellInstances(state, guid, now)[0];
+  const worst = of.which === 'serving' ? undefined : unhealthyInstances(state, guid, now)[0];
   const lrp =
     of.which === 'serving' ? state.actual.get(guid)?.values().next().value?.ordinary?.value : worst?.ordinary;
   if (lrp === undefined) return undefined;
@@ -57,7 +57,7 @@ function ofTask(state: ClusterState, guid: TaskGuid): FailedContainer | undefine
   };
 }
 
-/** The record forgets its crashes when it returns to the old definition, but the journal has the cell. */
+/** The record forgets its crashes when it returns to the old definition, but the event log has the cell. */
 function ofUpdate(state: ClusterState, guid: ProcessGuid): FailedContainer | undefined {
   const rollout = state.rollouts.get(guid)?.value;
   const index = (rollout?.change?.pause?.problem ?? rollout?.change?.back?.problem ?? rollout?.ended?.problem)

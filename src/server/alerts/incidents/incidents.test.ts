@@ -14,7 +14,7 @@ import {
   running,
   type Surroundings,
   update,
-} from '../../../../test/kit/alerts/troubled-cluster.ts';
+} from '../../../../test/kit/alerts/unhealthy-cluster.ts';
 import {
   buildCell,
   buildDrained,

@@ -4,7 +4,7 @@ import { wantedInstances } from '../../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { haveTimeToReturn } from '../../away-cells.ts';
-import { Causes, type Scene } from './causes.ts';
+import { type CauseContext, Causes } from './causes.ts';
 import { failingInstances, isExpected } from './expected.ts';
 import { type Incident, incidentKey, outageMark } from './incident.ts';
 import { isOldEvent, patienceMs, policyOf } from './policy.ts';
@@ -22,9 +22,9 @@ export function incidentsOf(state: ClusterState, found: readonly FoundProblem[],
       .filter(({ code, count }) => code === 'lrp.unhealthy' && count === undefined)
       .map((one) => [one, failingInstances(state, one.subject as ProcessGuid, now)]),
   );
-  const scene: Scene = { state, now, failing, ranOn: lostWork(state) };
-  const problems = worthSending(scene, found);
-  const causes = new Causes(scene, problems);
+  const context: CauseContext = { state, now, failing, ranOn: lostWork(state) };
+  const problems = worthSending(context, found);
+  const causes = new Causes(context, problems);
   const effects = new Map<FoundProblem, FoundProblem[]>();
   const isNews = (one: FoundProblem): boolean => !isOldEvent(one, now);
   for (const one of problems.filter(isNews)) {
@@ -37,7 +37,7 @@ export function incidentsOf(state: ClusterState, found: readonly FoundProblem[],
       if (root !== one) known.push(one);
     }
   }
-  return [...effects].map(([root, ofRoot]) => incidentOf(scene, root, ofRoot));
+  return [...effects].map(([root, ofRoot]) => incidentOf(context, root, ofRoot));
 }
 
 /** The time tells two events of one name apart, such as two runs of a task. */
@@ -46,7 +46,7 @@ function keyOf({ code, subject, severity, since }: FoundProblem): string {
   return policyOf(code, severity).isEvent && since !== undefined ? `${key} ${since}` : key;
 }
 
-function worthSending({ state, now, failing }: Scene, found: readonly FoundProblem[]): FoundProblem[] {
+function worthSending({ state, now, failing }: CauseContext, found: readonly FoundProblem[]): FoundProblem[] {
   const unique = new Map<string, FoundProblem>();
   for (const one of found) {
     const { isSummary } = policyOf(one.code, one.severity);
@@ -62,8 +62,8 @@ function worthSending({ state, now, failing }: Scene, found: readonly FoundProbl
   );
 }
 
-/** The journal still names the LRPs of a lost host when they run elsewhere. It is read only while a host is lost. */
-function lostWork({ events, roster, desired }: ClusterState): Scene['ranOn'] {
+/** The event log still names the LRPs of a lost host when they run elsewhere. It is read only while a host is lost. */
+function lostWork({ events, roster, desired }: ClusterState): CauseContext['ranOn'] {
   let byHost: Map<string, Set<ProcessGuid>> | undefined;
   const read = () => {
     const all = new Map<string, Set<ProcessGuid>>();
@@ -82,20 +82,22 @@ function lostWork({ events, roster, desired }: ClusterState): Scene['ranOn'] {
   };
 }
 
-function incidentOf(scene: Scene, root: FoundProblem, effects: readonly FoundProblem[]): Incident {
-  const { state, now } = scene;
+function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly FoundProblem[]): Incident {
+  const { state, now } = context;
   const { code, subject, since } = root;
   const all = [root, ...effects];
-  const isLoop = scene.failing.get(root)?.some(({ isLooping }) => isLooping) === true;
-  const isOutage = (one: FoundProblem) => one.severity === 'error' || isLoopOfAll(scene, one);
+  const isLoop = context.failing.get(root)?.some(({ isLooping }) => isLooping) === true;
+  const isOutage = (one: FoundProblem) => one.severity === 'error' || isLoopOfAll(context, one);
   const severity = all.some(isOutage) ? 'error' : 'warning';
   const policy = policyOf(code, severity);
   // After a restore, all hosts are away until they have found the new store.
   const isAwaited = code === 'cell.lost' && haveTimeToReturn(state, [subject as CellId], now);
-  const unwell = new Set(effects.filter((one) => one.code === 'lrp.unhealthy').map((one) => one.subject));
-  const ran = new Set(all.flatMap((one) => (one.code === 'cell.lost' ? [...scene.ranOn(one.subject)] : [])));
+  const unhealthy = new Set(effects.filter((one) => one.code === 'lrp.unhealthy').map((one) => one.subject));
+  const ran = new Set(
+    all.flatMap((one) => (one.code === 'cell.lost' ? [...context.ranOn(one.subject)] : [])),
+  );
   const isCopy = (guid: ProcessGuid) => state.desired.get(guid)?.value.rehearsal !== undefined;
-  const moved = [...ran].filter((guid) => !unwell.has(guid) && !isCopy(guid)).sort();
+  const moved = [...ran].filter((guid) => !unhealthy.has(guid) && !isCopy(guid)).sort();
   const applications = [
     ...all.flatMap((one) => applicationsOf(state, one)),
     ...moved.flatMap((guid) => state.desired.get(guid)?.value.domain ?? []),
@@ -138,7 +140,7 @@ function sentenceOf({ code, text, hint }: FoundProblem, effects: readonly FoundP
 }
 
 /** Its problem is an error in each pause and a warning in each run. The incident must not change with that. */
-function isLoopOfAll({ state, failing }: Scene, one: FoundProblem): boolean {
+function isLoopOfAll({ state, failing }: CauseContext, one: FoundProblem): boolean {
   const [instances = [], lrp] = [failing.get(one), state.desired.get(one.subject as ProcessGuid)?.value];
   return lrp !== undefined && instances.length > 0 && instances.length >= wantedInstances(lrp);
 }

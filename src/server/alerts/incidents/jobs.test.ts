@@ -1,6 +1,13 @@
 /** A job that a lost host has stopped belongs to the incident of that host. */
 import { expect, test } from 'vitest';
-import { look, lostHosts, lrp, raw, refused, running } from '../../../../test/kit/alerts/troubled-cluster.ts';
+import {
+  look,
+  lostHosts,
+  lrp,
+  raw,
+  refused,
+  running,
+} from '../../../../test/kit/alerts/unhealthy-cluster.ts';
 import { buildTask, builtAt, type ClusterRecords } from '../../../../test/kit/builders.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { scheduleKey } from '../../schedules/records.ts';

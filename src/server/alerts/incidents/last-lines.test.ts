@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { crashedOn, event, joined, lrp, update } from '../../../../test/kit/alerts/troubled-cluster.ts';
+import { crashedOn, event, joined, lrp, update } from '../../../../test/kit/alerts/unhealthy-cluster.ts';
 import {
   type ActualChange,
   buildCell,
@@ -14,7 +14,7 @@ import { cellWorld } from '../../../../test/kit/cells/cell-world.ts';
 import { socketPair } from '../../../../test/kit/socket-pair.ts';
 import { stateReplica } from '../../../../test/kit/store/state-replica.ts';
 import { virtualClock } from '../../../../test/kit/virtual-clock.ts';
-import { secretFolder } from '../../../agent/host/secret-folder.ts';
+import { secretDirectory } from '../../../agent/host/secret-directory.ts';
 import type { StreamRequest } from '../../../api/cells/cell-protocol.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Incident } from './incident.ts';
@@ -25,7 +25,7 @@ const { signal } = new AbortController();
 /** An instance with a secret has crashed, and the next one runs. */
 async function afterCrash(writes: string[]) {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
-  const folder = secretFolder({ socket: join(dataDir, 'skep.sock'), dataDir });
+  const folder = secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir });
   const app = { writes };
   const world = await cellWorld({ secretFolder: folder, images: { app } });
   onTestFinished(async () => {

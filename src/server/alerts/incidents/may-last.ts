@@ -3,7 +3,7 @@ import { kindOfCode, type ProblemCode, problemKinds } from '../../../api/status/
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { diskSampleMs, longestViewMs } from '../../cells/core/disk-trend.ts';
-import { unwellInstances } from '../../lrps/unwell.ts';
+import { unhealthyInstances } from '../../lrps/unhealthy.ts';
 import { errorHistoryMs } from '../../routes/core/error-share.ts';
 import { type Incident, outageMark } from './incident.ts';
 import { hostOf, volumeIn } from './subjects.ts';
@@ -38,7 +38,7 @@ export function mayLast(
   // The records know it, also for an LRP beyond the limit of the list, or one that starts again.
   if (code === 'lrp.unhealthy') {
     const guid = subject as ProcessGuid;
-    return state.lrpWatch.missing(guid) > 0 || unwellInstances(state, guid, now).length > 0;
+    return state.lrpWatch.missing(guid) > 0 || unhealthyInstances(state, guid, now).length > 0;
   }
   const isUnlisted = (other: string) => other.startsWith(`${code} *:`);
   if (incidents.some((other) => isUnlisted(other.key) || other.covers.some(isUnlisted))) return true;

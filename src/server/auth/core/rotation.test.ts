@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { seededRng } from '../../../base/core/rng.ts';
-import type { Authorities, AuthorityKeys, Trust } from '../../../model/auth.ts';
+import type { CaKeys, CaSet, Trust } from '../../../model/auth.ts';
 import {
-  type AuthorityPair,
   abortRotation,
   beginReissue,
   beginRetire,
   beginRotation,
+  type CaPair,
   endRotation,
   epochOf,
   lacking,
@@ -16,12 +16,12 @@ import {
   trustedText,
 } from './rotation.ts';
 
-const keys = (name: string): AuthorityKeys => ({
+const keys = (name: string): CaKeys => ({
   certificate: `-----BEGIN ${name}\n`,
   key: `-----BEGIN KEY ${name}`,
 });
-const pair = (name: string): AuthorityPair => ({ cluster: keys(name), store: keys(`${name}-store`) });
-const founded: Authorities = { v: 1, clusterId: 'c', ...pair('old'), at: 0 };
+const pair = (name: string): CaPair => ({ cluster: keys(name), store: keys(`${name}-store`) });
+const founded: CaSet = { v: 1, clusterId: 'c', ...pair('old'), at: 0 };
 const asked = { by: 'olga', now: 5 };
 const host = (name: string, epoch: number, given: Partial<TrustHost> = {}): TrustHost => ({
   name,
@@ -36,9 +36,9 @@ function must<T>(value: T | undefined): T {
   return value;
 }
 
-const trusts = (authorities: Authorities): string[] =>
+const trusts = (authorities: CaSet): string[] =>
   ['old', 'new'].filter((name) => trustedText(authorities, 'cluster').includes(`BEGIN ${name}\n`));
-const signer = ({ cluster }: Authorities): string => cluster.certificate.slice(11).trim();
+const signer = ({ cluster }: CaSet): string => cluster.certificate.slice(11).trim();
 
 test('from the old authorities over both to the new ones, each step an epoch', () => {
   const spread = beginRotation(founded, undefined, pair('new'), asked);

@@ -3,16 +3,16 @@
  * step waits for. Each step is one transaction, so after a crash any server can continue.
  */
 import { SkepError } from '../../../base/core/errors.ts';
-import type { Authorities, AuthorityKeys, Trust, TrustPhase } from '../../../model/auth.ts';
+import type { CaKeys, CaSet, Trust, TrustPhase } from '../../../model/auth.ts';
 
-export interface AuthorityPair {
-  readonly cluster: AuthorityKeys;
-  readonly store: AuthorityKeys;
+export interface CaPair {
+  readonly cluster: CaKeys;
+  readonly store: CaKeys;
 }
 
 /** What one step writes: the CAs with their keys, and what every server follows. */
 export interface TrustStep {
-  readonly authorities: Authorities;
+  readonly authorities: CaSet;
   readonly trust: Trust;
 }
 
@@ -22,10 +22,10 @@ export interface Asked {
   readonly now: number;
 }
 
-export const epochOf = (authorities: Pick<Authorities, 'trust'>): number => authorities.trust ?? 0;
+export const epochOf = (authorities: Pick<CaSet, 'trust'>): number => authorities.trust ?? 0;
 
 /** All valid CAs as PEM. The one that signs comes first. */
-export function trustedText(authorities: Authorities, which: 'cluster' | 'store'): string {
+export function trustedText(authorities: CaSet, which: 'cluster' | 'store'): string {
   const { other } = authorities;
   const second = other === undefined ? '' : other[which].certificate;
   return authorities[which].certificate + second;
@@ -33,9 +33,9 @@ export function trustedText(authorities: Authorities, which: 'cluster' | 'store'
 
 /** Adds new CAs beside the old ones. Throws `ResourceConflict` while another change is in progress. */
 export function beginRotation(
-  authorities: Authorities,
+  authorities: CaSet,
   trust: Trust | undefined,
-  fresh: AuthorityPair,
+  fresh: CaPair,
   { by, now }: Asked,
 ): TrustStep {
   if (trust !== undefined && trust.phase !== 'steady') {
@@ -51,13 +51,13 @@ export function beginRotation(
 }
 
 /** From now on the new CAs sign. The old ones stay valid. Undefined when this is not the next step. */
-export function beginReissue(authorities: Authorities, trust: Trust, now: number): TrustStep | undefined {
+export function beginReissue(authorities: CaSet, trust: Trust, now: number): TrustStep | undefined {
   if (trust.phase !== 'spread' || authorities.other === undefined) return undefined;
   return swap(authorities, trust, { phase: 'reissue', otherIsOlder: true, isBack: false }, now);
 }
 
 /** Makes the other CAs invalid. Undefined when this is not the next step. */
-export function beginRetire(authorities: Authorities, trust: Trust, now: number): TrustStep | undefined {
+export function beginRetire(authorities: CaSet, trust: Trust, now: number): TrustStep | undefined {
   if (trust.phase !== 'reissue') return undefined;
   return dropOther(authorities, trust, now);
 }
@@ -67,7 +67,7 @@ export function beginRetire(authorities: Authorities, trust: Trust, now: number)
  * ones sign everything again, and `finish` removes the new ones. Throws `ResourceConflict` when there is nothing to
  * cancel.
  */
-export function abortRotation(authorities: Authorities, trust: Trust | undefined, now: number): TrustStep {
+export function abortRotation(authorities: CaSet, trust: Trust | undefined, now: number): TrustStep {
   const { other } = authorities;
   if (trust === undefined || other === undefined || trust.isBack) {
     const why =
@@ -84,7 +84,7 @@ export function endRotation(trust: Trust, now: number): Trust | undefined {
 }
 
 function swap(
-  authorities: Authorities,
+  authorities: CaSet,
   trust: Trust,
   {
     phase,
@@ -109,7 +109,7 @@ function swap(
   };
 }
 
-function dropOther(authorities: Authorities, trust: Trust, now: number): TrustStep {
+function dropOther(authorities: CaSet, trust: Trust, now: number): TrustStep {
   const { other: _other, otherIsOlder: _older, ...rest } = authorities;
   const epoch = epochOf(authorities) + 1;
   return {

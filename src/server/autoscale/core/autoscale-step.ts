@@ -1,6 +1,6 @@
 /**
  * Decides how many instances an LRP needs. Any load that is known can start instances. They stop only after a whole
- * period in which all figures were known. So a silent host or a new leader can delay a step down, but never cause one.
+ * period in which all metrics were known. So a silent host or a new leader can delay a step down, but never cause one.
  */
 
 import { waitText } from '../../../api/lrps/autoscale-text.ts';
@@ -57,7 +57,7 @@ export interface Watch {
 
 export interface Step {
   readonly to: number;
-  /** For the journal. */
+  /** For the event log. */
   readonly text: string;
 }
 

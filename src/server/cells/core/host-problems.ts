@@ -1,13 +1,13 @@
 /** What hosts lack, such as space or memory. It is often the cause of the other problems. */
 import { type FoundProblem, problem, sharingLine, someNames } from '../../../api/status/problem.ts';
-import { type TroubledHost, troubleText } from '../../../api/status/status-text.ts';
-import { type HostTrouble, type HostTroubleCode, hostTroubleCodes } from '../../../model/host-trouble.ts';
+import { hostProblemText, type UnhealthyHost } from '../../../api/status/status-text.ts';
+import { type HostProblem, type HostProblemCode, hostProblemCodes } from '../../../model/host-problem.ts';
 import { diskBadPercent, diskWarnPercent } from '../../views/core/cell-health.ts';
 
 const network = 'has a network problem';
 
 /** They follow the name of the host in the first line. */
-const shortWords: Readonly<Record<HostTroubleCode | 'host.other', string>> = {
+const shortWords: Readonly<Record<HostProblemCode | 'host.other', string>> = {
   'disk.full': 'disk full',
   'disk.files': 'disk full',
   'disk.readonly': 'disk read-only',
@@ -27,19 +27,19 @@ const shortWords: Readonly<Record<HostTroubleCode | 'host.other', string>> = {
 };
 
 /** What tells two problems of one host and code apart. It must not change while the problem lasts. */
-function partOf(code: keyof typeof shortWords, trouble: HostTrouble): string | number | undefined {
-  if (code === 'host.other') return trouble.code;
-  if (code === 'network.port' || code === 'network.route-port') return trouble.figure;
-  return code === 'network.restart' ? trouble.reason : trouble.path;
+function partOf(code: keyof typeof shortWords, problem: HostProblem): string | number | undefined {
+  if (code === 'host.other') return problem.code;
+  if (code === 'network.port' || code === 'network.route-port') return problem.figure;
+  return code === 'network.restart' ? problem.reason : problem.path;
 }
 
 /** Hosts with the same trouble share a PROBLEM line. */
-export function hostProblems(hosts: readonly TroubledHost[]): FoundProblem[] {
+export function hostProblems(hosts: readonly UnhealthyHost[]): FoundProblem[] {
   const all = hosts.flatMap(({ host, troubles }) =>
-    troubles.map((trouble) => ({ host, trouble, ...troubleText(trouble) })),
+    troubles.map((trouble) => ({ host, trouble, ...hostProblemText(trouble) })),
   );
   return [...Map.groupBy(all, ({ what, remedy }) => `${what}; ${remedy}`).values()].flatMap((same) => {
-    const code = hostTroubleCodes.find((known) => known === same[0]?.trouble.code) ?? 'host.other';
+    const code = hostProblemCodes.find((known) => known === same[0]?.trouble.code) ?? 'host.other';
     return sharingLine(
       code,
       same,

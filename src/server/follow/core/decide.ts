@@ -30,15 +30,15 @@ function reasonsToWait({ services, volumes }: ApplicationPlan): string[] {
   ];
 }
 
-export type Verdict =
+export type CommitDecision =
   | { readonly state: 'applied' | 'applying'; readonly text?: undefined }
   | { readonly state: 'waiting' | 'refused'; readonly text: string };
 
-export function verdictOf(
+export function decideCommit(
   { approval }: Pick<Follow, 'approval'>,
   { digest, isRewritten }: { readonly digest: string; readonly isRewritten: boolean },
   plan: ApplicationPlan,
-): Verdict {
+): CommitDecision {
   if (!plan.hasChanges) return { state: 'applied' };
   const unfilled = plan.volumes.find(({ action }) => action === 'fill');
   if (unfilled !== undefined) {

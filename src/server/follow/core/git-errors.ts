@@ -27,14 +27,14 @@ const known: readonly (readonly [RegExp, string])[] = [
   [/ssh: not found|command .ssh-key\w+.: No such/, 'ssh is not installed: apt-get install openssh-client'],
 ];
 
-export function gitReason(said: string): string {
-  const first = said.split('\n').find((line) => line.trim() !== '') ?? 'git gave no reason';
+export function gitReason(stderr: string): string {
+  const first = stderr.split('\n').find((line) => line.trim() !== '') ?? 'git gave no reason';
   return (
-    known.find(([form]) => form.test(said))?.[1] ??
+    known.find(([form]) => form.test(stderr))?.[1] ??
     cleanLine(first.replace(/^(fatal|error): /, '').trim(), 300)
   );
 }
 
 /** The limits on the size of a file and on memory end a program of git in these ways. */
-export const isOverLimit = (said: string): boolean =>
-  /File too large|died of signal 25|out of memory|Cannot allocate memory/i.test(said);
+export const isOverLimit = (stderr: string): boolean =>
+  /File too large|died of signal 25|out of memory|Cannot allocate memory/i.test(stderr);

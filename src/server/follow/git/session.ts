@@ -69,7 +69,7 @@ const settings = {
 };
 
 /** A private directory in memory, as containers get their secrets. */
-export interface KeyFolder {
+export interface KeyDirectory {
   pathOf(owner: string, name: string): string;
   write(owner: string, name: string, content: Uint8Array): void;
   owners(): readonly string[];
@@ -80,11 +80,11 @@ export class Session {
   readonly folder: string;
   readonly limits: GitLimits;
   readonly #running: Pick<ProgramOptions, 'clock' | 'signal'>;
-  readonly #keys: KeyFolder;
+  readonly #keys: KeyDirectory;
   #env: Record<string, string> = {};
   #hidden: string[] = [];
 
-  constructor(folder: string, keys: KeyFolder, limits: GitLimits, clock: Clock, signal: AbortSignal) {
+  constructor(folder: string, keys: KeyDirectory, limits: GitLimits, clock: Clock, signal: AbortSignal) {
     this.folder = folder;
     this.#keys = keys;
     this.limits = limits;
@@ -152,16 +152,16 @@ export class Session {
       ...words,
     ];
     const options = { ...this.#running, cwd: this.folder, env: this.#env, onOutput, ...more };
-    const { status, said } = await runProgram('sh', args, options);
+    const { status, stderr } = await runProgram('sh', args, options);
     if (status === 124) throw new SkepError('Timeout', `there was no result within ${spanOf(ms)}`);
-    const shown = this.#hidden.reduce((text, secret) => text.replaceAll(secret, '[token]'), said);
-    return { status, said: shown, output: Buffer.concat(chunks).toString() };
+    const shown = this.#hidden.reduce((text, secret) => text.replaceAll(secret, '[token]'), stderr);
+    return { status, stderr: shown, output: Buffer.concat(chunks).toString() };
   }
 
   async git(args: readonly string[], ms = this.limits.readMs): Promise<string> {
-    const { status, said, output } = await this.run(['git', ...args], ms);
+    const { status, stderr, output } = await this.run(['git', ...args], ms);
     if (status === 0) return output;
-    throw isOverLimit(said) ? this.tooLarge() : new SkepError('Unavailable', gitReason(said));
+    throw isOverLimit(stderr) ? this.tooLarge() : new SkepError('Unavailable', gitReason(stderr));
   }
 
   tooLarge(): SkepError {

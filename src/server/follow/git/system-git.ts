@@ -11,7 +11,7 @@ import { commitSchema, hostKeySchema } from '../../../model/follow.ts';
 import { gitReason } from '../core/git-errors.ts';
 import type { Git, Source } from '../git.ts';
 import { comesAfter, fetchHead, writeFiles } from './checkout.ts';
-import { type GitLimits, gitLimits, type KeyFolder, Session } from './session.ts';
+import { type GitLimits, gitLimits, type KeyDirectory, Session } from './session.ts';
 
 interface Reader {
   readonly file: string;
@@ -22,7 +22,7 @@ interface Reader {
 export interface SystemGitOptions {
   /** Both are emptied at the start, because an agent that was killed leaves its work there. */
   readonly folder: string;
-  readonly keys: KeyFolder;
+  readonly keys: KeyDirectory;
   readonly clock: Clock;
   readonly reader: () => Promise<Reader>;
   readonly limits?: Partial<GitLimits>;
@@ -97,7 +97,7 @@ async function readFiles(
   const flags = ['--permission', ...[...new Set(readable)].map((path) => `--allow-fs-read=${path}`)];
   const words = [process.execPath, ...flags, '--max-old-space-size=256', '--no-warnings', file];
   const input = Readable.from([Buffer.from(JSON.stringify(job))]);
-  const { status, said, output } = await session
+  const { status, stderr, output } = await session
     .run(words, session.limits.readMs, { input, env: {} })
     .catch((error: unknown) => {
       // Another try would hold up the readers of other applications again.
@@ -105,14 +105,15 @@ async function readFiles(
       throw new SkepError('TooLarge', `Skep gave up reading its files, because ${error.message}`);
     });
   if (status === 0) return checkoutAnswerSchema.parse(JSON.parse(output));
-  if (said.includes('heap out of memory')) throw new SkepError('TooLarge', 'its files need too much memory');
-  const why = /^\w*Error\b.*/m.exec(said)?.[0] ?? `status ${status}`;
+  if (stderr.includes('heap out of memory'))
+    throw new SkepError('TooLarge', 'its files need too much memory');
+  const why = /^\w*Error\b.*/m.exec(stderr)?.[0] ?? `status ${status}`;
   throw new SkepError('Unavailable', `the process that reads the files failed: ${gitReason(why)}`);
 }
 
 async function hostKeysOf(session: Session, url: string) {
   const { host, port } = parseGitUrl(url);
-  const { output, said } = await session.run(
+  const { output, stderr } = await session.run(
     ['ssh-keyscan', '-T', '15', '-p', String(port), host],
     session.limits.askMs,
   );
@@ -122,7 +123,7 @@ async function hostKeysOf(session: Session, url: string) {
   if (keys.length === 0)
     throw new SkepError(
       'Unavailable',
-      `no SSH server answers at port ${port} of ${host}${said ? `: ${gitReason(said)}` : ''}`,
+      `no SSH server answers at port ${port} of ${host}${stderr ? `: ${gitReason(stderr)}` : ''}`,
       {
         hint: 'the servers of the cluster must reach it',
       },
@@ -140,9 +141,9 @@ async function keyPair(session: Session, given: string | undefined, comment: str
   const keygen = (...args: string[]) =>
     session.run(['ssh-keygen', '-f', file, ...args], session.limits.askMs);
   if (given === undefined) await keygen('-q', '-t', 'ed25519', '-N', '', '-C', '');
-  const { status, output, said } = await keygen('-y', '-P', '');
+  const { status, output, stderr } = await keygen('-y', '-P', '');
   if (status === 127 || (status !== 0 && given === undefined))
-    throw new SkepError('Unavailable', gitReason(said));
+    throw new SkepError('Unavailable', gitReason(stderr));
   if (status !== 0)
     throw new SkepError('InvalidRequest', 'this is no private key for SSH, or it has a passphrase', {
       field: 'key',

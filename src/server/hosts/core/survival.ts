@@ -4,7 +4,7 @@ import { plural, someOf } from '../../../base/core/text.ts';
 import { majorityOf, type Voter } from '../../../model/quorum.ts';
 
 /** An LRP with ready instances on the host that find no other place. */
-export interface Stayer {
+export interface UnmovableLrp {
   readonly guid: string;
   readonly here: number;
   /** Its instances that are ready on other hosts, or will be. */
@@ -28,7 +28,7 @@ export interface EdgeFacts {
 export interface HostFacts {
   readonly host: string;
   readonly voters: readonly Voter[];
-  readonly stayers: readonly Stayer[];
+  readonly stayers: readonly UnmovableLrp[];
   readonly edge: EdgeFacts;
 }
 
@@ -54,10 +54,10 @@ export function survivalOf({
   };
 }
 
-const fateOf = ({ elsewhere, volumes }: Stayer) =>
+const fateOf = ({ elsewhere, volumes }: UnmovableLrp) =>
   elsewhere > 0 ? 'thinner' : volumes.length > 0 ? 'paused' : 'down';
 
-const downRisk = ({ guid, why }: Stayer): Obstacle => ({
+const downRisk = ({ guid, why }: UnmovableLrp): Obstacle => ({
   text: `${guid} would be down, because it finds no other place (${why})`,
   hint: 'make room on another host',
 });

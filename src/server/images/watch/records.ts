@@ -5,7 +5,7 @@ import type { ImageWatch, WatchImage } from '../../../model/image-watch.ts';
 import { keyOf } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import type { ApiContext, Call } from '../../context.ts';
-import { nounOf, put, write } from '../../write.ts';
+import { decodeRecord, put, write } from '../../write.ts';
 import { isAbout } from './findings.ts';
 
 export interface Watched {
@@ -33,7 +33,7 @@ export async function changeWatch(
 ): Promise<void> {
   const key = keyOf('imageWatch', { guid });
   await write(context, call, [key], ([record]) => {
-    const next = change(nounOf('imageWatch', record));
+    const next = change(decodeRecord('imageWatch', record));
     return { puts: next === undefined ? [] : [put(key, next)], result: undefined };
   });
 }

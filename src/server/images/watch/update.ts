@@ -1,7 +1,7 @@
 /** Begins the update to a newer image, through the same function as `skep update`. */
 
 import { isAsleep } from '../../../api/lrps/autoscale-text.ts';
-import { type UpdateWish, updateWishSchema } from '../../../api/updates/update-shapes.ts';
+import { type UpdateRequest, updateRequestSchema } from '../../../api/updates/update-shapes.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { type DesiredLrp, definitionOf, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { Millis } from '../../../model/ids.ts';
@@ -12,14 +12,14 @@ import { clipReason } from '../../../model/workload.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { mountersOf, volumeOf } from '../../../store/core/volumes.ts';
-import { isGoing, readRevision } from '../../applications/records.ts';
+import { isApplying, readRevision } from '../../applications/records.ts';
 import { timeoutOf } from '../../applications/service-change.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { demandRehearsal } from '../../rehearsals/demand.ts';
 import { newImageSubject } from '../../rehearsals/subjects.ts';
 import { jobInside } from '../../schedules/inside.ts';
 import { beginUpdate } from '../../updates/updates.ts';
-import { foldersWithData } from '../../volumes/image-data.ts';
+import { directoriesWithData } from '../../volumes/image-data.ts';
 import { isAbout, whyNoUpdate } from './findings.ts';
 import { changeWatch, type Watched, watchedIn } from './records.ts';
 
@@ -53,7 +53,7 @@ function isDue(state: ClusterState, { lrp, setting, watch }: Watched, now: Milli
 /** Only a healthy service shows whether a new image is bad, and an update must not disturb a job on its data. */
 export function whyNotNow(state: ClusterState, lrp: DesiredLrp): string | undefined {
   const application = state.applications.get(lrp.domain)?.value;
-  if (activeRollout(state, lrp.guid) !== undefined || (application !== undefined && isGoing(application)))
+  if (activeRollout(state, lrp.guid) !== undefined || (application !== undefined && isApplying(application)))
     return 'another change has not ended';
   if (lrp.instances === 0 && !isAsleep(lrp)) return `${lrp.guid} is stopped`;
   for (const index of wantedIndexes(lrp)) {
@@ -81,7 +81,7 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
     await change((old) => ({ ...old, newer: { ...newer, refusal } }));
     return false;
   };
-  const folders = await foldersWithData(context, lrp, call.signal);
+  const folders = await directoriesWithData(context, lrp, call.signal);
   if (folders.length > 0)
     return await refuse(
       `the new container would start without the data in ${folders.join(', ')}, a VOLUME of the image`,
@@ -97,14 +97,14 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
     if (state === 'failed')
       return await refuse(`it has not passed its rehearsal (skep rehearsal show ${name}): ${text}`);
   }
-  const wish = { ...(await policyOf(context, lrp, call.signal)), change: { image: newer.image } };
+  const request = { ...(await policyOf(context, lrp, call.signal)), change: { image: newer.image } };
   // A job may have begun while the cells were asked.
   if (whyNotNow(context.replica.state, lrp) !== undefined) return false;
   // This comes first, so that no `skep up` can meet the new image without it.
   await change((old) => ({ ...old, replaced: withOne(old.replaced, lrp.image) }));
   try {
     const about = { imageDigest: newer.digest, ifDefinition: lrp.generation, message: automaticUpdate };
-    await beginUpdate(context, lrp, { ...wish, ...about }, call);
+    await beginUpdate(context, lrp, { ...request, ...about }, call);
   } catch (error) {
     if (!(error instanceof SkepError) || !['InvalidRequest', 'ResourceNotFound'].includes(error.code))
       throw error;
@@ -126,12 +126,12 @@ async function policyOf(
   context: ApiContext,
   { guid, domain }: DesiredLrp,
   signal: AbortSignal,
-): Promise<UpdateWish> {
+): Promise<UpdateRequest> {
   const application = context.replica.state.applications.get(domain)?.value;
   const revision =
     application && (await readRevision(context, application, application.history[0].number, signal));
   const service = revision?.services.find(({ lrp }) => lrp.guid === guid);
-  return updateWishSchema.parse(
+  return updateRequestSchema.parse(
     service ? { ...service.update, timeoutMs: timeoutOf(service), canary: undefined } : {},
   );
 }

@@ -1,6 +1,6 @@
 /** Watched images with the real handlers, brain and loop on a virtual clock. */
 import { expect, test } from 'vitest';
-import { lookAt } from '../../../../test/kit/alerts/troubled-cluster.ts';
+import { lookAt } from '../../../../test/kit/alerts/unhealthy-cluster.ts';
 import {
   ApplicationWorld,
   buildService,

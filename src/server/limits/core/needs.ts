@@ -2,7 +2,7 @@
 import type { ApplicationService, ApplicationSpec, ApplicationVolume } from '../../../model/application.ts';
 import { rightsOf } from '../../../model/container-rights.ts';
 import type { DesiredLrpSpec } from '../../../model/desired-lrp.ts';
-import { boundFolder, type HostPath, timeFiles } from '../../../model/host-mounts.ts';
+import { boundDirectory, type HostPath, timeFiles } from '../../../model/host-mounts.ts';
 import type { PlacementRules } from '../../../model/placement.ts';
 import type { RouteSpec } from '../../../model/route.ts';
 import type { ServiceSettings } from '../../../model/service.ts';
@@ -227,7 +227,7 @@ const ofRoute = by<RouteSpec>({
 });
 
 function needsOfDriver(driver: NonNullable<ApplicationVolume['driver']>): Asked[] {
-  const bound = boundFolder({ driver });
+  const bound = boundDirectory({ driver });
   return [...need('volumeDrivers')(driver.name), ...(bound === undefined ? [] : folder(bound))];
 }
 

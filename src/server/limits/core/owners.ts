@@ -1,5 +1,5 @@
 /** Whose a secret, a route or an event is. A prefix alone says nothing: `shop_db_key` may be of `shop` or of `shop_db`. */
-import type { JournalEvent } from '../../../model/event.ts';
+import type { ClusterEvent } from '../../../model/event.ts';
 import type { ProcessGuid, TaskGuid } from '../../../model/ids.ts';
 import type { RouteSpec } from '../../../model/route.ts';
 import { type SecretId, secretText, usesOf } from '../../../model/secret-use.ts';
@@ -41,7 +41,7 @@ export const leadsOnlyTo = (state: ClusterState, application: string, { targets 
 export function isOwnEvent(
   state: ClusterState,
   application: string,
-  { type, subject }: JournalEvent,
+  { type, subject }: ClusterEvent,
 ): boolean {
   const [topic] = type.split('.');
   const [first = ''] = subject.split('/');

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type MeshScene, noAnswer, pathMap, through } from '../../../../test/kit/mesh-paths.ts';
+import { type MeshFixture, noAnswer, pathMap, through } from '../../../../test/kit/mesh-paths.ts';
 import { fewPaths, pathText } from '../../../api/mesh/path-text.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { pathProblems, withoutCutOffAskers } from './path-problems.ts';
@@ -19,7 +19,7 @@ test('each two hosts have one path', () => {
 const lostH2 = { 'h1>h2': noAnswer, 'h3>h2': noAnswer, 'h4>h2': noAnswer };
 const cutH2 = { 'h1 h2': noAnswer, 'h2 h3': noAnswer, 'h2 h4': noAnswer };
 
-test.each<[string, MeshScene, string[]]>([
+test.each<[string, MeshFixture, string[]]>([
   ['a relay between two hosts behind NAT', {}, []],
   ['a host that has just died', { paths: lostH2 }, []],
   ['a host that died long ago', { paths: cutH2, hosts: { h2: { ageMs: 60_000 } } }, []],
@@ -42,8 +42,8 @@ test.each<[string, MeshScene, string[]]>([
     ['error mesh.host h2'],
   ],
   ['a key that is refused', { hosts: { h3: { trouble: 'h4 has this key' } } }, ['warning mesh.host h3']],
-])('%s', (_what, scene, expected) => {
-  const found = pathProblems(pathMap(scene), new Set(['h1', 'h2', 'h3']));
+])('%s', (_what, fixture, expected) => {
+  const found = pathProblems(pathMap(fixture), new Set(['h1', 'h2', 'h3']));
   expect(found.map(({ severity, code, subject }) => `${severity} ${code} ${subject}`)).toEqual(expected);
 });
 

@@ -102,9 +102,9 @@ export class PathMap {
   }
 
   troubleOf(name: string): Fault | undefined {
-    const trouble = this.reportOf(name)?.trouble;
-    if (trouble === undefined) return undefined;
-    return { text: `${name}: ${trouble}`, hint: `see more on ${name}: journalctl -u skep -n 50` };
+    const problem = this.reportOf(name)?.trouble;
+    if (problem === undefined) return undefined;
+    return { text: `${name}: ${problem}`, hint: `see more on ${name}: journalctl -u skep -n 50` };
   }
 
   #ofSilence(a: Host, b: Host): Fault | undefined {

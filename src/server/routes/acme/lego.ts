@@ -170,7 +170,7 @@ async function lego(
     signal,
     ...more,
     onOutput: take,
-    onSaid: take,
+    onStderr: take,
   }).catch((error: unknown) => {
     if (!(error instanceof SkepError && error.code === 'InvalidConfig')) throw error;
     throw new SkepError(

@@ -16,9 +16,9 @@ export interface AddressHost {
   readonly reports: readonly AddressReport[] | undefined;
 }
 
-type Standing = AddressHost & Partial<AddressReport>;
+type HostWithReport = AddressHost & Partial<AddressReport>;
 
-const standings = (hosts: readonly AddressHost[], address: string): Standing[] =>
+const standings = (hosts: readonly AddressHost[], address: string): HostWithReport[] =>
   hosts.map((host) => ({ ...host, ...host.reports?.find((report) => report.address === address) }));
 
 const stays = ({ isEdge, isDrained }: AddressHost): boolean => isEdge && !isDrained;
@@ -67,7 +67,7 @@ export function addressView(record: PublicAddress, hosts: readonly AddressHost[]
 
 const namesOf = (hosts: readonly AddressHost[]): string => hosts.map(({ host }) => host).join(', ');
 
-function holderProblems(address: string, all: readonly Standing[]): string[] {
+function holderProblems(address: string, all: readonly HostWithReport[]): string[] {
   const holders = all.filter(({ holds }) => holds);
   const [holder] = holders;
   if (holder === undefined) {

@@ -20,14 +20,14 @@ import {
 import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import { certificateUses, httpsSettingsOf } from '../../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../../context.ts';
-import { journal, nounOf, put, write } from '../../write.ts';
+import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { readCertificates, readChain } from './chain.ts';
 import { importCertificate } from './import.ts';
 import { choiceOfCertificates, sealedPut } from './sealed.ts';
 import { certificateViews } from './views.ts';
 
 const changed = (context: ApiContext, call: Call, subject: string, message: string) =>
-  journal(context, call, { type: 'certificate.changed', subject, message });
+  putEvent(context, call, { type: 'certificate.changed', subject, message });
 
 const notFound = (message: string): SkepError =>
   new SkepError('ResourceNotFound', message, { hint: '`skep https ls` lists the certificates' });
@@ -78,7 +78,7 @@ const renewRouteCertificate: Handler<'renewRouteCertificate'> = async (
   if (!use?.hosts.length) throw notFound(`no route uses a certificate with the name ${name}`);
   const key = routeCertificateKey(name);
   const { revision } = await write(context, call, [key], ([record]) => {
-    const before = nounOf('routeCertificate', record) ?? { v: 1, name };
+    const before = decodeRecord('routeCertificate', record) ?? { v: 1, name };
     if (before.held?.source === 'own')
       throw new SkepError('InvalidRequest', `Skep cannot renew ${name}, because it is your own certificate`, {
         hint: 'replace it: skep https add FILE KEY',
@@ -131,7 +131,7 @@ const setHttpsSettings: Handler<'setHttpsSettings'> = async (context, input, cal
     value === null ? `reset ${field}` : field === 'ca' ? 'set ca' : `set ${field} to ${String(value)}`,
   );
   const { revision, result } = await write(context, call, [httpsSettingsKey], ([record]) => {
-    const before = nounOf('httpsSettings', record) ?? defaultHttpsSettings;
+    const before = decodeRecord('httpsSettings', record) ?? defaultHttpsSettings;
     const next = httpsSettingsSchema.parse({ ...before, ...change, changedAt: context.clock.now() });
     const reserved = next.acmeFor.find(
       (domain) => sourceFor(`a.${domain}`, defaultHttpsSettings) === 'internal',

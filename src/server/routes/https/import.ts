@@ -6,7 +6,7 @@ import type { KeyPair } from '../../../base/certificates.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { routeCertificateKey, sealedKey } from '../../../store/core/keys.ts';
 import type { ApiContext, Call } from '../../context.ts';
-import { journal, nounOf, put, write } from '../../write.ts';
+import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { readChain } from './chain.ts';
 import { choiceOfCertificates, sealedPut } from './sealed.ts';
 
@@ -37,10 +37,10 @@ export async function importCertificate(context: ApiContext, call: Call, pair: K
     const puts = [
       put(key, { v: 1, name, held }),
       await sealedPut(context, sealedKey('certificate', name), pem, call.signal),
-      journal(context, call, { type: 'certificate.changed', subject: name, message }),
+      putEvent(context, call, { type: 'certificate.changed', subject: name, message }),
     ];
     const written = await write(context, call, [key, choiceOfCertificates], ([record]) => {
-      const isTaken = yieldsTo(nounOf('routeCertificate', record) ?? { v: 1, name }, held);
+      const isTaken = yieldsTo(decodeRecord('routeCertificate', record) ?? { v: 1, name }, held);
       return { puts: isTaken ? puts : [], result: isTaken };
     });
     if (!written.result) kept.push(name);

@@ -28,7 +28,7 @@ import { httpsSettingsKey, routeCertificateKey, sealedKey } from '../../../store
 import { certificateUses, httpsSettingsOf } from '../../../store/core/route-certificates.ts';
 import type { Call } from '../../context.ts';
 import { leaderLoop, type Term } from '../../leader-loop.ts';
-import { journal, nounOf, put, write } from '../../write.ts';
+import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { RenewalAdvice } from './advice.ts';
 import { type Chain, readChain } from './chain.ts';
 import { type Issuing, planOrder, prepareAccount, prepareRoot, signInternal } from './obtain.ts';
@@ -249,11 +249,11 @@ class Job {
     const key = routeCertificateKey(name);
     const more = pem === undefined ? [] : [await sealedPut(context, this.#sealedKey, pem, call.signal)];
     if (line !== undefined)
-      more.push(journal(context, call, { type: line[0], subject: name, message: line[1] }));
+      more.push(putEvent(context, call, { type: line[0], subject: name, message: line[1] }));
     const { revision } = await write(context, call, [key], ([record]) => {
       // A new certificate is too dear to drop because an operator has asked for one meanwhile.
       const isNew = pem !== undefined && next?.held?.source !== 'imported';
-      const isWelcome = isNew && nounOf('routeCertificate', record)?.held?.source !== 'own';
+      const isWelcome = isNew && decodeRecord('routeCertificate', record)?.held?.source !== 'own';
       if (record?.revision !== this.#revision && !isWelcome)
         throw new SkepError('ResourceConflict', `the certificate of ${name} changed meanwhile`);
       return {

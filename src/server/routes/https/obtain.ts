@@ -17,7 +17,7 @@ import {
 import { edgeHosts } from '../../../store/core/edge-hosts.ts';
 import { dnsProviderKey, httpsSettingsKey, sealedKey } from '../../../store/core/keys.ts';
 import type { ApiContext, Call } from '../../context.ts';
-import { nounOf, put, write } from '../../write.ts';
+import { decodeRecord, put, write } from '../../write.ts';
 import type { Acme, Order } from './acme.ts';
 import { openSealed, sealedPut } from './sealed.ts';
 
@@ -40,7 +40,7 @@ async function storeOnce(
 ) {
   const sealed = await sealedPut(context, sealedKeys[field], key, call.signal);
   await write(context, call, [httpsSettingsKey], ([record]) => {
-    const settings = nounOf('httpsSettings', record) ?? defaultHttpsSettings;
+    const settings = decodeRecord('httpsSettings', record) ?? defaultHttpsSettings;
     if (settings[field] !== before[field]) return { result: undefined };
     return { puts: [sealed, put(httpsSettingsKey, { ...settings, ...shown })], result: undefined };
   });

@@ -3,8 +3,8 @@
 import { networkOwners, withoutDockerParts } from '../../../api/services/network-names.ts';
 import type { ListedInstance } from '../../../api/services/service-list.ts';
 import type { ServiceTrace, ServiceView, TraceStep } from '../../../api/services/service-shapes.ts';
-import { troubleText } from '../../../api/status/status-text.ts';
-import type { HostTrouble } from '../../../model/host-trouble.ts';
+import { hostProblemText } from '../../../api/status/status-text.ts';
+import type { HostProblem } from '../../../model/host-problem.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { applicationZone, networkZone, type Protocol, serviceZone } from '../../../model/service.ts';
@@ -39,7 +39,7 @@ export interface TraceFacts {
   readonly unreached?: ReadonlyMap<CellId, readonly CellId[] | undefined> | undefined;
   /** Where instances listen with the dialled protocol, by instance guid, as far as their cells have told. */
   readonly listening: ReadonlyMap<string, readonly string[]>;
-  readonly troubles: ReadonlyMap<CellId, readonly HostTrouble[]>;
+  readonly troubles: ReadonlyMap<CellId, readonly HostProblem[]>;
 }
 
 export function traceService(dialled: Dialled, facts: TraceFacts): ServiceTrace {
@@ -194,7 +194,7 @@ export function instanceSteps(
   }
   if (serving.length === 0) {
     // Such an instance lacks the ports of its image, and `hostSteps` says why.
-    if (asked.some((one) => troubles?.get(one.cell)?.some((trouble) => needsRestart(trouble, guid))))
+    if (asked.some((one) => troubles?.get(one.cell)?.some((problem) => needsRestart(problem, guid))))
       return [];
     const ports = new Set(
       asked.flatMap((one) => one.ports.map((open) => `${open.containerPort}/${open.protocol}`)),
@@ -256,7 +256,7 @@ function listenStep(
   return { ok: false, text: `${who} does not listen on port ${port}`, hint };
 }
 
-const needsRestart = ({ code, reason }: HostTrouble, guid: string): boolean =>
+const needsRestart = ({ code, reason }: HostProblem, guid: string): boolean =>
   code === 'network.restart' && reason === guid;
 
 /** What goes wrong on some hosts only. */
@@ -268,14 +268,14 @@ function hostSteps(service: ServiceView, { lateCells, troubles, services, from }
     steps.push({ ok: false, text, hint: 'run on that host: skep doctor' });
   }
   for (const [cell, list] of troubles) {
-    for (const trouble of list) {
+    for (const problem of list) {
       const concerns =
-        trouble.code === 'network.off' ||
-        ends.some(({ guid }) => needsRestart(trouble, guid)) ||
-        (trouble.code === 'network.port' &&
-          service.publish?.some((port) => port.hostPort === trouble.figure) === true);
+        problem.code === 'network.off' ||
+        ends.some(({ guid }) => needsRestart(problem, guid)) ||
+        (problem.code === 'network.port' &&
+          service.publish?.some((port) => port.hostPort === problem.figure) === true);
       if (!concerns) continue;
-      const { what, remedy } = troubleText(trouble);
+      const { what, remedy } = hostProblemText(problem);
       steps.push({ ok: false, text: `${cell}: ${what}`, hint: remedy });
     }
   }

@@ -3,14 +3,14 @@ import type { Change } from '../../../api/story/story-shapes.ts';
 import { definitionBefore, differencesOf } from '../../../api/updates/definition-diff.ts';
 import { shownDifferences, shownDifferencesMax } from '../../../api/updates/shown-differences.ts';
 import { type Definition, definitionsKept } from '../../../model/definition.ts';
-import { isAbout, type JournalEvent } from '../../../model/event.ts';
+import { type ClusterEvent, isAbout } from '../../../model/event.ts';
 import { eventFacts } from '../../../model/event-facts.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { hidden } from '../../../model/shown-command.ts';
 import { historyOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { type Scene } from './scene.ts';
-import { isGoodEnd } from './sequel.ts';
+import { type StoryContext } from './context.ts';
+import { isGoodEnd } from './later-events.ts';
 
 interface Found {
   readonly change?: Change | undefined;
@@ -23,7 +23,7 @@ const byHandMs = 5 * 60_000;
 const togetherMs = 1_000;
 const notKept = `Skep keeps the last ${definitionsKept} definitions, and none of a removed LRP`;
 
-const plain = ({ at, actor: by, message: text }: JournalEvent): Change => ({
+const plain = ({ at, actor: by, message: text }: ClusterEvent): Change => ({
   at,
   by,
   text,
@@ -32,25 +32,31 @@ const plain = ({ at, actor: by, message: text }: JournalEvent): Change => ({
   later: [],
 });
 
-export function lastChange(state: ClusterState, scene: Scene, seesValues: boolean): Found {
-  const past = scene.own.filter(({ at }) => at <= scene.focusAt);
-  if (scene.kind === 'lrp') return ofLrp(state, scene, past, seesValues);
+export function lastChange(state: ClusterState, context: StoryContext, seesValues: boolean): Found {
+  const past = context.own.filter(({ at }) => at <= context.focusAt);
+  if (context.kind === 'lrp') return ofLrp(state, context, past, seesValues);
   const last = past.findLast(
     ({ type, actor }) =>
-      ['task.desired', 'schedule.changed', 'cell.changed'].includes(type) || (scene.kind === 'cell' && actor),
+      ['task.desired', 'schedule.changed', 'cell.changed'].includes(type) ||
+      (context.kind === 'cell' && actor),
   );
   return { change: last && plain(last), missing: [] };
 }
 
-function ofLrp(state: ClusterState, scene: Scene, past: readonly JournalEvent[], seesValues: boolean): Found {
-  const desired = state.desired.get(scene.name as ProcessGuid)?.value;
+function ofLrp(
+  state: ClusterState,
+  context: StoryContext,
+  past: readonly ClusterEvent[],
+  seesValues: boolean,
+): Found {
+  const desired = state.desired.get(context.name as ProcessGuid)?.value;
   // An LRP of the same name may have been removed before this one was made.
-  const kept = desired && desired.createdAt <= scene.focusAt ? historyOf(state, desired) : [];
+  const kept = desired && desired.createdAt <= context.focusAt ? historyOf(state, desired) : [];
   const changes = past.filter(({ type }) => type.startsWith('lrp.'));
   const event = changes.findLast(
     (one) => one.type === 'lrp.desired' || eventFacts(one).previous !== undefined,
   );
-  const made = kept.find(({ at }) => at <= scene.focusAt);
+  const made = kept.find(({ at }) => at <= context.focusAt);
   const isTold = event !== undefined && event.at > (made?.at ?? 0) - togetherMs;
   const { change, missing } = isTold
     ? told(event, kept, seesValues)
@@ -60,16 +66,16 @@ function ofLrp(state: ClusterState, scene: Scene, past: readonly JournalEvent[],
   const later = changes.filter(
     (one) =>
       one !== event &&
-      one !== scene.incident &&
+      one !== context.incident &&
       !isGoodEnd(one) &&
       one.at >= (change?.at ?? 0) + (isTold || !one.actor ? 0 : togetherMs),
   );
   if (change !== undefined) {
-    const all = [...later, ...byHand(scene, change.at)].sort((a, b) => a.at - b.at);
+    const all = [...later, ...byHand(context, change.at)].sort((a, b) => a.at - b.at);
     return { change: { ...change, later: all.slice(-laterMax) }, missing };
   }
   const last = later.findLast(({ actor }) => actor !== undefined);
-  const existed = scene.states.length > 0 || past.length > 0;
+  const existed = context.states.length > 0 || past.length > 0;
   return {
     change: last && plain(last),
     missing: existed
@@ -79,8 +85,8 @@ function ofLrp(state: ClusterState, scene: Scene, past: readonly JournalEvent[],
 }
 
 /** What people did to the instances shortly before. These stay whole events, so that a viewer gets no arguments of a command. */
-const byHand = ({ journal, subject, focusAt }: Scene, since: number): JournalEvent[] =>
-  journal.filter(
+const byHand = ({ allEvents, subject, focusAt }: StoryContext, since: number): ClusterEvent[] =>
+  allEvents.filter(
     (one) =>
       (one.type === 'console.entered' || (one.type === 'instance.retired' && one.actor !== undefined)) &&
       isAbout(one, subject) &&
@@ -97,7 +103,7 @@ function compared(before: Definition, after: Definition, seesValues: boolean) {
 const updateText = (word: string, from: number, to: number, message = ''): string =>
   `${word} from definition ${from} to ${to}${message === '' ? '' : ` (${message})`}`;
 
-function told(event: JournalEvent, kept: readonly Definition[], seesValues: boolean): Found {
+function told(event: ClusterEvent, kept: readonly Definition[], seesValues: boolean): Found {
   const { previous, definition, differences = [], moreDifferences = 0 } = eventFacts(event);
   if (previous === undefined || definition === undefined)
     return {

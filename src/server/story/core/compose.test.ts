@@ -12,7 +12,7 @@ import {
   tell,
   update,
 } from '../../../../test/kit/story/story-events.ts';
-import type { JournalEvent } from '../../../model/event.ts';
+import type { ClusterEvent } from '../../../model/event.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
 test('a kill for memory after an update, of a service that was removed since', () => {
@@ -108,11 +108,11 @@ test('a crash of the old definition is not put on the update', () =>
     'but it ran definition 1',
   ));
 
-const retired = (time: string, subject: string, cause: JournalEvent['cause']) =>
+const retired = (time: string, subject: string, cause: ClusterEvent['cause']) =>
   event(time, 'instance.retired', subject, { cellId: 'a', cause });
 const leaves = event('02:00:00', 'instance.evacuating', 'web/0', { cellId: 'a' });
 
-test.each<[string, JournalEvent[], string[]]>([
+test.each<[string, ClusterEvent[], string[]]>([
   [
     'an update',
     [leaves, runs('02:00:05', 'web/0', 'b'), retired('02:00:09', 'web/0', { code: 'updated', isOld: true })],

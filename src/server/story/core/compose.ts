@@ -9,9 +9,9 @@ import { clipped, someLines } from '../../../base/core/text.ts';
 import { eventFacts } from '../../../model/event-facts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { lastChange } from './change.ts';
-import { beforeMs, gapIn, isBeforeEvents, isRestore, type Scene, storyMinutes } from './scene.ts';
-import { endOf, hostEvents, sequelOf, shownSequel } from './sequel.ts';
-import { otherTrouble, summaryOf, verdictOf } from './summary.ts';
+import { beforeMs, gapIn, isBeforeEvents, isRestore, type StoryContext, storyMinutes } from './context.ts';
+import { endOf, hostEvents, laterEvents, shownLaterEvents } from './later-events.ts';
+import { conclusionOf, otherProblem, summaryOf } from './summary.ts';
 
 export const storyLinesMax = 8;
 
@@ -31,27 +31,27 @@ export interface Evidence {
 
 export function composeStory(
   state: ClusterState,
-  scene: Scene,
+  context: StoryContext,
   evidence: Evidence,
   seesValues: boolean,
 ): Story {
-  const { subject, kind, at, incident } = scene;
+  const { subject, kind, at, incident } = context;
   const { usage, cellId, hostUsage } = evidence;
-  const { change, missing } = lastChange(state, scene, seesValues);
-  const sequel = sequelOf(scene);
-  const shown = shownSequel(sequel);
+  const { change, missing } = lastChange(state, context, seesValues);
+  const sequel = laterEvents(context);
+  const shown = shownLaterEvents(sequel);
   const neighbours = neighboursOf(evidence);
   const host =
     cellId === undefined
       ? undefined
-      : { cellId, usage: hostUsage, neighbours, ...hostEvents(scene, cellId, shown.events, neighbours) };
+      : { cellId, usage: hostUsage, neighbours, ...hostEvents(context, cellId, shown.events, neighbours) };
   return {
     subject,
     kind,
     at,
-    verdict: verdictOf(scene),
-    summary: summaryOf(state, scene, change, sequel),
-    states: scene.states.slice(0, 100).map(({ event: _, ...standing }) => standing),
+    verdict: conclusionOf(context),
+    summary: summaryOf(state, context, change, sequel),
+    states: context.states.slice(0, 100).map(({ event: _, ...standing }) => standing),
     incident,
     change,
     lines: evidence.lines.map(({ at, log, stream, text }) => ({
@@ -64,13 +64,13 @@ export function composeStory(
     host,
     ...shown,
     missing: [
-      ...missingEvents(scene),
-      ...missingLeader(scene, evidence),
+      ...missingEvents(context),
+      ...missingLeader(context, evidence),
       ...missing,
-      ...missingLines(scene, evidence),
-      ...missingUsage(scene, evidence),
+      ...missingLines(context, evidence),
+      ...missingUsage(context, evidence),
     ],
-    next: nextCommands(scene, host),
+    next: nextCommands(context, host),
   };
 }
 
@@ -86,19 +86,20 @@ function neighboursOf({ byMemory, byCpu, usage }: Evidence): Series[] {
   return [...new Map(heaviest.map((one) => [one.name, one])).values()];
 }
 
-function missingEvents(scene: Scene): string[] {
-  const { journal, own, states, at, focusAt, name } = scene;
+function missingEvents(context: StoryContext): string[] {
+  const { allEvents, own, states, at, focusAt, name } = context;
   const since = Math.min(at, focusAt) - beforeMs;
-  const oldestAt = journal[0]?.at;
+  const oldestAt = allEvents[0]?.at;
   const names = new Set(states.map((one) => one.name));
   // An instance that had a state then may have got it long before.
   const lacksState =
     names.size === 0 || own.some(({ subject }) => subject.includes('/') && !names.has(subject));
-  const gap = gapIn(own, since, endOf(scene)) ?? (lacksState ? gapIn(own, 0, at) : undefined);
+  const gap = gapIn(own, since, endOf(context)) ?? (lacksState ? gapIn(own, 0, at) : undefined);
   const hasBeginning = own[0]?.type === 'lrp.desired' || own[0]?.type === 'task.desired';
   const isCut =
-    oldestAt !== undefined && (isBeforeEvents(scene) || (scene.isJournalCut && lacksState && !hasBeginning));
-  const why = scene.isJournalCut ? ', because it drops the oldest ones' : '';
+    oldestAt !== undefined &&
+    (isBeforeEvents(context) || (context.areEventsCut && lacksState && !hasBeginning));
+  const why = context.areEventsCut ? ', because it drops the oldest ones' : '';
   return [
     ...(isCut ? [`earlier events: the cluster has events only ${sinceText(oldestAt)}${why}`] : []),
     ...(gap && isRestore(gap)
@@ -115,23 +116,23 @@ function missingEvents(scene: Scene): string[] {
 }
 
 /** No event says when the servers went away. A new leader as the next event shows that they may have. */
-function missingLeader(scene: Scene, { usage, hostUsage }: Evidence): string[] {
-  const written = scene.journal.filter((event) => eventFacts(event).noticedAt === undefined);
+function missingLeader(context: StoryContext, { usage, hostUsage }: Evidence): string[] {
+  const written = context.allEvents.filter((event) => eventFacts(event).noticedAt === undefined);
   const [last, next] = [
-    written.findLast(({ at }) => at <= scene.at),
-    written.find(({ at }) => at > scene.at),
+    written.findLast(({ at }) => at <= context.at),
+    written.find(({ at }) => at > context.at),
   ];
   if (last === undefined || next === undefined) return [];
   const elected = written.find(
     ({ type, at }) => type === 'brain.elected' && at >= next.at && at < next.at + 15_000,
   );
-  if (elected === undefined || (elected.at > endOf(scene) && (usage ?? hostUsage) !== undefined)) return [];
+  if (elected === undefined || (elected.at > endOf(context) && (usage ?? hostUsage) !== undefined)) return [];
   return [
     `perhaps events ${sinceText(last.at)}: a server took the lead ${atText(elected.at)}, and none may have run before. So the state may be wrong`,
   ];
 }
 
-function missingLines({ workload }: Scene, { lines, missingLines: missing }: Evidence): string[] {
+function missingLines({ workload }: StoryContext, { lines, missingLines: missing }: Evidence): string[] {
   if (workload === undefined) return [];
   // What is missing before a full page of lines would not be on it.
   const firstAt = lines.length < storyLinesMax ? -Infinity : (lines[0]?.at ?? 0);
@@ -145,7 +146,7 @@ function missingLines({ workload }: Scene, { lines, missingLines: missing }: Evi
   return [`lines of ${workload.name}: the hosts have none from before that time`];
 }
 
-function missingUsage({ kind, workload, incident, subject }: Scene, evidence: Evidence): string[] {
+function missingUsage({ kind, workload, incident, subject }: StoryContext, evidence: Evidence): string[] {
   const { missingMetrics } = evidence;
   const usage = kind === 'cell' ? evidence.hostUsage : evidence.usage;
   if (missingMetrics.length > 0) return [...someLines([...new Set(missingMetrics)], 3)];
@@ -163,14 +164,14 @@ function missingUsage({ kind, workload, incident, subject }: Scene, evidence: Ev
     : [];
 }
 
-function nextCommands(scene: Scene, host: Story['host']): string[] {
-  const { kind, name, subject, workload, focusAt, incident } = scene;
-  const other = incident === undefined ? otherTrouble(scene) : undefined;
+function nextCommands(context: StoryContext, host: Story['host']): string[] {
+  const { kind, name, subject, workload, focusAt, incident } = context;
+  const other = incident === undefined ? otherProblem(context) : undefined;
   const minute = (at: number): string => timeWord(at - (at % minuteMs)).replace(':00Z', 'Z');
   return [
     ...(other ? [storyCommand({ kind, name: subject, at: other.at })] : []),
     ...(workload ? [`skep logs ${workload.name} -n 100 --until ${timeWord(focusAt)}`] : []),
-    `skep events ${kind === 'cell' ? '--cell ' : ''}${name} --since ${minute(Math.max(0, focusAt - beforeMs))} --until ${minute(endOf(scene))}`,
+    `skep events ${kind === 'cell' ? '--cell ' : ''}${name} --since ${minute(Math.max(0, focusAt - beforeMs))} --until ${minute(endOf(context))}`,
     ...(host?.moreEvents && kind !== 'cell'
       ? [`skep events --cell ${host.cellId} --since ${minute(host.since)} --until ${minute(host.until)}`]
       : []),

@@ -1,6 +1,6 @@
 /** Where an outage began, and when it ended. */
 import { defaults } from '../../../model/defaults.ts';
-import type { JournalEvent } from '../../../model/event.ts';
+import type { ClusterEvent } from '../../../model/event.ts';
 import { eventFacts, isFailedTask } from '../../../model/event-facts.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { knownBy, namesOf } from './states.ts';
@@ -10,22 +10,22 @@ const echoMs = 60_000;
 /** Crashes that are further apart are no loop. The longest pause between two starts is 16 minutes. */
 const loopGapMs = 20 * 60_000;
 
-const shareInstance = (a: JournalEvent, b: JournalEvent): boolean =>
+const shareInstance = (a: ClusterEvent, b: ClusterEvent): boolean =>
   namesOf(a)?.some((name) => namesOf(b)?.includes(name)) === true;
 
 /** Somebody has changed the LRP. */
-export const isChange = ({ type, actor }: JournalEvent): boolean =>
+export const isChange = ({ type, actor }: ClusterEvent): boolean =>
   type.startsWith('lrp.') && actor !== undefined;
 
 /**
  * A crash is reported late while the agent or all servers are away. This puts it at its own time. A wrong clock of the
  * cell moves nothing, because then no event shows such a return.
  */
-export function withLateCrashes(journal: readonly JournalEvent[]): JournalEvent[] {
-  const returns = journal.filter(({ type }) =>
+export function withLateCrashes(allEvents: readonly ClusterEvent[]): ClusterEvent[] {
+  const returns = allEvents.filter(({ type }) =>
     ['brain.elected', 'cell.joined', 'cell.changed'].includes(type),
   );
-  const all = journal.map((event): JournalEvent => {
+  const all = allEvents.map((event): ClusterEvent => {
     if (event.type !== 'instance.crashed' || event.cause === undefined) return event;
     const { endedAt = event.at } = eventFacts(event);
     const isLate =
@@ -40,7 +40,7 @@ export function withLateCrashes(journal: readonly JournalEvent[]): JournalEvent[
 }
 
 /** The end of the task of a failed run. Undefined: the run had no task. */
-export function taskOfRun(own: readonly JournalEvent[], failed: JournalEvent): JournalEvent | undefined {
+export function taskOfRun(own: readonly ClusterEvent[], failed: ClusterEvent): ClusterEvent | undefined {
   const before = own.findLast(
     (one) =>
       one !== failed &&
@@ -51,7 +51,7 @@ export function taskOfRun(own: readonly JournalEvent[], failed: JournalEvent): J
 }
 
 /** A schedule repeats the failure of its task, and a host that returns from a power cut reports its containers as crashed. */
-export function originOf(own: readonly JournalEvent[], event: JournalEvent): JournalEvent {
+export function originOf(own: readonly ClusterEvent[], event: ClusterEvent): ClusterEvent {
   if (event.type === 'schedule.failed') {
     const task = taskOfRun(own, event);
     return task && isFailedTask(task) ? task : event;
@@ -64,17 +64,17 @@ export function originOf(own: readonly JournalEvent[], event: JournalEvent): Jou
 }
 
 /** How a container ends when its host goes down. */
-const mayBeShutdown = ({ cause }: JournalEvent): boolean =>
+const mayBeShutdown = ({ cause }: ClusterEvent): boolean =>
   cause?.code === 'vanished' ||
   (cause?.code === 'exited' && [0, 137, 143, 255].includes(Number(cause['status'])));
 
 const isThere =
-  (event: JournalEvent) =>
-  (other: JournalEvent): boolean =>
+  (event: ClusterEvent) =>
+  (other: ClusterEvent): boolean =>
     other.cellId === event.cellId && shareInstance(other, event);
 
 /** The first crash of the loop that has this one. A change of the LRP begins a new loop. */
-export function firstOfLoop(own: readonly JournalEvent[], incident: JournalEvent): JournalEvent {
+export function firstOfLoop(own: readonly ClusterEvent[], incident: ClusterEvent): ClusterEvent {
   let first = incident;
   if (incident.type !== 'instance.crashed') return first;
   for (const event of own.slice(0, Math.max(0, own.indexOf(incident))).reverse()) {
@@ -93,11 +93,11 @@ export function firstOfLoop(own: readonly JournalEvent[], incident: JournalEvent
  *
  * @param later the events of its LRP from the start of the outage on
  */
-export function returnOf(
-  later: readonly JournalEvent[],
+export function recoveryTime(
+  later: readonly ClusterEvent[],
   name: string,
 ): Millis | 'never' | 'removed' | 'unknown' {
-  const isOwn = (event: JournalEvent): boolean => namesOf(event)?.includes(name) === true;
+  const isOwn = (event: ClusterEvent): boolean => namesOf(event)?.includes(name) === true;
   for (const [place, event] of later.entries()) {
     if (event.type === 'lrp.removed') return 'removed';
     if (event.type === 'events.dropped') return 'unknown';

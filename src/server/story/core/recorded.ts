@@ -1,18 +1,18 @@
-/** What records still show of the past, in the form of events. They outlast the journal. */
+/** What records still show of the past, in the form of events. They outlast the event log. */
 import type { StoryKind } from '../../../api/story/story-command.ts';
-import type { EventType, JournalEvent } from '../../../model/event.ts';
+import type { ClusterEvent, EventType } from '../../../model/event.ts';
 import { taskSucceeded } from '../../../model/event-facts.ts';
 import { type CellId, instanceName, type ProcessGuid, type TaskGuid } from '../../../model/ids.ts';
 import type { Run } from '../../../model/schedule.ts';
 import type { Task } from '../../../model/task.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
-type Draft = Omit<JournalEvent, 'v' | 'at' | 'type'>;
+type Draft = Omit<ClusterEvent, 'v' | 'at' | 'type'>;
 
-const happened = (type: EventType, at: number | undefined, draft: Draft): JournalEvent[] =>
+const happened = (type: EventType, at: number | undefined, draft: Draft): ClusterEvent[] =>
   at === undefined ? [] : [{ v: 1, type, at, ...draft }];
 
-export function recordedEvents(state: ClusterState, kind: StoryKind, name: string): JournalEvent[] {
+export function recordedEvents(state: ClusterState, kind: StoryKind, name: string): ClusterEvent[] {
   switch (kind) {
     case 'lrp':
       return ofInstances(state, name as ProcessGuid);
@@ -30,7 +30,7 @@ export function recordedEvents(state: ClusterState, kind: StoryKind, name: strin
   }
 }
 
-function ofInstances({ actual }: ClusterState, guid: ProcessGuid): JournalEvent[] {
+function ofInstances({ actual }: ClusterState, guid: ProcessGuid): ClusterEvent[] {
   return [...(actual.get(guid)?.values() ?? [])].flatMap(({ ordinary }) => {
     if (ordinary === undefined) return [];
     const { index, state, since, cellId, crashReason = 'it ended', crashCause, crashes } = ordinary.value;
@@ -48,7 +48,7 @@ function ofInstances({ actual }: ClusterState, guid: ProcessGuid): JournalEvent[
   });
 }
 
-function ofTask(task: Task | undefined): JournalEvent[] {
+function ofTask(task: Task | undefined): ClusterEvent[] {
   if (task === undefined) return [];
   const { guid: subject, cellId, failed, failureReason = 'no reason was given' } = task;
   return [
@@ -65,7 +65,7 @@ function ofTask(task: Task | undefined): JournalEvent[] {
 function ofRun(
   name: string,
   { at, task: subject, cellId, startedAt, endedAt, result, reason }: Run,
-): JournalEvent[] {
+): ClusterEvent[] {
   const message = result === 'succeeded' ? taskSucceeded : `${result}: ${reason ?? 'no reason was given'}`;
   if (subject === undefined) return happened('schedule.failed', endedAt ?? at, { subject: name, message });
   return [

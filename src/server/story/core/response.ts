@@ -2,31 +2,31 @@
 import { atText } from '../../../api/moments.ts';
 import { clipped, someOf } from '../../../base/core/text.ts';
 import { spanOf, times } from '../../../base/core/words.ts';
-import { isAbout, type JournalEvent } from '../../../model/event.ts';
+import { type ClusterEvent, isAbout } from '../../../model/event.ts';
 import { eventFacts, sourceOf } from '../../../model/event-facts.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
-import { serves } from '../../../model/trouble.ts';
+import { serves } from '../../../model/instance-problem.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumesKept } from '../../../store/core/volumes.ts';
-import { firstOfLoop, isChange, originOf, returnOf } from './outage.ts';
-import type { Scene } from './scene.ts';
+import type { StoryContext } from './context.ts';
+import { firstOfLoop, isChange, originOf, recoveryTime } from './outage.ts';
 import { isForcedOut, namesOf } from './states.ts';
 
 export function responseText(
-  scene: Scene,
-  incident: JournalEvent,
-  sequel: readonly JournalEvent[],
+  context: StoryContext,
+  incident: ClusterEvent,
+  sequel: readonly ClusterEvent[],
 ): string | undefined {
   // What starts after somebody changed the LRP is not Skep's answer to the incident.
   const changedAt = sequel.find(isChange)?.at ?? Infinity;
-  const unaided = [...new Set([scene.first ?? incident, ...sequel.filter(({ at }) => at < changedAt)])];
+  const unaided = [...new Set([context.first ?? incident, ...sequel.filter(({ at }) => at < changedAt)])];
   const back = unaided.find((event) => eventFacts(event).returnsTo !== undefined);
   const alert = sequel.find((event) => event.type === 'alert.sent' && !eventFacts(event).isResolved);
   // What starts after a rollback is the earlier definition.
   const before = unaided.filter(({ at }) => at < (back?.at ?? Infinity) || back === incident);
   const did = [
-    incident.type === 'cell.lost' ? undefined : restartText(scene, incident, before),
+    incident.type === 'cell.lost' ? undefined : restartText(context, incident, before),
     back && `began a rollback to definition ${eventFacts(back).returnsTo} ${atText(back.at)}`,
     alert && `sent an alert to ${alert.subject} ${atText(alert.at)}`,
   ].filter((text) => text !== undefined);
@@ -35,14 +35,14 @@ export function responseText(
 }
 
 function restartText(
-  scene: Scene,
-  incident: JournalEvent,
-  events: readonly JournalEvent[],
+  context: StoryContext,
+  incident: ClusterEvent,
+  events: readonly ClusterEvent[],
 ): string | undefined {
   if (eventFacts(incident).isFinal) return 'did not start it again, as its restart policy says';
   const own = events.filter((event) => isAbout(event, incident.subject));
   if (incident.type === 'instance.suspect') {
-    const isGone = own.some((event) => event !== incident && originOf(scene.own, event) === incident);
+    const isGone = own.some((event) => event !== incident && originOf(context.own, event) === incident);
     const first = own.find(
       ({ type }) => type === 'instance.running' || (type === 'instance.recovered' && !isGone),
     );
@@ -66,8 +66,8 @@ function restartText(
 
 export function dataText(
   state: ClusterState,
-  { name }: Scene,
-  events: readonly JournalEvent[],
+  { name }: StoryContext,
+  events: readonly ClusterEvent[],
 ): string | undefined {
   if (events.every((event) => eventFacts(event).returnsTo === undefined)) return undefined;
   const volumes = volumesKept(state, name as ProcessGuid).map(volumeText);
@@ -76,7 +76,7 @@ export function dataText(
     : `The data in ${someOf(volumes, 3)} did not return with the definition`;
 }
 
-export function unplacedText(incident: JournalEvent, sequel: readonly JournalEvent[]): string | undefined {
+export function unplacedText(incident: ClusterEvent, sequel: readonly ClusterEvent[]): string | undefined {
   if (incident.type === 'instance.unplaced') return undefined;
   const changedAt = sequel.find(isChange)?.at ?? Infinity;
   const backAt =
@@ -109,11 +109,11 @@ const outages = ['instance.crashed', 'instance.suspect', 'instance.unready'];
 /** Of a lost host, its own return and that of its instances. The longest outage comes first. */
 export function outageTexts(
   state: ClusterState,
-  scene: Scene,
-  incident: JournalEvent,
-  sequel: readonly JournalEvent[],
+  context: StoryContext,
+  incident: ClusterEvent,
+  sequel: readonly ClusterEvent[],
 ): string[] {
-  const { journal, own, first = incident } = scene;
+  const { allEvents, own, first = incident } = context;
   const isHost = incident.type === 'cell.lost';
   const { isOld, isRestarted } = eventFacts(incident);
   // The seconds between two crashes of a loop are no end of it.
@@ -126,7 +126,7 @@ export function outageTexts(
   if (
     !isHost &&
     ((!outages.includes(incident.type) && !isForcedOut(incident)) ||
-      scene.old ||
+      context.old ||
       (isOld && !isForcedOut(incident)) ||
       isRestarted ||
       isLoop)
@@ -134,14 +134,14 @@ export function outageTexts(
     return [];
   const starts = isHost ? sequel.filter(({ type }) => type === 'instance.suspect') : [incident];
   const later = Map.groupBy(
-    journal.filter(({ at }) => at >= incident.at - 10_000),
+    allEvents.filter(({ at }) => at >= incident.at - 10_000),
     sourceOf,
   );
   const ends = starts.flatMap((start) => {
     const events = later.get(sourceOf(start)) ?? [];
     const after = events.slice(events.indexOf(start) + 1);
     return (namesOf(start) ?? []).flatMap((name) => {
-      const end = returnOf(after, name);
+      const end = recoveryTime(after, name);
       if (typeof end === 'number') return { end, text: backText(name, start.at, end) };
       if (end === 'removed')
         return { end: Number.MAX_VALUE, text: `${name} stayed down until it was removed` };

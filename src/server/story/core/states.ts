@@ -1,11 +1,11 @@
 /** In which state instances, tasks and cells were at a time, by their events. */
-import type { Standing } from '../../../api/story/story-shapes.ts';
-import type { EventType, JournalEvent } from '../../../model/event.ts';
+import type { PastState } from '../../../api/story/story-shapes.ts';
+import type { ClusterEvent, EventType } from '../../../model/event.ts';
 import { eventFacts, isFailedTask } from '../../../model/event-facts.ts';
 
 /** With the event that led to it. */
-export interface Known extends Standing {
-  readonly event: JournalEvent;
+export interface StateWithEvent extends PastState {
+  readonly event: ClusterEvent;
 }
 
 const states: Partial<Record<EventType, string>> = {
@@ -28,14 +28,14 @@ const states: Partial<Record<EventType, string>> = {
 };
 
 /** Skep has stopped an instance that is still wanted, and no replacement ran first. */
-export function isForcedOut(event: JournalEvent): boolean {
+export function isForcedOut(event: ClusterEvent): boolean {
   if (event.type !== 'instance.retired' && event.type !== 'instance.unplaced') return false;
   const code = event.cause?.code ?? '';
   if (code === 'drained-by-force' || code === 'drain-deadline') return true;
   return ['drained', 'preempted'].includes(code) && !eventFacts(event).isOld;
 }
 
-export function knownBy(event: JournalEvent, name = event.subject): Known | undefined {
+export function knownBy(event: ClusterEvent, name = event.subject): StateWithEvent | undefined {
   const state = isFailedTask(event)
     ? 'failed'
     : eventFacts(event).isRestarted
@@ -48,12 +48,12 @@ export function knownBy(event: JournalEvent, name = event.subject): Known | unde
 
 /** An index has an old instance beside its replacement during an update, a drain or the loss of a cell. */
 interface Slots {
-  current?: Known | undefined;
-  old?: Known | undefined;
+  current?: StateWithEvent | undefined;
+  old?: StateWithEvent | undefined;
 }
 
 /** @param events of one LRP, up to the time in question */
-export function instanceStates(events: readonly JournalEvent[]): Known[] {
+export function instanceStates(events: readonly ClusterEvent[]): StateWithEvent[] {
   const all = new Map<string, Slots>();
   for (const event of events) {
     // After a gap, what was known may be wrong.
@@ -74,12 +74,12 @@ export function instanceStates(events: readonly JournalEvent[]): Known[] {
 }
 
 /** Undefined: the event is about several instances, and does not say which. */
-export function namesOf(event: JournalEvent): string[] | undefined {
+export function namesOf(event: ClusterEvent): string[] | undefined {
   if (event.subject.includes('/')) return [event.subject];
   return eventFacts(event).indexes?.map((index) => `${event.subject}/${index}`);
 }
 
-function after({ current, old }: Slots, event: JournalEvent, name: string): Slots {
+function after({ current, old }: Slots, event: ClusterEvent, name: string): Slots {
   const code = event.cause?.code;
   const { isOld = false } = eventFacts(event);
   const next = knownBy(event, name);

@@ -6,70 +6,71 @@ import { clipped, plural, someOf } from '../../../base/core/text.ts';
 import { naturalKey, spanOf, times } from '../../../base/core/words.ts';
 import { hasStarted } from '../../../model/crash-cause.ts';
 import { wantedInstances } from '../../../model/desired-lrp.ts';
-import { type JournalEvent } from '../../../model/event.ts';
+import { type ClusterEvent } from '../../../model/event.ts';
 import { eventFacts, isFailedTask } from '../../../model/event-facts.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
+import { serves } from '../../../model/instance-problem.ts';
 import { type MoveCause, moveText } from '../../../model/move-cause.ts';
-import { serves } from '../../../model/trouble.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { afterMs, beforeMs, gapIn, isBeforeEvents, isRestore, type StoryContext } from './context.ts';
+import { endOf, nextLoss } from './later-events.ts';
 import { dataText, outageTexts, responseText, unplacedText } from './response.ts';
-import { afterMs, beforeMs, gapIn, isBeforeEvents, isRestore, type Scene } from './scene.ts';
-import { endOf, nextLoss } from './sequel.ts';
-import { isForcedOut, type Known } from './states.ts';
+import { isForcedOut, type StateWithEvent } from './states.ts';
 
-export function verdictOf(scene: Scene): Story['verdict'] {
-  const { incident, own, at } = scene;
+export function conclusionOf(context: StoryContext): Story['verdict'] {
+  const { incident, own, at } = context;
   if (incident !== undefined) return 'trouble';
-  return isBeforeEvents(scene) || gapIn(own, at - beforeMs, at + afterMs) ? 'unknown' : 'calm';
+  return isBeforeEvents(context) || gapIn(own, at - beforeMs, at + afterMs) ? 'unknown' : 'calm';
 }
 
 export function summaryOf(
   state: ClusterState,
-  scene: Scene,
+  context: StoryContext,
   change: Change | undefined,
-  sequel: readonly JournalEvent[],
+  sequel: readonly ClusterEvent[],
 ): string[] {
-  const { incident } = scene;
+  const { incident } = context;
   const sentences =
     incident === undefined
       ? [
-          restoreText(scene),
-          stopText(scene),
-          drainText(scene),
-          calmText(scene),
-          stateText(state, scene),
-          otherTroubleText(scene),
+          restoreText(context),
+          stopText(context),
+          drainText(context),
+          calmText(context),
+          stateText(state, context),
+          otherProblemText(context),
         ]
       : [
           incidentText(incident),
           lateText(incident),
-          timingText(scene, incident),
-          restoreText(scene),
-          drainText(scene),
-          scene.old && `That was a replacement: the old ${scene.old.name} still ran on ${scene.old.cellId}`,
+          timingText(context, incident),
+          restoreText(context),
+          drainText(context),
+          context.old &&
+            `That was a replacement: the old ${context.old.name} still ran on ${context.old.cellId}`,
           changeText(incident, change),
-          repeatsText(scene),
+          repeatsText(context),
           unplacedText(incident, sequel),
-          responseText(scene, incident, sequel),
-          dataText(state, scene, [incident, ...sequel]),
-          ...outageTexts(state, scene, incident, sequel),
-          lostAgainText(scene),
-          stopText(scene),
-          stateText(state, scene),
+          responseText(context, incident, sequel),
+          dataText(state, context, [incident, ...sequel]),
+          ...outageTexts(state, context, incident, sequel),
+          lostAgainText(context),
+          stopText(context),
+          stateText(state, context),
         ];
-  return [...sentences, nowText(state, scene)].flatMap((text) => (text ? `${text}.` : []));
+  return [...sentences, nowText(state, context)].flatMap((text) => (text ? `${text}.` : []));
 }
 
-function calmText(scene: Scene): string {
-  if (verdictOf(scene) === 'unknown')
+function calmText(context: StoryContext): string {
+  if (conclusionOf(context) === 'unknown')
     return 'Skep cannot say whether something was wrong: it lacks events of that time';
-  const what = scene.kind === 'lrp' || scene.kind === 'cell' ? 'no crash and no lost host' : 'no failure';
-  const passedMs = Math.min(afterMs, scene.now - scene.at);
+  const what = context.kind === 'lrp' || context.kind === 'cell' ? 'no crash and no lost host' : 'no failure';
+  const passedMs = Math.min(afterMs, context.now - context.at);
   const after = passedMs < 60_000 ? '' : `, or in the ${spanOf(passedMs)} after it`;
   return `Skep recorded ${what} in the ${spanOf(beforeMs)} before that time${after}`;
 }
 
-function incidentText(event: JournalEvent): string {
+function incidentText(event: ClusterEvent): string {
   const { type, subject, cellId, at, cause, count } = event;
   const when = `${atText(at)}${cellId === undefined ? '' : ` on ${cellId}`}`;
   const text = clipped(eventText(event), 300);
@@ -91,13 +92,13 @@ function incidentText(event: JournalEvent): string {
   return `${who} was killed for memory ${when}${text.includes(',') ? `: ${text}` : ''}`;
 }
 
-function lateText(incident: JournalEvent): string | undefined {
+function lateText(incident: ClusterEvent): string | undefined {
   const { noticedAt } = eventFacts(incident);
   if (noticedAt === undefined) return undefined;
   return `Skep learned of it only ${atText(noticedAt)}, because a server or the agent was away`;
 }
 
-function restoreText({ own, at, focusAt }: Scene): string | undefined {
+function restoreText({ own, at, focusAt }: StoryContext): string | undefined {
   const gap = gapIn(own.filter(isRestore), Math.min(at, focusAt) - beforeMs, Math.max(at, focusAt));
   return (
     gap &&
@@ -105,18 +106,18 @@ function restoreText({ own, at, focusAt }: Scene): string | undefined {
   );
 }
 
-function lostAgainText(scene: Scene): string | undefined {
-  const again = scene.incident?.type === 'cell.lost' ? nextLoss(scene) : undefined;
-  return again && `${scene.subject} was lost again ${atText(again.at)}`;
+function lostAgainText(context: StoryContext): string | undefined {
+  const again = context.incident?.type === 'cell.lost' ? nextLoss(context) : undefined;
+  return again && `${context.subject} was lost again ${atText(again.at)}`;
 }
 
-function timingText({ at }: Scene, incident: JournalEvent): string | undefined {
+function timingText({ at }: StoryContext, incident: ClusterEvent): string | undefined {
   const apartMs = Math.abs(at - incident.at);
   if (apartMs < 2 * 60_000) return undefined;
   return `This page is about that time, ${spanOf(apartMs)} ${incident.at < at ? 'before' : 'after'} the one that you asked for`;
 }
 
-function changeText(incident: JournalEvent, change: Change | undefined): string | undefined {
+function changeText(incident: ClusterEvent, change: Change | undefined): string | undefined {
   if (change?.definition === undefined || !incident.type.endsWith('.crashed')) return undefined;
   const { definition: ran = change.definition } = eventFacts(incident);
   if (ran !== change.definition && incident.at - change.at > beforeMs) return undefined;
@@ -124,10 +125,10 @@ function changeText(incident: JournalEvent, change: Change | undefined): string 
   return `That was ${spanOf(incident.at - change.at)} after the change to definition ${change.definition}${byText(change.by)}${other}`;
 }
 
-function repeatsText(scene: Scene): string | undefined {
-  const { troubles, own, first: began, focusAt, kind, subject } = scene;
-  if (scene.incident?.type !== 'instance.crashed') return undefined;
-  const [since, until] = [Math.min(focusAt - beforeMs, began?.at ?? Infinity), endOf(scene)];
+function repeatsText(context: StoryContext): string | undefined {
+  const { troubles, own, first: began, focusAt, kind, subject } = context;
+  if (context.incident?.type !== 'instance.crashed') return undefined;
+  const [since, until] = [Math.min(focusAt - beforeMs, began?.at ?? Infinity), endOf(context)];
   const crashes = troubles.filter(
     ({ type, at }) => type === 'instance.crashed' && at >= since && at <= until,
   );
@@ -142,7 +143,7 @@ function repeatsText(scene: Scene): string | undefined {
 }
 
 /** The stop or the removal that was in force at the time. */
-function stopText({ own, at, name }: Scene): string | undefined {
+function stopText({ own, at, name }: StoryContext): string | undefined {
   const last = own.findLast(
     (one) => one.at < at + 1_000 && (one.type === 'lrp.removed' || eventFacts(one).instances !== undefined),
   );
@@ -152,11 +153,11 @@ function stopText({ own, at, name }: Scene): string | undefined {
 }
 
 /** The drain of the cell of the story, or the one that has stopped its instances. */
-function drainText({ kind, journal, incident, cellId, at }: Scene): string | undefined {
+function drainText({ kind, allEvents, incident, cellId, at }: StoryContext): string | undefined {
   const isCause = incident !== undefined && isForcedOut(incident);
   if (kind !== 'cell' && !isCause) return undefined;
   const until = (isCause ? incident.at : at) + 1_000;
-  const last = journal.findLast(
+  const last = allEvents.findLast(
     (one) =>
       one.subject === cellId &&
       one.at < until &&
@@ -182,14 +183,14 @@ const phrases: Readonly<Record<string, (where: string, when: number) => string>>
   present: (_, when) => `was present ${sinceText(when)}`,
 };
 
-function standingText({ name, state, since, cellId }: Known): string {
+function standingText({ name, state, since, cellId }: StateWithEvent): string {
   return `${name} ${phrases[state]?.(cellId === undefined || cellId === name ? '' : ` on ${cellId}`, since)}`;
 }
 
-function stateText(state: ClusterState, scene: Scene): string {
-  const { states, at } = scene;
+function stateText(state: ClusterState, context: StoryContext): string {
+  const { states, at } = context;
   const then = `The state ${atText(at)}`;
-  if (states.length === 0) return `${then}${absenceText(state, scene)}`;
+  if (states.length === 0) return `${then}${absenceText(state, context)}`;
   const sorted = states.toSorted((a, b) => (naturalKey(a.name) < naturalKey(b.name) ? -1 : 1));
   const running = sorted.filter((one) => one.state === 'running');
   const cells = [...new Set(running.flatMap(({ cellId }) => cellId ?? []))].sort();
@@ -202,11 +203,11 @@ function stateText(state: ClusterState, scene: Scene): string {
   return `${then}: ${someOf(texts, 4, ';')}`;
 }
 
-function absenceText(state: ClusterState, scene: Scene): string {
-  const { own, at, kind, name, subject } = scene;
+function absenceText(state: ClusterState, context: StoryContext): string {
+  const { own, at, kind, name, subject } = context;
   const unknown = ' is not known';
-  if (verdictOf({ ...scene, incident: undefined }) === 'unknown') return unknown;
-  const isMade = ({ type }: JournalEvent): boolean => type === 'lrp.desired' || type === 'task.desired';
+  if (conclusionOf({ ...context, incident: undefined }) === 'unknown') return unknown;
+  const isMade = ({ type }: ClusterEvent): boolean => type === 'lrp.desired' || type === 'task.desired';
   const last = own.findLast(
     (one) => one.at < at + 1_000 && (isMade(one) || ['lrp.removed', 'events.dropped'].includes(one.type)),
   );
@@ -221,15 +222,15 @@ function absenceText(state: ClusterState, scene: Scene): string {
 }
 
 /** The nearest one at any time. */
-export const otherTrouble = ({ troubles, at }: Scene): JournalEvent | undefined =>
+export const otherProblem = ({ troubles, at }: StoryContext): ClusterEvent | undefined =>
   troubles.toSorted((a, b) => Math.abs(a.at - at) - Math.abs(b.at - at))[0];
 
-function otherTroubleText(scene: Scene): string | undefined {
-  const other = otherTrouble(scene);
+function otherProblemText(context: StoryContext): string | undefined {
+  const other = otherProblem(context);
   return other && `The nearest trouble on record: ${incidentText(other)}`;
 }
 
-function nowText(state: ClusterState, { kind, name, own }: Scene): string | undefined {
+function nowText(state: ClusterState, { kind, name, own }: StoryContext): string | undefined {
   if (kind === 'cell') return `Now it is ${state.cells.has(name as CellId) ? 'present' : 'away'}`;
   if (kind !== 'lrp') return undefined;
   const desired = state.desired.get(name as ProcessGuid)?.value;

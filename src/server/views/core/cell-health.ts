@@ -1,7 +1,7 @@
 /** How a cell is, and why, for its row. */
 
 import { noAnswer, type RowHealth } from '../../../api/lrps/row-health.ts';
-import { troubleText } from '../../../api/status/status-text.ts';
+import { hostProblemText } from '../../../api/status/status-text.ts';
 import { andMore } from '../../../base/core/text.ts';
 import type { CellPresence } from '../../../model/cell.ts';
 import type { CellSpec } from '../../../model/cell-spec.ts';
@@ -43,7 +43,7 @@ function verdictOf(cell: CellSituation): readonly [RowHealth['health'], string] 
   if (state === 'draining') return ['warn', `is being drained; ${work} left`];
   if (disk >= diskWarnPercent) return ['warn', `disk ${Math.round(disk)}% full`];
   const [trouble] = presence?.troubles ?? [];
-  if (trouble !== undefined) return ['warn', troubleText(trouble).what];
+  if (trouble !== undefined) return ['warn', hostProblemText(trouble).what];
   const told = spec?.drain ?? spec?.cordon;
   if (told === undefined) return ['ok', ''];
   return ['idle', `${state} by ${told.by}${told.reason === '' ? '' : `: ${told.reason}`}`];

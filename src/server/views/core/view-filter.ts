@@ -13,7 +13,7 @@
  * mistakes early; regular expressions come in through `compile`, so that each side says which engine runs them.
  */
 
-import { figureColumns, listColumns, type ViewColumn, viewColumns } from '../../../api/views/view-columns.ts';
+import { listColumns, metricColumns, type ViewColumn, viewColumns } from '../../../api/views/view-columns.ts';
 import type { Scalar, ViewKind } from '../../../api/views/view-shapes.ts';
 import { didYouMean } from '../../../base/core/words.ts';
 import { type ColumnTest, parseColumnTest } from './view-column-test.ts';
@@ -214,6 +214,6 @@ function columnTerm(column: ViewColumn, expression: string, compile: CompileRege
   return {
     test: ({ values }, now) => test(values[column.id] ?? null, now),
     usesTime: column.format === 'age',
-    usesFigures: figureColumns.has(column.id),
+    usesFigures: metricColumns.has(column.id),
   };
 }

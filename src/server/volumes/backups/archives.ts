@@ -15,7 +15,7 @@ import { backupDefaults } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { connectSockets } from '../../connect-sockets.ts';
 import { type ApiContext, currentState } from '../../context.ts';
-import { journal, write } from '../../write.ts';
+import { putEvent, write } from '../../write.ts';
 import { existingVolume } from '../lookup.ts';
 import { homeWithData, openAsk } from './repository.ts';
 import {
@@ -60,8 +60,8 @@ export async function prepareExport(
   await currentState(context, signal);
   const found = existingVolume(context.replica.state, query);
   const home = homeWithData(context.replica.state, found);
-  // No byte leaves before the journal says who asked.
-  const line = journal(context, call, {
+  // No byte leaves before the event log says who asked.
+  const line = putEvent(context, call, {
     type: 'volume.exported',
     subject: volumeText(found),
     message: 'asked for all its data',

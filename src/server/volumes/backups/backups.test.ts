@@ -5,9 +5,9 @@ import { buildVolume, mountOf, volumeCell, volumeTexts } from '../../../../test/
 import { withoutValues } from '../../../api/lrps/hidden-values.ts';
 import { nextRun } from '../../../api/schedules/calendar.ts';
 import {
-  asideText,
   chosenBackup,
   imageWarnings,
+  oldCopyText,
   proposalFor,
   refuseOlderCell,
   restoreBehindCrash,
@@ -118,7 +118,7 @@ test('the newest backup of the volume itself comes before that of another', () =
 });
 
 test('the question names the period, a home that may still write, and another image', () => {
-  const text = asideText({ ...volumeWith({}), homeState: 'away' }, backup);
+  const text = oldCopyText({ ...volumeWith({}), homeState: 'away' }, backup);
   expect(text).toMatch(
     /writes since 2026-03-02T10:20.* kept as an old copy on host-a.* may still be writing/,
   );

@@ -32,7 +32,7 @@ import { type ApiContext, type Call, currentState, type Handler, type HandlerInp
 import { refuseUngranted } from '../../limits/core/granted.ts';
 import { narrowed } from '../../limits/narrow.ts';
 import { sealedPut } from '../../routes/https/sealed.ts';
-import { journal, nounOf, put, write } from '../../write.ts';
+import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { changeVolumes } from '../change.ts';
 import { existingVolume, noSuchVolume } from '../lookup.ts';
 import { commandsLrp } from './backup-job.ts';
@@ -160,7 +160,7 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
     : undefined;
   const key = volumeKey(volume);
   const { result: next } = await write(context, call, [key, { unique: 'backup-targets' }], ([record]) => {
-    const old = nounOf('volume', record);
+    const old = decodeRecord('volume', record);
     if (old?.id !== volume.id) throw noSuchVolume(state, params);
     if (old.backup?.since !== volume.backup?.since)
       throw new SkepError(
@@ -172,7 +172,7 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
     const result = { ...old, backup: { ...merged(old.backup), ...tried?.facts } };
     const commands = given.before || given.after ? ', with new commands' : '';
     const message = clipReason(`its backups go to ${target}, schedule ${wanted.schedule}${commands}`);
-    const line = journal(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
+    const line = putEvent(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
     return { puts: [put(key, result), line, ...(tried ? [tried.sealed] : [])], result };
   });
   const own = targetWarning(next, volume.home && state.cells.get(volume.home)?.value.address);
@@ -198,13 +198,13 @@ const removeVolumeBackup: Handler<'removeVolumeBackup'> = async (context, { para
   const state = await currentState(context, call.signal);
   const key = volumeKey(params);
   await write(context, call, [key], ([record]) => {
-    const volume = nounOf('volume', record);
+    const volume = decodeRecord('volume', record);
     if (volume === undefined) throw noSuchVolume(state, params);
     refuseWhileInUse(volume);
     const message = clipReason(
       `has no backups any more; Skep has forgotten the password of ${settingsOf(volume).target}`,
     );
-    const line = journal(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
+    const line = putEvent(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
     const { backup: _end, ...ended } = volume.ended ?? {};
     const puts = [
       put(key, { ...volume, backup: undefined, drill: undefined, lastDrill: undefined, ended }),

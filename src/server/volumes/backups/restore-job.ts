@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { atText } from '../../../api/moments.ts';
 import { refusePastLimit } from '../../../api/status/cluster-limits.ts';
-import { copiesGivenUp, refuseMoreAside, withJob } from '../../../api/volumes/volume-jobs.ts';
+import { copiesGivenUp, refuseMoreOldCopies, withJob } from '../../../api/volumes/volume-jobs.ts';
 import { setName } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
@@ -17,11 +17,11 @@ import type { Put } from '../../../store/bbs.ts';
 import { backupKeysKey, discardKey, volumeKey } from '../../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { kinOf, mountersOf, volumeOf } from '../../../store/core/volumes.ts';
+import { linkedVolumes, mountersOf, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { noSuchCell } from '../../lookup.ts';
-import { journal, nounOf, put, write } from '../../write.ts';
-import { joinedFolders } from '../image-data.ts';
+import { decodeRecord, put, putEvent, write } from '../../write.ts';
+import { joinedDirectories } from '../image-data.ts';
 import type { JobKind } from '../jobs.ts';
 import type { RunningJob } from '../running-job.ts';
 import { askAboutBackups, refuseDriver, storedRepository } from './repository.ts';
@@ -90,7 +90,7 @@ export function receivingCell(state: ClusterState, volume: Volume, wanted: CellI
 /** What mounts two volumes could run nowhere. Those on a home that is away are restored one after the other. */
 export function refuseApart(state: ClusterState, volume: Volume, to: CellId): void {
   if (to === volume.home) return;
-  for (const id of kinOf(state, [volume])) {
+  for (const id of linkedVolumes(state, [volume])) {
     const { home, name } = volumeOf(state, id) ?? volume;
     if (name === volume.name || home === undefined || home === to || !state.cells.has(home)) continue;
     const message = `volume ${volumeText(volume)} is mounted together with ${volumeText(id)}, which is on ${home}`;
@@ -104,7 +104,7 @@ export function refuseApart(state: ClusterState, volume: Volume, to: CellId): vo
 /** Throws when a limit leaves no room for a restore or an import. */
 export function refuseLimits(state: ClusterState, volume: Volume): void {
   refusePastLimit('volume', state.volumes.all.size, volumeOf(state, volume) === undefined ? 1 : 0);
-  refuseMoreAside(volume);
+  refuseMoreOldCopies(volume);
 }
 
 export function refuseUnlessNew(volume: Volume): void {
@@ -125,7 +125,7 @@ export async function beginNewData(
 ) {
   const [key, subject, at] = [volumeKey(seen), volumeText(seen), job.since];
   await write(context, call, [key], ([record]) => {
-    const volume = nounOf('volume', record) ?? (seen.isNew === true ? seen : undefined);
+    const volume = decodeRecord('volume', record) ?? (seen.isNew === true ? seen : undefined);
     if (volume?.id !== seen.id || volume.epoch !== seen.epoch)
       throw new SkepError(
         'ResourceConflict',
@@ -139,7 +139,7 @@ export async function beginNewData(
       put(discardKey(set.cellId, set.id), { v: 1, ...set, volumeId: volume.id, at }),
     );
     const message = clipReason(`asked for ${sourceText(job)} on ${job.to}`);
-    const line = journal(context, call, { type: 'volume.changed', subject, message });
+    const line = putEvent(context, call, { type: 'volume.changed', subject, message });
     return { puts: [put(key, next), ...discards, ...more, line], result: undefined };
   });
 }
@@ -160,13 +160,16 @@ export const setOf = ({ id: volumeId, domain, name, epoch }: Volume, id: string)
   epoch,
 });
 
-export const importJob: JobKind<'import'> = { atOnce: 64, run: (job) => makeItCount(job, job.job.set) };
+export const importJob: JobKind<'import'> = {
+  atOnce: 64,
+  run: (job) => activateRestoredCopy(job, job.job.set),
+};
 
 export const restoreJob: JobKind<'restore'> = {
   atOnce: 16,
   async run(job) {
     const set = job.job.set ?? (await fetchBackup(job));
-    await makeItCount(job, set);
+    await activateRestoredCopy(job, set);
   },
 };
 
@@ -178,7 +181,7 @@ async function fetchBackup(job: RunningJob<'restore'>): Promise<string> {
   const repository = await storedRepository(context, isForeign ? 'restore' : 'backup', volume, signal);
   const set = randomName(context.rng);
   try {
-    const joined = joinedFolders(context.replica.state, volume);
+    const joined = joinedDirectories(context.replica.state, volume);
     const ask = {
       action: 'fetchBackup',
       set: setOf(volume, set),
@@ -212,10 +215,10 @@ async function forgetKeys({ context, call }: RunningJob<'restore'>, volume: Volu
   })).catch((error: unknown) => context.log.warn('volume.keys_not_deleted', { reason: messageOf(error) }));
 }
 
-async function makeItCount(running: Running, set: string): Promise<void> {
+async function activateRestoredCopy(running: Running, set: string): Promise<void> {
   const { context, job } = running;
   const since = context.clock.now();
-  const joined = joinedFolders(context.replica.state, running.volumes[0]);
+  const joined = joinedDirectories(context.replica.state, running.volumes[0]);
   await running.save((one) => ({ ...one, hold: one.hold ?? { text: holdText(job), since } }));
   const [volume] = running.volumes;
   await untilStopped(running);

@@ -14,7 +14,7 @@ import { personOf } from '../../../api/status/event-text.ts';
 import { calmSpan } from '../../../base/core/words.ts';
 import type { Mute } from '../../../model/alert.ts';
 import type { Command } from '../app/command-settings.ts';
-import { spoken } from '../details/lines.ts';
+import { withLocalTimes } from '../details/lines.ts';
 import { type Page, type PageContext, poll } from '../page.ts';
 import { asks, brokenFirst, copies, type Keys, type Row, rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table-local.ts';
@@ -45,7 +45,7 @@ function alertRow(alert: AlertView, context: PageContext): Row {
     severity: severity === 'error' ? 'bad' : 'warn',
     details: () =>
       linesOf(
-        spoken(text, context),
+        withLocalTimes(text, context),
         hint && `Next: ${hint}`,
         `Message: ${deliveryText(alert)}`,
         affected.length > 0 ? `Affected: ${affected.join('; ')}` : '',

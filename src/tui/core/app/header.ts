@@ -8,7 +8,7 @@ import type { Canvas } from '../screen/frame.ts';
 import { clip, widthOf } from '../screen/text.ts';
 import type { Theme } from '../screen/theme.ts';
 import type { AppModel } from './app-model.ts';
-import { type Level, verdictOf } from './verdict.ts';
+import { headlineOf, type Level } from './headline.ts';
 
 interface Fact {
   /** Absent: the fact is neither good nor bad. */
@@ -54,7 +54,7 @@ function factsOf(model: AppModel): readonly Fact[] {
     facts.push({ level: 'bad', text: `NO SERVER since ${formatClock(connection.since, settings.times)}` });
   if (status === undefined)
     return facts.length > 0 ? facts : [{ text: `connecting to ${connection.server}` }];
-  for (const [at, { level, text, since, list }] of verdictOf(status).items.entries()) {
+  for (const [at, { level, text, since, list }] of headlineOf(status).items.entries()) {
     const age = since === undefined ? '' : ` ${roughSpan(now + skewMs - since)}`;
     // This list has no tab.
     const where = list === 'volumes' ? ' (:volumes)' : '';

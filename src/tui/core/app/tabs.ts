@@ -11,7 +11,7 @@ import { changeText, isResult } from '../updates/running.ts';
 import { contextOf } from './app.ts';
 import { type AppModel, type AppParts, pageOf } from './app-model.ts';
 import { hasSign, isTabPage, openTab, shownTabs, type Tab, tabName } from './app-stack.ts';
-import { verdictOf } from './verdict.ts';
+import { headlineOf } from './headline.ts';
 
 /** A text that is cut below this width is useless. */
 const leastColumns = 8;
@@ -44,7 +44,7 @@ function drawSign(
   theme: Theme,
 ): number {
   if (status === undefined) return x + 2;
-  const level = verdictOf(status).lists[kind];
+  const level = headlineOf(status).lists[kind];
   return canvas.text(x + 1, 0, theme.glyphs.severity[level], theme.attr(level));
 }
 

@@ -15,7 +15,7 @@ import { withSidecarName } from '../../../model/sidecar-use.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { Command } from '../app/command-settings.ts';
 import { imageName } from '../columns-format.ts';
-import { spoken, timeText } from '../details/lines.ts';
+import { timeText, withLocalTimes } from '../details/lines.ts';
 import { forwardKeys } from '../forwards/forward-pages.ts';
 import { type Page, type PageContext, poll } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
@@ -94,7 +94,7 @@ function listColumns(isWide: boolean, commits: readonly string[]) {
 
 function listRow(row: ApplicationRow, pages: PageFactories, context: PageContext): Row {
   const { name, health, revision, addresses, traffic, versions, state } = row;
-  const why = spoken(row.why, context);
+  const why = withLocalTimes(row.why, context);
   const unknown = addresses.length === 0 ? '' : null;
   const images = [...new Set(versions.map(({ image }) => imageName(image)))].join(' ');
   return {
@@ -184,7 +184,7 @@ const instancesShown = 5;
 
 function serviceRows(service: ApplicationServiceView, pages: PageFactories, context: PageContext): Row[] {
   const { name, guid, image = '', instances } = service;
-  const why = spoken(service.why, context);
+  const why = withLocalTimes(service.why, context);
   const own = instances.map((instance): Row => {
     const { index, state, presence, cellId = '', routable } = instance;
     const word =
@@ -266,7 +266,7 @@ function stepLines({ state, apply: { steps } }: ApplicationView, context: PageCo
     steps.filter((step) => step.state === one),
   );
   const lines = open.slice(0, stepsShown).map((step): TextLine => {
-    const text = `  ${step.name}: ${stepWord(step)}${step.text ? `, ${spoken(step.text, context)}` : ''}`;
+    const text = `  ${step.name}: ${stepWord(step)}${step.text ? `, ${withLocalTimes(step.text, context)}` : ''}`;
     return { text, role: step.state === 'failed' ? 'bad' : 'text' };
   });
   return [{ text: `${steps.length - open.length} of ${steps.length} steps are done` }, ...lines];
@@ -284,7 +284,7 @@ function reasonLines({ services }: ApplicationView, context: PageContext): TextL
       ({ health, why }) => health === 'bad' && beforeReason + longest + why.length > context.size.columns,
     )
     .slice(0, reasonsShown)
-    .map(({ name, why }) => ({ text: `${name}: ${spoken(why, context)}`, role: 'bad' }));
+    .map(({ name, why }) => ({ text: `${name}: ${withLocalTimes(why, context)}`, role: 'bad' }));
 }
 
 export const applicationPage = (name: string, pages: PageFactories): Page =>

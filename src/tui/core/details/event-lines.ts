@@ -2,7 +2,7 @@
 
 import { eventText } from '../../../api/status/event-text.ts';
 import { roughSpan, spanOf } from '../../../base/core/words.ts';
-import type { JournalEvent } from '../../../model/event.ts';
+import type { ClusterEvent } from '../../../model/event.ts';
 import { formatTime } from '../columns-format.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
@@ -10,7 +10,7 @@ import type { TextLine } from '../text-line.ts';
 // A feed that has started again sends its last events a second time. The list keeps each event only once, the oldest
 // first.
 
-export type ListedEvent = JournalEvent & { readonly id: string };
+export type ListedEvent = ClusterEvent & { readonly id: string };
 
 /** Adds events to the list. If there are more than `max`, the oldest are removed. */
 export function withEvents(
@@ -33,11 +33,11 @@ export function newEvents(
 }
 
 /** An event, and how often it happened. */
-export type JoinedEvent = JournalEvent & { readonly times?: number | undefined };
+export type JoinedEvent = ClusterEvent & { readonly times?: number | undefined };
 
 /** Joins events that happen again and again to one LRP. The joined event has the time of the first. */
-export function joinedEvents(events: readonly JournalEvent[]): readonly JoinedEvent[] {
-  const groups = new Map<string, JournalEvent[]>();
+export function joinedEvents(events: readonly ClusterEvent[]): readonly JoinedEvent[] {
+  const groups = new Map<string, ClusterEvent[]>();
   for (const event of events) {
     const { type, subject, actor } = event;
     const key = JSON.stringify([type, lrpOf(subject), eventText(event), actor]);
@@ -59,7 +59,7 @@ export const timesText = ({ times }: JoinedEvent): string =>
 const lrpOf = (subject: string): string => subject.replace(/\/\d+$/, '');
 
 /** Whether somebody should look at it. The type of the event decides. */
-export const isTrouble = ({ type }: Pick<JournalEvent, 'type'>): boolean =>
+export const isProblem = ({ type }: Pick<ClusterEvent, 'type'>): boolean =>
   /crashed|unready|lost|unplaced|stuck|suspect|storm|corrupt|rejected/.test(type);
 
 /** @param of the subject that the page is about. Its own events do not name it */
@@ -75,13 +75,13 @@ export function eventLines(
     return {
       key: whenText(event, context),
       text: `${about}${happened(event)}${timesText(event)}${by}`,
-      role: isTrouble(event) ? 'warn' : 'text',
+      role: isProblem(event) ? 'warn' : 'text',
     };
   });
 }
 
 /** The events of one instance, with the time that each state lasted. */
-export function historyLines(events: readonly JournalEvent[], context: PageContext): readonly TextLine[] {
+export function historyLines(events: readonly ClusterEvent[], context: PageContext): readonly TextLine[] {
   const rows = newestFirst(events);
   return rows.map((event, at): TextLine => {
     const after = rows[at - 1];
@@ -91,20 +91,20 @@ export function historyLines(events: readonly JournalEvent[], context: PageConte
     return {
       key: whenText(event, context),
       text: `${happened(event)}${lasted === '' ? '' : `, for ${lasted}`}${by}`,
-      role: isTrouble(event) ? 'warn' : event.type === 'instance.running' ? 'ok' : 'text',
+      role: isProblem(event) ? 'warn' : event.type === 'instance.running' ? 'ok' : 'text',
     };
   });
 }
 
-const newestFirst = <E extends JournalEvent>(events: readonly E[]): readonly E[] =>
+const newestFirst = <E extends ClusterEvent>(events: readonly E[]): readonly E[] =>
   [...events].sort((a, b) => b.at - a.at);
 
-function whenText({ at }: JournalEvent, { now, settings }: PageContext): string {
+function whenText({ at }: ClusterEvent, { now, settings }: PageContext): string {
   return settings.times === 'age' ? `${roughSpan(now - at)} ago` : formatTime(at, settings.times);
 }
 
 /** The text of an event. Adds its type or its cell if the message does not name them. */
-export function happened(event: JournalEvent): string {
+export function happened(event: ClusterEvent): string {
   const { type, cellId, subject } = event;
   const word = wordOf(type);
   const message = eventText(event);

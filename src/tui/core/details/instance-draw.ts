@@ -14,7 +14,7 @@ import { chartsOf, drawChart } from './chart.ts';
 import { historyLines } from './event-lines.ts';
 import { containerLines, crashLines, factLines } from './instance-lines.ts';
 import { type InstanceState, recordOf } from './instance-state.ts';
-import { gap, heading, standingLines, whyLines } from './lines.ts';
+import { gap, heading, scoreLines, whyLines } from './lines.ts';
 
 /** Height of the charts when they stand above the text. */
 const chartRows = 6;
@@ -78,7 +78,7 @@ export function instanceLines(state: InstanceState, context: PageContext): reado
     ...(records === undefined ? [] : recordLines(state, context)),
     ...containerLines(state.containers),
     ...crashLines(recordOf(state), lastLines, context),
-    ...standingLines(why ?? {}),
+    ...scoreLines(why ?? {}),
     ...(history.length === 0 ? [] : [gap, heading('History'), ...history]),
   ];
 }

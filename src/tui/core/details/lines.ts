@@ -2,8 +2,8 @@
 
 import type { RouteName, RouteOutput } from '../../../api/endpoints.ts';
 import { withTimes } from '../../../api/moments.ts';
+import { type ScoreRow, scoreColumns, scoreSentences } from '../../../api/status/placement-scores.ts';
 import { helpLines, shortfallColumns } from '../../../api/status/shortfall.ts';
-import { type StandingRow, standingColumns, standingSentences } from '../../../api/status/standing.ts';
 import { type WhyGroup, whyGroups } from '../../../api/status/why-groups.ts';
 import type { Why } from '../../../api/status/why-shapes.ts';
 import { formatMb } from '../../../base/core/text.ts';
@@ -28,7 +28,7 @@ export function answerOf<N extends RouteName>(
   return answers[id] as RouteOutput<N> | undefined;
 }
 
-/** All journal events that an `events` want has received, the oldest first. */
+/** All events that an `events` want has received, the oldest first. */
 export const eventsOf = ({ answers }: Facts): readonly ListedEvent[] =>
   (answers['events'] ?? []) as readonly ListedEvent[];
 
@@ -46,7 +46,7 @@ export function timeText(at: Millis, { now, settings }: PageContext): string {
 }
 
 /** A sentence from a server, with its times by the clock of the screen: `next try at 22:10:36`. */
-export const spoken = (sentence: string, { now, settings }: PageContext): string =>
+export const withLocalTimes = (sentence: string, { now, settings }: PageContext): string =>
   withTimes(sentence, (at) => {
     const time = formatTime(at, settings.times === 'utc' ? 'utc' : 'local');
     return Math.abs(now - at) < dayMs ? time.slice(6) : time;
@@ -114,8 +114,8 @@ export function whyLines(why: Why, context: PageContext): readonly TextLine[] {
     ...(shortfall === undefined ? taskLines(why) : []),
   ];
   return [
-    ...said.map((line) => ({ ...line, text: spoken(line.text, context) })),
-    ...standingLines(why),
+    ...said.map((line) => ({ ...line, text: withLocalTimes(line.text, context) })),
+    ...scoreLines(why),
     ...(events.length === 0 ? [] : [gap, heading('Events'), ...events]),
   ];
 }
@@ -174,16 +174,16 @@ function taskLines({ task, summary }: Why): readonly TextLine[] {
 }
 
 /** The cells that could take the instance, the best first. Empty when the instance has no cell. */
-export function standingLines({ standing }: Pick<Why, 'standing'>): readonly TextLine[] {
+export function scoreLines({ standing }: Pick<Why, 'standing'>): readonly TextLine[] {
   if (standing === undefined) return [];
   const { ranking } = standing;
-  const table = tableLines<StandingRow>(standingColumns(ranking), ranking, ({ isHere }) =>
+  const table = tableLines<ScoreRow>(scoreColumns(ranking), ranking, ({ isHere }) =>
     isHere ? 'strong' : 'text',
   );
   return [
     gap,
     heading('Why it is there'),
-    ...standingSentences(standing).map((text) => ({ text })),
+    ...scoreSentences(standing).map((text) => ({ text })),
     ...table.map((line) => ({ ...line, text: `  ${line.text}` })),
   ];
 }

@@ -2,7 +2,7 @@
  * How many things happen each second, counted from events for the pulses page. Each event counts for the second when
  * it happened, so a late feed gives the same picture.
  */
-import type { EventType, JournalEvent } from '../../../model/event.ts';
+import type { ClusterEvent, EventType } from '../../../model/event.ts';
 import type { Role } from '../screen/theme.ts';
 
 export type Rate = 'placed' | 'started' | 'crashed' | 'unplaced' | 'rejected';
@@ -36,7 +36,7 @@ export const noRates: RateCounts = { seconds: new Map(), since: undefined };
 /** If the first message has this many events, earlier ones may be missing. */
 const firstBatch = 50;
 
-export function withRates(counts: RateCounts, events: readonly JournalEvent[]): RateCounts {
+export function withRates(counts: RateCounts, events: readonly ClusterEvent[]): RateCounts {
   const seconds = new Map(counts.seconds);
   for (const event of events) {
     const rate = rates.find(({ type }) => type === event.type)?.rate;
@@ -50,7 +50,7 @@ export function withRates(counts: RateCounts, events: readonly JournalEvent[]): 
   return { seconds, since: counts.since ?? sinceOf(events) };
 }
 
-function sinceOf(events: readonly JournalEvent[]): number {
+function sinceOf(events: readonly ClusterEvent[]): number {
   if (events.length < firstBatch) return 0;
   return (
     Math.floor(events.reduce((least, { at }) => Math.min(least, at), Number.MAX_SAFE_INTEGER) / 1_000) + 1

@@ -14,16 +14,16 @@ import type { Role, Theme } from '../screen/theme.ts';
 import { stateName } from '../subject.ts';
 import { waitingText } from '../waiting.ts';
 import { drawArea, sparkline } from './chart.ts';
-import { happened, isTrouble } from './event-lines.ts';
+import { happened, isProblem } from './event-lines.ts';
 import { knownSeconds, type RateCounts, rateSeries, rates, secondsMax } from './pulse-rates.ts';
 import {
   type Part,
   type PulseKind,
   type PulsesState,
   partsOf,
+  problemsOf,
   pulseKinds,
   type Totals,
-  troublesOf,
 } from './pulses-model.ts';
 
 const labelColumns = 11;
@@ -37,7 +37,7 @@ export function drawPulses(state: PulsesState, canvas: Canvas, context: DrawCont
   const isWide = canvas.columns >= twoColumns;
   const columns = isWide ? Math.floor(canvas.columns * 0.52) : canvas.columns - 2;
   const left = canvas.within({ x: 1, y: 0, columns, rows: canvas.rows });
-  let y = drawTroubles(state, left, context);
+  let y = drawProblems(state, left, context);
   y = drawTotals(state, left, y, context.theme) + 1;
   y = drawSafety(left, y, context) + 1;
   y = drawRates(state.rates, left, y, context) + 1;
@@ -48,9 +48,9 @@ export function drawPulses(state: PulsesState, canvas: Canvas, context: DrawCont
 }
 
 /** Problems take at most a third of the screen. A line says how many more there are. */
-function drawTroubles(state: PulsesState, canvas: Canvas, context: DrawContext): number {
+function drawProblems(state: PulsesState, canvas: Canvas, context: DrawContext): number {
   const { theme } = context;
-  const all = troublesOf(state, context);
+  const all = problemsOf(state, context);
   if (all.length === 0) {
     const [text, role] = calmText(state, context);
     canvas.text(0, 0, text, theme.attr(role));
@@ -257,7 +257,7 @@ function drawEvents({ events }: PulsesState, canvas: Canvas, context: DrawContex
     const when =
       settings.times === 'age' ? fit(roughSpan(now - at), 6, 'end') : formatTime(at, settings.times);
     const text = `${when}  ${subject} ${happened(event)}`;
-    const role = isTrouble(event) ? 'warn' : 'dim';
+    const role = isProblem(event) ? 'warn' : 'dim';
     canvas.text(0, y, clip(text, canvas.columns, theme.glyphs.more), theme.attr(role));
   }
 }

@@ -47,7 +47,7 @@ export function pulsesWithData(state: PulsesState, want: string, data: Data): Pu
 }
 
 /** First the broken feeds, then the problems that the cluster reports, with the LRPs that are down. */
-export function troublesOf({ problems }: PulsesState, { status }: PageContext): readonly string[] {
+export function problemsOf({ problems }: PulsesState, { status }: PageContext): readonly string[] {
   const broken = new Set(Object.values(problems).filter((text) => text !== ''));
   // The problems of an older server do not name them.
   const items = status?.problemList === undefined ? (status?.verdict?.items ?? []) : [];

@@ -12,9 +12,9 @@ import {
   type PulseKind,
   type PulsesState,
   partsOf,
+  problemsOf,
   pulseKinds,
   pulsesWithData,
-  troublesOf,
 } from './pulses-model.ts';
 
 export function pulsesPage(pages: PageFactories): Page {
@@ -86,7 +86,7 @@ function beside(focus: PulseKind, step: number): PulseKind {
 function linesOf(state: PulsesState, context: PageContext): readonly string[] {
   const { status } = context;
   return [
-    ...troublesOf(state, context).map((text) => `problem: ${text}`),
+    ...problemsOf(state, context).map((text) => `problem: ${text}`),
     ...pulseKinds.map((kind) => {
       const totals = state.totals[kind];
       if (totals === undefined) return `${kind}: not known yet`;

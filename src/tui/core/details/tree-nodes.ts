@@ -21,7 +21,7 @@ const roleOf: Readonly<Record<Severity, Role>> = { ok: 'text', warn: 'warn', bad
 const stateOf = ({ values }: ViewRow): string => String(values['state'] ?? '');
 const countOf = ({ values }: ViewRow, column: string): number => Number(values[column] ?? 0);
 
-/** A branch for an LRP, with the figures of its row in the list of LRPs. */
+/** A branch for an LRP, with the metrics of its row in the list of LRPs. */
 export function lrpNode(row: ViewRow, isOpen: boolean): TreeNode {
   const state = stateOf(row);
   const severity = stateSeverity.lrps[state] ?? 'warn';

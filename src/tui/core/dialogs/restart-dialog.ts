@@ -15,7 +15,7 @@ const lrpsMax = 50;
 export function restartDialog(targets: readonly Target[]): Page {
   const isLrp = targets[0]?.subject.kind !== 'instance';
   const title = titleOf(targets, isLrp ? 'LRPs' : 'instances');
-  const lrps = wishesOf(targets);
+  const lrps = optionsOf(targets);
   const stop = `skep restart --stop ${lrps.length === 1 ? lrps[0]?.guid : 'NAME'}`;
   return actionDialog({
     title: `Restart ${title}`,
@@ -54,16 +54,16 @@ interface Wish {
   indexes?: number[];
 }
 
-/** All instances of one LRP go into one wish. */
-function wishesOf(targets: readonly Target[]): readonly Wish[] {
-  const wishes = new Map<ProcessGuid, Wish>();
+/** All instances of one LRP go into one request. */
+function optionsOf(targets: readonly Target[]): readonly Wish[] {
+  const options = new Map<ProcessGuid, Wish>();
   for (const { subject } of targets) {
     const guid = guidOf(subject);
-    const wish = wishes.get(guid) ?? { guid };
-    wishes.set(guid, wish);
-    if (subject.kind === 'instance') (wish.indexes ??= []).push(subject.index);
+    const request = options.get(guid) ?? { guid };
+    options.set(guid, request);
+    if (subject.kind === 'instance') (request.indexes ??= []).push(subject.index);
   }
-  return [...wishes.values()];
+  return [...options.values()];
 }
 
 /** How many instances restart. Undefined when a command named an LRP and its instances are not counted yet. */

@@ -29,16 +29,19 @@ describe('u', () => {
     expect(driver.screen()).toContain('Enter shows the plan');
     expect(calls(driver.effects)).toEqual([]);
     const image = 'registry.example.com/shop/shop-api:2.9.1';
-    const wish = { change: { image } };
+    const request = { change: { image } };
     expect(calls(driver.press('enter'))).toMatchObject([
-      { route: 'plan', input: { body: { kind: 'update', guid: 'shop-api', ...wish } } },
+      { route: 'plan', input: { body: { kind: 'update', guid: 'shop-api', ...request } } },
     ]);
     expect(driver.press('enter')).toMatchObject([{ do: 'flash', text: 'the plan is not there yet' }]);
     driver.send(planned);
     expect(driver.screen()).toContain('replaces 6 instances of shop-api, one at a time');
     expect(driver.screen()).toContain(`skep update shop-api --image`);
     expect(driver.press('enter')).toMatchObject([
-      { route: 'startUpdate', input: { params: { guid: 'shop-api' }, body: { ...wish, ifDefinition: 3 } } },
+      {
+        route: 'startUpdate',
+        input: { params: { guid: 'shop-api' }, body: { ...request, ifDefinition: 3 } },
+      },
     ]);
     expect(driver.send({ kind: 'answer', id: 'do0', value: {} })).toMatchObject([
       { do: 'close' },

@@ -11,7 +11,7 @@ import { instanceName } from '../../../model/instance-name.ts';
 import { type CallEffect, call, type Page } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { Target } from '../subject.ts';
-import { isGoingOn } from '../updates/update-facts.ts';
+import { isUpdateInProgress } from '../updates/update-facts.ts';
 import { actionDialog } from './action-dialog.ts';
 import type { ActionSpec, Seen, Values } from './action-spec.ts';
 import { lrpDialog } from './lrp-dialog.ts';
@@ -32,7 +32,7 @@ export function updateSpec(words: UpdateWords): ActionSpec {
   const bodyOf = (values: Values, { rollouts }: Seen) => ({
     ...wish(values),
     // The operator has seen that the plan continues from there.
-    ...(isGoingOn(rollouts?.[guid]) ? { takeOver: true } : {}),
+    ...(isUpdateInProgress(rollouts?.[guid]) ? { takeOver: true } : {}),
   });
   return {
     ...more,
@@ -67,7 +67,7 @@ const onlyIfShown = ({ plan }: Seen) =>
   plan?.definition === undefined ? {} : { ifDefinition: plan.definition };
 
 function takenOver(rollout: RolloutView | undefined): readonly Line[] {
-  if (!isGoingOn(rollout)) return [];
+  if (!isUpdateInProgress(rollout)) return [];
   const { kind, to, by, done, of } = rollout;
   const text = `the ${kind} to definition ${to} by ${personOf(by)} ends: ${done} of ${of} instances are new. This one continues from there`;
   return [{ text, role: 'warn' }];

@@ -127,12 +127,12 @@ function swapped({ order, hidden }: Chooser, id: string, step: number): Choice {
   return { order: order.map((each, index) => (index === at ? other : index === to ? id : each)), hidden };
 }
 
-/** @param wish undefined: the default columns, also when a later version changes them */
-function chosen(chooser: Chooser, wish: Choice | undefined, visible: number): Turn {
+/** @param request undefined: the default columns, also when a later version changes them */
+function chosen(chooser: Chooser, request: Choice | undefined, visible: number): Turn {
   const { kind, settings, table } = chooser;
-  const choice = wish ?? byDefault(kind);
+  const choice = request ?? byDefault(kind);
   const ids = choice.order.filter((id) => !choice.hidden.has(id));
-  const shown = { ...settings.views?.[kind], columns: wish === undefined ? undefined : ids };
+  const shown = { ...settings.views?.[kind], columns: request === undefined ? undefined : ids };
   const views = { ...settings.views, [kind]: shown };
   const effect: Effect = { do: 'setting', change: { views } };
   const next = withRows(table, rowsOf(kind, choice), visible);

@@ -16,10 +16,10 @@ const howToTake =
   'Enter writes the marked command into the last line, where you can change it. Enter again runs it.';
 
 /** From this many LRPs on, the commands are not shown. */
-export const taughtLrps = 3;
+export const tutorialLrpsMax = 3;
 
 /** How many rows the commands take below a list, with a blank row above them. */
-export const lessonRows = 2 + commands.length + 2;
+export const tutorialRows = 2 + commands.length + 2;
 
 const commandColumns = 3 + Math.max(...commands.map(([command]) => command.length)) + 5;
 
@@ -48,7 +48,7 @@ export function drawFirstCommands(canvas: Canvas, theme: Theme, at?: number): vo
 }
 
 /** What a key does while the list shows only these commands; undefined when it does nothing. */
-export function lessonAction(
+export function tutorialAction(
   at: number,
   action: ActionId,
 ): { readonly at: number; readonly effects: readonly Effect[] } | undefined {

@@ -9,7 +9,7 @@ import type { PageFactories } from '../pages.ts';
 import { subjectName } from '../subject.ts';
 import { contentWidths } from '../table.ts';
 import { columnsDialog } from './columns-dialog.ts';
-import { lessonAction } from './first-commands.ts';
+import { tutorialAction } from './first-commands.ts';
 import { listKinds, titleOf } from './view-kinds.ts';
 import {
   aged,
@@ -26,7 +26,14 @@ import {
 import { markAction } from './view-marks.ts';
 import { rowAction } from './view-row-actions.ts';
 import { sortAction } from './view-sort.ts';
-import { chosenRows, columnsOf, rowsSeen, teaches, type ViewState, type ViewStep } from './view-state.ts';
+import {
+  chosenRows,
+  columnsOf,
+  rowsSeen,
+  showsTutorial,
+  type ViewState,
+  type ViewStep,
+} from './view-state.ts';
 
 /** The line of titles above the rows. */
 const titleRows = 1;
@@ -169,8 +176,8 @@ function viewAction(
   context: PageContext,
   pages: PageFactories,
 ): ViewStep {
-  if (teaches(state) && state.list.total === 0) {
-    const lesson = lessonAction(state.lesson, action);
+  if (showsTutorial(state) && state.list.total === 0) {
+    const lesson = tutorialAction(state.lesson, action);
     if (lesson !== undefined) return { state: { ...state, lesson: lesson.at }, effects: lesson.effects };
   }
   const list = movedBy(state.list, action, rowsSeen(context));

@@ -15,7 +15,7 @@ import { drawTable } from '../table.ts';
 import { positionText } from '../table-cursor.ts';
 import { updateNote, withoutDefinition } from '../updates/two-definitions.ts';
 import { waitingText } from '../waiting.ts';
-import { drawFirstCommands, lessonRows } from './first-commands.ts';
+import { drawFirstCommands, tutorialRows } from './first-commands.ts';
 import { viewEvent } from './view-events.ts';
 import { actionsOf, crumbOf, listKinds, titleOf } from './view-kinds.ts';
 import { cursorRow, rowAt } from './view-list.ts';
@@ -26,9 +26,9 @@ import {
   queryOf,
   reasonOf,
   severityOf,
+  showsTutorial,
   sortOf,
   startState,
-  teaches,
   type ViewState,
 } from './view-state.ts';
 
@@ -40,7 +40,7 @@ function pageOf(state: ViewState, pages: PageFactories): Page {
   const { request, list } = state;
   const kind = listKinds[request.kind];
   const want: Want = { kind: 'view', id: 'rows', query: queryOf(state) };
-  const isEmpty = teaches(state) && state.list.total === 0;
+  const isEmpty = showsTutorial(state) && state.list.total === 0;
   const actions = isEmpty ? lessonActions : actionsOf(request.kind);
   const page: Page = {
     kind: request.kind,
@@ -76,7 +76,7 @@ function pageOf(state: ViewState, pages: PageFactories): Page {
 function outlineRows(state: ViewState): number | undefined {
   const { isFilled, matched } = state.list;
   if (!isFilled || matched === 0) return isFilled ? 0 : undefined;
-  return matched + 2 + (teaches(state) ? lessonRows : 0);
+  return matched + 2 + (showsTutorial(state) ? tutorialRows : 0);
 }
 
 const lessonActions: readonly ActionId[] = ['enter', 'up', 'down'];
@@ -84,7 +84,7 @@ const lessonActions: readonly ActionId[] = ['enter', 'up', 'down'];
 function drawView(state: ViewState, canvas: Canvas, context: DrawContext): void {
   const { list, request } = state;
   const { settings, theme } = context;
-  if (teaches(state)) {
+  if (showsTutorial(state)) {
     if (list.total === 0) return drawFirstCommands(canvas, theme, state.lesson);
     const y = list.total + 1;
     drawFirstCommands(canvas.within({ x: 0, y, columns: canvas.columns, rows: canvas.rows - y }), theme);

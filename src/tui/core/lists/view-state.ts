@@ -10,7 +10,7 @@ import type { ListRequest } from '../pages.ts';
 import { type Sort, visibleRows } from '../table.ts';
 import { positionText } from '../table-cursor.ts';
 import { withDefinitions } from '../updates/two-definitions.ts';
-import { taughtLrps } from './first-commands.ts';
+import { tutorialLrpsMax } from './first-commands.ts';
 import { crumbOf } from './view-kinds.ts';
 import { anchorOf, cursorRow, emptyList, type RowsMessage, type ViewList } from './view-list.ts';
 
@@ -144,8 +144,8 @@ export function reasonOf(kind: ViewKind, row: ViewRow, now: Millis): string {
 export const hasStates = (kind: ViewKind): boolean => Object.keys(stateSeverity[kind]).length > 0;
 
 /** The list teaches the first commands while the cluster runs almost nothing. It must be the whole list of LRPs. */
-export const teaches = ({ request, list, filter, faults }: ViewState): boolean =>
-  crumbOf(request) === 'lrps' && list.isFilled && list.total < taughtLrps && filter === '' && !faults;
+export const showsTutorial = ({ request, list, filter, faults }: ViewState): boolean =>
+  crumbOf(request) === 'lrps' && list.isFilled && list.total < tutorialLrpsMax && filter === '' && !faults;
 
 /** The rows for an action: all marked rows, or else the row under the cursor. Empty while this row is not loaded. */
 export function chosenRows({ marks, list }: ViewState): readonly ViewRow[] {

@@ -131,7 +131,7 @@ export function windowOf(state: LogsState, { columns, rows }: Size): LogWindow {
 }
 
 /** Shown beside the tabs: that the page is paused, and which lines are missing. */
-export function standingText(state: LogsState): string {
+export function logsStatusText(state: LogsState): string {
   const { top, buffer, selection, pattern, pausedAt, problem, solo, stderrOnly, hides, wraps, left } = state;
   const { stored, day } = state;
   const paused =

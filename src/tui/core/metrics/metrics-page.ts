@@ -4,7 +4,7 @@ import type { ErrorBody } from '../../../base/core/errors.ts';
 import { shellWord, someLines } from '../../../base/core/text.ts';
 import { spanOf } from '../../../base/core/words.ts';
 import type { ActionId } from '../actions.ts';
-import { spoken } from '../details/lines.ts';
+import { withLocalTimes } from '../details/lines.ts';
 import { type DrawContext, type Page, type PageContext, type PageEvent, poll, type Turn } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip } from '../screen/text.ts';
@@ -120,13 +120,13 @@ function cursorOf({ at, charts }: State, history: MetricHistory): number {
 
 function notesOf({ history, error }: State, context: PageContext): TextLine[] {
   const isOlder = error?.code === 'ResourceNotFound' && error.field === undefined;
-  const trouble = isOlder
+  const problem = isOlder
     ? 'The server has an older release, which keeps no metrics: skep upgrade'
     : error && problemText(error);
   const more = history?.more ? [`${history.more} instances with less CPU are not counted`] : [];
-  const missing = history?.missing.map(({ text }) => spoken(text, context)) ?? [];
+  const missing = history?.missing.map(({ text }) => withLocalTimes(text, context)) ?? [];
   return [
-    ...(trouble ? [{ text: history ? `this may be old: ${trouble}` : trouble, role: 'bad' as const }] : []),
+    ...(problem ? [{ text: history ? `this may be old: ${problem}` : problem, role: 'bad' as const }] : []),
     ...[...more, ...missing].map((text) => ({ text, role: 'warn' as const })),
   ];
 }

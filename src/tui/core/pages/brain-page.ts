@@ -2,7 +2,7 @@
  * The page `:brain`: the servers and their leader, problems, the losses that the cluster would survive, etcd, settings,
  * and the latest changes.
  */
-import type { StoreFigures } from '../../../api/status/doctor-shapes.ts';
+import type { StoreMetrics } from '../../../api/status/doctor-shapes.ts';
 import type { Status } from '../../../api/status/status-shapes.ts';
 import { lastChangeLine, quorumLine } from '../../../api/status/status-text.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
@@ -10,7 +10,7 @@ import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { type BrainSettings, defaultBrainSettings } from '../../../model/cell-spec.ts';
-import type { JournalEvent } from '../../../model/event.ts';
+import type { ClusterEvent } from '../../../model/event.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { moving } from '../actions.ts';
 import type { Data, DrawContext, Page, PageContext, PageEvent, Turn, Want } from '../page.ts';
@@ -40,7 +40,7 @@ interface StoreFact {
   readonly role: Role;
 }
 
-export function storeFacts({ server, own, problem, members }: StoreFigures): readonly StoreFact[] {
+export function storeFacts({ server, own, problem, members }: StoreMetrics): readonly StoreFact[] {
   const facts: StoreFact[] = [];
   if (problem !== '')
     facts.push({ key: 'etcd', text: server === '' ? problem : `${server}: ${problem}`, role: 'warn' });
@@ -64,7 +64,7 @@ export function storeFacts({ server, own, problem, members }: StoreFigures): rea
   return facts;
 }
 
-function latencies({ fsyncP99Ms, commitP99Ms }: NonNullable<StoreFigures['own']>): Omit<StoreFact, 'key'> {
+function latencies({ fsyncP99Ms, commitP99Ms }: NonNullable<StoreMetrics['own']>): Omit<StoreFact, 'key'> {
   if (fsyncP99Ms === undefined && commitP99Ms === undefined)
     return { text: 'too few so far to say how long they take', role: 'dim' };
   const said = [
@@ -77,12 +77,12 @@ function latencies({ fsyncP99Ms, commitP99Ms }: NonNullable<StoreFigures['own']>
 
 const rounded = (ms: number): string => `${ms < 10 ? Math.round(ms * 10) / 10 : Math.round(ms)} ms`;
 
-type BrainEvent = JournalEvent & { readonly id: string };
+type BrainEvent = ClusterEvent & { readonly id: string };
 
 interface Brain {
   readonly table: LocalTable;
   readonly settings?: BrainSettings | undefined;
-  readonly store?: StoreFigures | undefined;
+  readonly store?: StoreMetrics | undefined;
   /** Elections, and what happened to servers. The newest comes first. */
   readonly events: readonly BrainEvent[];
   /** How many lines of facts are scrolled out at the top. */
@@ -176,7 +176,7 @@ function dataCame(brain: Brain, want: string, data: Data): Brain {
   if (data.kind === 'answer' && want === 'settings')
     return { ...brain, problem: '', settings: data.value as BrainSettings };
   if (data.kind === 'answer' && want === 'store')
-    return { ...brain, problem: '', store: data.value as StoreFigures };
+    return { ...brain, problem: '', store: data.value as StoreMetrics };
   if (data.kind !== 'events') return brain;
   const about = data.events.filter(({ type }) => /^(brain|server|record)\./.test(type));
   // A feed that has started again sends its last events a second time.

@@ -5,7 +5,7 @@ import {
   certificateCell,
   edgeProblems,
   readyText,
-  routeTrouble,
+  routeProblemText,
   targetsText,
 } from '../../../api/routes/route-text.ts';
 import type { ViewColumn } from '../../../api/views/view-columns.ts';
@@ -109,7 +109,9 @@ function changeOf({ table, guids }: State, event: PageEvent, visible: number): P
       const list = news.value as RouteList;
       const rows = list.rows
         .filter(({ targets }) => guids.length === 0 || targets.some(({ guid }) => guids.includes(guid)))
-        .sort((a, b) => Number(routeTrouble(a) === undefined) - Number(routeTrouble(b) === undefined));
+        .sort(
+          (a, b) => Number(routeProblemText(a) === undefined) - Number(routeProblemText(b) === undefined),
+        );
       return { list, problem: '', table: withRows(table, rows.map(rowOf), visible) };
     }
     case 'broken':
@@ -132,7 +134,7 @@ function changeOf({ table, guids }: State, event: PageEvent, visible: number): P
 function rowOf(route: RouteView): ViewRow {
   const { name, traffic, certificate } = route;
   const whole = (value: number | undefined): number | null => (value === undefined ? null : Math.ceil(value));
-  const trouble = routeTrouble(route);
+  const problem = routeProblemText(route);
   const needsLook = Boolean(traffic?.errorRate) || certificate?.state === 'expiring';
   const values = {
     route: name,
@@ -142,8 +144,8 @@ function rowOf(route: RouteView): ViewRow {
     errors: whole(traffic?.errorRate),
     ms: whole(traffic?.latencyMs),
     open: whole(traffic?.open),
-    why: trouble ?? certificateCell(route),
-    severity: trouble === undefined ? (needsLook ? 'warn' : null) : 'bad',
+    why: problem ?? certificateCell(route),
+    severity: problem === undefined ? (needsLook ? 'warn' : null) : 'bad',
   };
   return { key: name, values };
 }

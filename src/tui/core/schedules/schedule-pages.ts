@@ -10,8 +10,8 @@ import {
   resultText,
   rulesText,
   runText,
+  scheduleProblemText,
   slotsText,
-  troubleText,
 } from '../../../api/schedules/schedule-text.ts';
 import { isBad, lastBadRun } from '../../../model/schedule.ts';
 import type { ActionId } from '../actions.ts';
@@ -86,14 +86,14 @@ const listColumns = [
 function listRow(schedule: ScheduleView, pages: PageFactories): Row {
   const { name, cron, job, obstacle, runs } = schedule;
   const [last] = runs;
-  const trouble = troubleText(schedule);
+  const problem = scheduleProblemText(schedule);
   return {
     key: name,
     values: {
       name,
       cron,
       next: nextText(schedule),
-      job: trouble ?? jobText(job),
+      job: problem ?? jobText(job),
       ...(last && { last: last.until ?? last.at, result: last.state }),
     },
     severity: lastBadRun(schedule)

@@ -107,7 +107,7 @@ function drawCell(canvas: Canvas, row: ViewRow, widths: Widths, context: DrawCon
   canvas.text(canvas.columns - runsColumns, 0, fit(String(runs), runsColumns - 1, 'end'), theme.attr('text'));
 }
 
-/** The figures of this cell are old or missing. */
+/** The metrics of this cell are old or missing. */
 const isAway = ({ state }: ViewRow['values']): boolean => state === 'lost' || state === 'engine down';
 
 const diskRole = (value: unknown): Role =>

@@ -2,8 +2,8 @@
 import { personOf } from '../../../api/status/event-text.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { roughSpan } from '../../../base/core/words.ts';
-import type { JournalEvent } from '../../../model/event.ts';
-import { happened, isTrouble, joinedEvents, timesText } from '../details/event-lines.ts';
+import type { ClusterEvent } from '../../../model/event.ts';
+import { happened, isProblem, joinedEvents, timesText } from '../details/event-lines.ts';
 import { secondText } from '../logs/logs-draw.ts';
 import type { DrawContext, Settings } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
@@ -54,17 +54,17 @@ export function latestLines(rows: readonly ViewRow[]): readonly LatestLine[] {
       at: event.at,
       text: sentence(event),
       times: timesText(event),
-      isTrouble: isTrouble(event),
+      isTrouble: isProblem(event),
     }));
 }
 
-function eventOf({ values }: ViewRow): JournalEvent {
+function eventOf({ values }: ViewRow): ClusterEvent {
   const { at, type, subject, cell, actor } = values;
   const message = values['why'] || values['message'];
   return {
     v: 1,
     at: Number(at),
-    type: String(type) as JournalEvent['type'],
+    type: String(type) as ClusterEvent['type'],
     subject: String(subject),
     message: String(message),
     ...(cell === '' ? {} : { cellId: String(cell) }),
@@ -73,7 +73,7 @@ function eventOf({ values }: ViewRow): JournalEvent {
 }
 
 /** Names the person first: `tom: worker instances 6 → 8`. */
-function sentence(event: JournalEvent): string {
+function sentence(event: ClusterEvent): string {
   const what = event.type.startsWith('lrp.') ? event.message : happened(event);
   const who = event.actor === undefined ? '' : `${personOf(event.actor)}: `;
   return `${who}${event.subject} ${what}`;

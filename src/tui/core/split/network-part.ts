@@ -9,7 +9,7 @@ import type { Part } from './part.ts';
 /** Each instance needs a stream of its own from its cell. */
 const instancesMax = 8;
 
-/** Undefined when there are too many instances. Also for a cell, because its own page has these figures. */
+/** Undefined when there are too many instances. Also for a cell, because its own page has these metrics. */
 export function networkPart(target: Target): Part | undefined {
   const targets = targetsOf(target);
   if (targets.length === 0 || targets.length > instancesMax) return undefined;

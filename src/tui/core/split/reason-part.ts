@@ -5,7 +5,7 @@ import { helpLines } from '../../../api/status/shortfall.ts';
 import { whyGroups } from '../../../api/status/why-groups.ts';
 import type { Why } from '../../../api/status/why-shapes.ts';
 import { type ActionId, actions } from '../actions.ts';
-import { answerOf, gap, spoken } from '../details/lines.ts';
+import { answerOf, gap, withLocalTimes } from '../details/lines.ts';
 import { whyWant } from '../details/subject-feeds.ts';
 import type { DrawContext } from '../page.ts';
 import { keyName } from '../screen/key.ts';
@@ -25,7 +25,7 @@ export const reasonPart = (target: Target): Part =>
       const helps = helpsOf(why, target, context);
       return [
         title('WHY'),
-        ...reasonsOf(why).map((text) => ({ text: spoken(text, context) })),
+        ...reasonsOf(why).map((text) => ({ text: withLocalTimes(text, context) })),
         ...(helps.length === 0 ? [] : [gap, title('WHAT HELPS'), ...helps]),
       ];
     },
@@ -47,7 +47,7 @@ function helpsOf(why: Why, { subject, values }: Target, context: DrawContext): r
   const hints = hint === undefined ? [] : [{ text: hint }];
   const { retryAt } = values;
   if (subject.kind !== 'lrp' || typeof retryAt !== 'number') return hints;
-  const at = spoken(atText(retryAt), context);
+  const at = withLocalTimes(atText(retryAt), context);
   return [
     ...keyLine('restart', `try again now instead of ${at}`, context),
     ...keyLine('stop', 'stop it; its definition stays', context),

@@ -128,8 +128,8 @@ describe('what is asked for', () => {
       'pane billing network 1',
       'pane billing latest',
     ]);
-    const inTrouble = open([lrp('mailer', { state: 'degraded', running: 0, crashed: 2 })], { size });
-    expect(inTrouble.asked().slice(2)).toEqual([
+    const inProblem = open([lrp('mailer', { state: 'degraded', running: 0, crashed: 2 })], { size });
+    expect(inProblem.asked().slice(2)).toEqual([
       'pane mailer logs',
       'pane mailer instances',
       'pane mailer why',

@@ -47,7 +47,7 @@ export const clusterParts = (kind: PanedKind): readonly Part[] =>
 
 /**
  * Beside the pane: what the pane itself does not show. For a row with a problem, that is the reasons; for others, their
- * figures.
+ * metrics.
  */
 export function cornerParts(view: PaneView, target: Target): readonly Part[] {
   const { subject, values } = target;

@@ -53,6 +53,6 @@ export function updateFacts(facts: Facts): UpdateFacts {
 }
 
 /** An update or a rollback in progress. A restart has no other definition to go back to. */
-export function isGoingOn(rollout: RolloutView | undefined): rollout is RolloutView {
+export function isUpdateInProgress(rollout: RolloutView | undefined): rollout is RolloutView {
   return rollout?.to !== undefined && rollout.phase !== 'ended';
 }

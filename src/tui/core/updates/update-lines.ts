@@ -155,11 +155,11 @@ interface Layout {
   readonly context: PageContext;
 }
 
-const figureColumns = 12;
+const metricColumns = 12;
 
 function cellColumns(rows: readonly ViewRow[], { side }: Sides): number {
   const widest = Math.max(4, ...rows.map(({ values }) => widthOf(String(values['cell'] ?? ''))));
-  return Math.max(4, Math.min(widest, side - signColumns - figureColumns - 1));
+  return Math.max(4, Math.min(widest, side - signColumns - metricColumns - 1));
 }
 
 function figureTitles({ sides, cells }: Layout, pairs: readonly Pair[]): TextLine {
@@ -198,13 +198,13 @@ function reasonText(row: ViewRow, now: Millis): string {
   return row.values['state'] === 'UNCLAIMED' ? 'waits for a place' : reasonOf('instances', row, now);
 }
 
-/** The cell, and the figures of the instance. If something is to be said about it, this takes their place. */
+/** The cell, and the metrics of the instance. If something is to be said about it, this takes their place. */
 function textOf(row: ViewRow | undefined, { cells, context }: Layout): string {
   if (row === undefined) return '';
   const { values } = row;
   const time = { now: context.now, times: context.settings.times };
   const reason = reasonText(row, context.now);
-  const figures = `${formatValue(values['cpu'], 'percent', time).padStart(4)}${formatValue(values['memoryUsedMb'], 'mb', time).padStart(6)}`;
+  const metrics = `${formatValue(values['cpu'], 'percent', time).padStart(4)}${formatValue(values['memoryUsedMb'], 'mb', time).padStart(6)}`;
   const cell = fit(String(values['cell'] ?? ''), cells);
-  return `${' '.repeat(signColumns)}${cell}  ${reason === '' ? figures : reason}`;
+  return `${' '.repeat(signColumns)}${cell}  ${reason === '' ? metrics : reason}`;
 }

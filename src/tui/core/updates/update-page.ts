@@ -6,7 +6,7 @@ import type { Subject } from '../subject.ts';
 import { type Facts, textPage } from '../text-page.ts';
 import { withOutputBelow } from './output-below.ts';
 import { updatesOf } from './running.ts';
-import { isGoingOn, type UpdateFacts, updateFacts, updateWants } from './update-facts.ts';
+import { isUpdateInProgress, type UpdateFacts, updateFacts, updateWants } from './update-facts.ts';
 import { updateLines } from './update-lines.ts';
 
 export function updatePage(guid: string, pages: PageFactories): Page {
@@ -60,14 +60,14 @@ const hintsOf = (known: UpdateFacts): Page['hintWords'] => ({
 const info = (text: string, hint?: string): readonly Effect[] => [{ do: 'flash', level: 'info', text, hint }];
 
 function steered(guid: string, known: UpdateFacts): readonly Effect[] {
-  if (!isGoingOn(known.rollout)) return info(`no update of ${guid} is in progress`);
+  if (!isUpdateInProgress(known.rollout)) return info(`no update of ${guid} is in progress`);
   const order = isHeld(known) ? 'continue' : 'pause';
   return [call('steer', 'steerUpdate', { params: { guid: guid as ProcessGuid, order } }, true)];
 }
 
 /** While the update is in progress, it returns. After its end, another update leads back to the old definition. */
 function wentBack(guid: string, { rollout, before }: UpdateFacts, pages: PageFactories): readonly Effect[] {
-  if (isGoingOn(rollout)) {
+  if (isUpdateInProgress(rollout)) {
     if (rollout.phase === 'returning') return info(`${guid} rolls back already`);
     return [{ do: 'dialog', dialog: pages.abortDialog(guid, rollout) }];
   }

@@ -1,7 +1,7 @@
 /** The questions before a volume changes. They say what `skep volume` says. */
 
 import type { CellView, RouteInput, RouteOutput } from '../../../api/endpoints.ts';
-import { asideText, chosenBackup, imageWarnings } from '../../../api/volumes/backup-text.ts';
+import { chosenBackup, imageWarnings, oldCopyText } from '../../../api/volumes/backup-text.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import { takeoverLines } from '../../../api/volumes/takeover-text.ts';
 import { undoLines } from '../../../api/volumes/undo-text.ts';
@@ -14,7 +14,7 @@ import type { Millis, ProcessGuid } from '../../../model/ids.ts';
 import type { DataSet } from '../../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { formatTime } from '../columns-format.ts';
-import { spoken, timeText } from '../details/lines.ts';
+import { timeText, withLocalTimes } from '../details/lines.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import type { ActionSpec, Field } from '../dialogs/action-spec.ts';
 import { askFirst, refusalPage } from '../dialogs/ask-first.ts';
@@ -258,7 +258,7 @@ function restoreQuestion(
     danger: true,
     parts: {
       changes: [
-        ...say(made, spoken(asideText(volume, backup), context)),
+        ...say(made, withLocalTimes(oldCopyText(volume, backup), context)),
         ...warnings(imageWarnings(backup, writers)),
       ],
       undo: say(`to return to the data from before: skep volume use ${text}`),

@@ -8,11 +8,11 @@ import { inUse, setName, setPlace, sizeText, volumeFacts } from '../../../api/vo
 import { roughSpan } from '../../../base/core/words.ts';
 import type { DataSet } from '../../../model/volume.ts';
 import type { Backup } from '../../../model/volume-backup.ts';
-import { jobNouns } from '../../../model/volume-job.ts';
+import { jobLabels } from '../../../model/volume-job.ts';
 import { type VolumeId, volumeIdOf, volumeText } from '../../../model/volume-use.ts';
 import type { ActionId } from '../actions.ts';
 import type { Command } from '../app/command-settings.ts';
-import { spoken } from '../details/lines.ts';
+import { withLocalTimes } from '../details/lines.ts';
 import { refusalPage } from '../dialogs/ask-first.ts';
 import { call, type Page, type PageContext, poll } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
@@ -101,7 +101,7 @@ function keysOf(volume: VolumeView, pages: PageFactories, now: number): Keys {
 
 /** Copies and backups have lines of their own, and report their failures as problems. */
 function endsOf({ ended = {} }: VolumeView) {
-  const nouns: Readonly<Record<string, string>> = jobNouns;
+  const nouns: Readonly<Record<string, string>> = jobLabels;
   return Object.entries(ended)
     .filter(([kind]) => kind !== 'copy' && kind !== 'backup')
     .map(([kind, end]) => ({ ...end, kind, noun: nouns[kind] ?? kind }))
@@ -133,7 +133,7 @@ function factLines(volume: VolumeView, context: PageContext): TextLine[] {
         }),
       ),
   ];
-  return lines.map((line) => ({ ...line, text: spoken(line.text, context) }));
+  return lines.map((line) => ({ ...line, text: withLocalTimes(line.text, context) }));
 }
 
 const figure = (title: string, priority: number, most = 6) => ({
@@ -164,7 +164,7 @@ function rowOf(volume: VolumeView, pages: PageFactories, context: PageContext): 
   const why = isBad ? copy || problem.text : [cells['USED BY'], doing ?? warning].filter(Boolean).join('; ');
   return {
     key: text,
-    values: { ...cells, name: text, why: spoken(why, context) },
+    values: { ...cells, name: text, why: withLocalTimes(why, context) },
     severity: isBad ? 'bad' : warning ? 'warn' : undefined,
     details: () => factLines(volume, context),
     keys: { ...keysOf(volume, pages, context.now), enter: opens(() => volumePage(volume, pages)) },

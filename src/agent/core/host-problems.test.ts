@@ -1,0 +1,82 @@
+import { expect, test } from 'vitest';
+import { problemLines } from '../../api/status/problem.ts';
+import { hostProblems } from '../../server/cells/core/host-problems.ts';
+import { type DiskLook, findHostProblems, type HostLook } from './host-problems.ts';
+
+const disk: DiskLook = {
+  path: '/var/lib/skep',
+  space: { freeMb: 50_000, freeFiles: 1_000, files: 2_000 },
+  error: '',
+  writeMs: 3,
+};
+const well: HostLook = {
+  disks: [disk],
+  openFiles: 100,
+  openFilesMax: 1_024,
+  memory: { availableMb: 8_000, totalMb: 16_000 },
+};
+const withDisk = (change: Partial<DiskLook>): Partial<HostLook> => ({ disks: [{ ...disk, ...change }] });
+
+test('a host that lacks nothing has no trouble', () => {
+  expect(findHostProblems(well)).toEqual([]);
+  // btrfs counts no files.
+  const btrfs = withDisk({ space: { freeMb: 50_000, freeFiles: 0, files: 0 } });
+  expect(findHostProblems({ ...well, ...btrfs })).toEqual([]);
+});
+
+test.each<[string, Partial<HostLook>, RegExp]>([
+  ['full', withDisk({ error: 'ENOSPC' }), /^a: the disk of \/var\/lib\/skep is full; see what fills it: du /],
+  ['beyond its quota', withDisk({ error: 'EDQUOT' }), /is full/],
+  [
+    'nearly full',
+    withDisk({ space: { freeMb: 200, freeFiles: 9, files: 9 } }),
+    /only 128 MiB are free on the disk of/,
+  ],
+  [
+    'without inodes',
+    withDisk({ error: 'ENOSPC', space: { freeMb: 9_000, freeFiles: 0, files: 9 } }),
+    /no room for another file/,
+  ],
+  ['read-only', withDisk({ error: 'EROFS' }), /is read-only; .*remount,rw/],
+  ['broken', withDisk({ error: 'EIO' }), /fails: EIO/],
+  ['slow', withDisk({ writeMs: 9_000 }), /takes 8 s for a small write/],
+  ['few descriptors', { openFiles: 1_000 }, /nearly all of the 1024 files/],
+  ['no descriptor, not even to look', { openFiles: undefined }, /nearly all of the 1024 files/],
+  ['little memory', { memory: { availableMb: 300, totalMb: 16_000 } }, /only 256 MiB of memory/],
+  [
+    'no log',
+    { log: { path: '/var/log/x', reason: 'ENOSPC' } },
+    /cannot write its log to \/var\/log\/x: ENOSPC/,
+  ],
+])('a host with a resource that is %s is told of with a remedy', (_what, change, says) => {
+  const troubles = findHostProblems({ ...well, ...change });
+  expect(troubles).toHaveLength(1);
+  const [problem = ''] = problemLines(hostProblems([{ host: 'a', troubles }]));
+  expect(problem).toMatch(says);
+  expect(problem).toMatch(/; \w+/);
+});
+
+test('what the engine lacks is told apart from what the agent lacks', () => {
+  const full = { ...disk, error: 'ENOSPC' };
+  const ofEngine = { ...disk, path: '/var/lib/docker', ofEngine: true, space: undefined, error: 'EROFS' };
+  expect(findHostProblems({ ...well, disks: [full, ofEngine] })).toEqual([
+    { code: 'disk.full', path: '/var/lib/skep', figure: 0 },
+    { code: 'disk.readonly', path: '/var/lib/docker', ofEngine: true },
+  ]);
+});
+
+test('figures that move a little are the same trouble', () => {
+  const at = (freeMb: number) =>
+    findHostProblems({ ...well, ...withDisk({ space: { freeMb, freeFiles: 9, files: 9 } }) });
+  expect(at(200)).toEqual(at(190));
+});
+
+test('hosts with the same trouble share a sentence, and a later release may know others', () => {
+  const troubles = [{ code: 'disk.full', path: '/x', figure: 0 }];
+  const hosts = ['a', 'b', 'c', 'd', 'e'].map((host) => ({ host, troubles }));
+  const [shared, other] = problemLines(
+    hostProblems([...hosts, { host: 'f', troubles: [{ code: 'fan.off', path: '/y' }] }]),
+  );
+  expect(shared).toMatch(/^a, b, c and 2 more: the disk of \/x is full/);
+  expect(other).toMatch(/^f: fan.off \/y; /);
+});

@@ -1,0 +1,74 @@
+/** Decides what a host lacks, from the metrics that host/host-watch.ts reads. */
+import type { HostProblem } from '../../model/host-problem.ts';
+
+/** A directory that the agent or the engine writes to. */
+export interface DiskLook {
+  readonly path: string;
+  /** Undefined when the kernel did not say. */
+  readonly space: { readonly freeMb: number; readonly freeFiles: number; readonly files: number } | undefined;
+  /** The error code of a small write, such as `ENOSPC`. '' when it worked or was not tried. */
+  readonly error: string;
+  /** How long the write took, or has taken so far. */
+  readonly writeMs: number;
+  /** The engine keeps containers here. */
+  readonly ofEngine?: boolean;
+}
+
+export interface HostLook {
+  readonly disks: readonly DiskLook[];
+  /** Undefined when there were too few left to find out. */
+  readonly openFiles: number | undefined;
+  readonly openFilesMax: number;
+  readonly memory: { readonly availableMb: number; readonly totalMb: number } | undefined;
+  /** Why the log cannot be written. Absent when it can. */
+  readonly log?: { readonly path: string; readonly reason: string } | undefined;
+}
+
+/** An image or a part of etcd's log can use up most of this. */
+const freeMbMin = 256;
+/** Raft elects another leader after one second. Twice that is not reported at once on a busy machine. */
+const slowMs = 2_000;
+
+export function findHostProblems({ disks, openFiles, openFilesMax, memory, log }: HostLook): HostProblem[] {
+  const problems = disks.flatMap((disk) => {
+    const found = diskProblems(disk);
+    return disk.ofEngine === true ? found.map((problem) => ({ ...problem, ofEngine: true })) : found;
+  });
+  if (log !== undefined) problems.push({ code: 'log.lost', ...log });
+  if (openFiles === undefined || openFiles > openFilesMax * 0.9)
+    problems.push({ code: 'files.open', figure: openFilesMax });
+  if (memory !== undefined && memory.availableMb < memory.totalMb * 0.03)
+    problems.push({ code: 'memory.low', figure: roughly(memory.availableMb) });
+  return problems;
+}
+
+function diskProblems({ path, space, error, writeMs }: DiskLook): HostProblem[] {
+  const hasNoFile = space !== undefined && space.files > 0 && space.freeFiles === 0;
+  if (hasNoFile) return [{ code: 'disk.files', path }];
+  if (error === 'ENOSPC' || error === 'EDQUOT') return [{ code: 'disk.full', path, figure: 0 }];
+  if (error === 'EROFS') return [{ code: 'disk.readonly', path }];
+  if (error !== '') return [{ code: 'disk.failing', path, reason: error }];
+  const problems: HostProblem[] = [];
+  if (space !== undefined && space.freeMb < freeMbMin)
+    problems.push({ code: 'disk.full', path, figure: roughly(space.freeMb) });
+  if (writeMs >= slowMs) problems.push(slowDisk(path, writeMs));
+  return problems;
+}
+
+/** Whether the disk with the containers is full. */
+export function lacksRoom(problems: readonly HostProblem[]): boolean {
+  return problems.some(
+    ({ code, ofEngine }) => ofEngine === true && (code === 'disk.full' || code === 'disk.files'),
+  );
+}
+
+export const isEngineDiskFull = (problems: readonly HostProblem[]): boolean =>
+  problems.some(({ code, ofEngine }) => code === 'disk.full' && ofEngine === true);
+
+/** @param ms how long a small write took, or has taken so far */
+export function slowDisk(path: string, ms: number): HostProblem {
+  return { code: 'disk.slow', path, figure: roughly(ms / 1_000) };
+}
+
+/** Rounds down to a power of two, so that small changes are not reported. */
+const roughly = (figure: number): number => (figure < 1 ? 0 : 2 ** Math.floor(Math.log2(figure)));

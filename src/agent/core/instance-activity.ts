@@ -1,0 +1,226 @@
+/**
+ * What this cell is doing with an instance now, for `skep why`. It uses the same data as the next step of the instance.
+ */
+import { activityChecksMax, type InstanceActivity } from '../../api/lrps/instance-activity.ts';
+import { checkText } from '../../api/status/why-instance.ts';
+import { plural } from '../../base/core/text.ts';
+import type { Millis } from '../../model/ids.ts';
+import { clipReason } from '../../model/workload.ts';
+import { type PullProgress, pullText } from '../images/core/pull-progress.ts';
+import { exitReason } from './exit-reason.ts';
+import type { Health } from './health.ts';
+import { graceOf, type InstanceView, localRestartAt, whyUnwanted } from './instance-step.ts';
+
+/** What the worker of an instance is doing, and since when. */
+export interface WorkerStep {
+  readonly kind:
+    | 'image'
+    | 'devices'
+    | 'mounts'
+    | 'queued'
+    | 'creating'
+    | 'starting'
+    | 'finishing'
+    | 'stopping';
+  readonly since: number;
+  /** Absent: the main container. */
+  readonly sidecar?: string | undefined;
+  /** Why it cannot have its mounts yet. */
+  readonly reason?: string;
+  /** What it finishes. `count` is absent while an edge host does not tell. */
+  readonly requests?: { readonly waitMs: number; readonly count?: number | undefined };
+}
+
+/** Steps of one worker that failed one after the other. */
+export interface FailureStreak {
+  readonly reason: string;
+  readonly againAt: number;
+}
+
+/** The instance and its worker. Times that this process measured are by the monotonic clock. */
+export interface ActivityView extends InstanceView {
+  readonly deed: WorkerStep | undefined;
+  readonly healthySince: number | undefined;
+  /** How many steps failed one after the other. */
+  readonly failures: number;
+  readonly trouble: FailureStreak | undefined;
+}
+
+/** What else the answer depends on. */
+export interface ActivitySurroundings {
+  readonly cellId: string;
+  /** Why the container engine does not answer. Undefined while it does. */
+  readonly engineAway: string | undefined;
+  /** The cell has listed the containers from before this agent. Until then it starts nothing. */
+  readonly hasListed: boolean;
+  /** The pull of the image, if there is one. Without `progress` the engine still checks whether it has the image. */
+  readonly pull: { readonly since: Millis; readonly progress: PullProgress | undefined } | undefined;
+}
+
+type Phase = Pick<
+  InstanceActivity,
+  'phase' | 'since' | 'reason' | 'image' | 'progress' | 'checks' | 'nextAt'
+>;
+
+/** @param aheadMs the difference between the time of day and the monotonic clock */
+export function activityOf(
+  view: ActivityView,
+  around: ActivitySurroundings,
+  now: Millis,
+  aheadMs: number,
+): InstanceActivity {
+  const seen = byTimeOfDay(view, aheadMs);
+  const { trouble, failures } = seen;
+  const { reason, ...phase } = phaseOf(seen, around, now);
+  return {
+    cellId: around.cellId,
+    at: now,
+    ...phase,
+    ...(reason === undefined ? {} : { reason: clipReason(reason) }),
+    ...(around.engineAway === undefined ? {} : { engineAway: clipReason(around.engineAway) }),
+    ...(trouble === undefined
+      ? {}
+      : { trouble: { reason: clipReason(trouble.reason), times: failures, againAt: trouble.againAt } }),
+  };
+}
+
+function byTimeOfDay(view: ActivityView, aheadMs: number): ActivityView {
+  const { deed, crash, trouble, health, healthySince } = view;
+  const told = (at: number | undefined) => (at === undefined ? undefined : at + aheadMs);
+  return {
+    ...view,
+    deed: deed && { ...deed, since: deed.since + aheadMs },
+    crash: crash && { ...crash, at: crash.at + aheadMs },
+    trouble: trouble && { ...trouble, againAt: trouble.againAt + aheadMs },
+    health: health && { ...health, startDeadlineAt: told(health.startDeadlineAt) },
+    healthySince: told(healthySince),
+  };
+}
+
+function finishingText({ since, requests }: WorkerStep, now: Millis): string {
+  if (requests === undefined) return 'it finishes its open requests, and then gets the stop signal';
+  const { count, waitMs } = requests;
+  const what =
+    count === undefined ? 'an edge host that may have open requests' : plural(count, 'open request');
+  const seconds = Math.max(0, Math.ceil((since + waitMs - now) / 1_000));
+  return `it waits for ${what}, and gets the stop signal in ${seconds} s at the latest`;
+}
+
+function phaseOf(seen: ActivityView, around: ActivitySurroundings, now: Millis): Phase {
+  const { deed, crash, container } = seen;
+  const unwanted = unwantedText(seen);
+  if (deed?.kind === 'finishing') return { phase: 'stopping', reason: finishingText(deed, now) };
+  if (deed?.kind === 'stopping' || unwanted !== undefined) {
+    return stopping(seen, unwanted ?? crash?.reason ?? seen.health?.verdict);
+  }
+  if (deed !== undefined) return launching(seen, deed, around);
+  if (crash !== undefined) {
+    return {
+      phase: 'crashed',
+      reason: crash.reason,
+      ...sinceOf(crash.at),
+      ...nextOf(localRestartAt(seen, crash)),
+    };
+  }
+  switch (container?.state) {
+    case undefined:
+      return waiting(seen, around);
+    case 'created':
+      return { phase: 'starting' };
+    case 'exited':
+      return {
+        phase: 'crashed',
+        reason: seen.health?.verdict ?? exitReason(container),
+        ...sinceOf(container.finishedAt),
+      };
+    case 'running':
+      return running(seen, container.startedAt);
+  }
+}
+
+function unwantedText(seen: ActivityView): string | undefined {
+  if (seen.ended) return 'its end is recorded';
+  const unwanted = whyUnwanted(seen);
+  if (unwanted !== undefined || seen.assigned !== undefined) return unwanted;
+  return 'no server assigns it to this cell now, and the cell is asking whether to keep it';
+}
+
+/** If the container has ended, it only has to be removed. */
+function stopping(seen: ActivityView, reason: string | undefined): Phase {
+  const { deed, container } = seen;
+  const said = reason === undefined ? {} : { reason };
+  if (deed?.kind !== 'stopping' || container?.state !== 'running') return { phase: 'stopping', ...said };
+  return { phase: 'stopping', ...said, since: deed.since, nextAt: deed.since + graceOf(seen) };
+}
+
+function launching(
+  { desired, crash }: ActivityView,
+  { kind, since, reason }: WorkerStep,
+  { pull }: ActivitySurroundings,
+): Phase {
+  // The crash before this launch. It is forgotten when the new container exists.
+  const after = crash === undefined ? {} : { reason: crash.reason };
+  switch (kind) {
+    case 'image': {
+      const image = clipReason(desired?.image ?? '');
+      const progress = pull?.progress;
+      const asked = { ...after, image, since: pull?.since ?? since };
+      if (progress === undefined) return { phase: 'looking', ...asked };
+      const text = pullText(progress);
+      return { phase: 'pulling', ...asked, ...(text === undefined ? {} : { progress: text }) };
+    }
+    case 'devices':
+      return { phase: 'waiting', since, reason: 'another container still uses the devices that it needs' };
+    case 'mounts':
+      return { phase: 'waiting', since, reason };
+    case 'queued':
+    case 'creating':
+    case 'starting':
+      return { phase: kind, since, ...after };
+    case 'finishing':
+    case 'stopping':
+      return { phase: 'stopping', since, ...after };
+  }
+}
+
+function waiting(
+  { looked, hadContainer }: ActivityView,
+  { engineAway, hasListed }: ActivitySurroundings,
+): Phase {
+  if (engineAway !== undefined) return { phase: 'waiting' };
+  const isLooking = !hasListed || !looked;
+  if (isLooking)
+    return { phase: 'waiting', reason: 'the cell is still listing the containers of its engine' };
+  return hadContainer ? { phase: 'crashed', reason: 'container vanished' } : { phase: 'waiting' };
+}
+
+function running({ health, healthySince }: ActivityView, startedAt: Millis | undefined): Phase {
+  switch (health?.phase) {
+    case undefined:
+      return { phase: 'checking', ...sinceOf(startedAt) };
+    case 'starting':
+      return {
+        phase: 'checking',
+        ...sinceOf(startedAt),
+        checks: failing(health, 'liveness'),
+        ...nextOf(health.startDeadlineAt),
+      };
+    case 'healthy':
+      return { phase: 'running', ...sinceOf(healthySince), checks: failing(health, 'readiness') };
+    case 'failed':
+      return { phase: 'stopping', ...(health.verdict === undefined ? {} : { reason: health.verdict }) };
+  }
+}
+
+function failing(health: Health, purpose: 'liveness' | 'readiness'): NonNullable<InstanceActivity['checks']> {
+  const probes = health.probes.filter((probe) => probe.purpose === purpose && !probe.passed);
+  return probes.slice(0, activityChecksMax).map(({ check, failures, output }) => ({
+    check: clipReason(checkText(check)),
+    purpose,
+    failures,
+    ...(output === undefined ? {} : { output: clipReason(output) }),
+  }));
+}
+
+const sinceOf = (since: Millis | undefined) => (since === undefined ? {} : { since });
+const nextOf = (nextAt: Millis | undefined) => (nextAt === undefined ? {} : { nextAt });

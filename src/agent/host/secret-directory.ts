@@ -1,0 +1,137 @@
+/**
+ * Keeps secrets in a tmpfs that the host has already. The agent may not mount one, and under systemd the engine would not
+ * see it.
+ */
+
+import { createHash } from 'node:crypto';
+import {
+  chmodSync,
+  existsSync,
+  lchownSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+  statfsSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { errnoOf } from '../../base/core/errno.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Owner } from '../core/isolation.ts';
+import type { FileAccess, SecretDirectory } from '../secrets/directory.ts';
+
+/** tmpfs and ramfs, as statfs(2) names them. */
+const memoryTypes = [0x01021994, 0x858458f6];
+
+const isInMemory = (path: string): boolean =>
+  existsSync(path) ? memoryTypes.includes(statfsSync(path).type) : isInMemory(dirname(path));
+
+/** Everybody may create a directory in /dev/shm, also one with our name. */
+function isPrivate(path: string): boolean {
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  return found?.isDirectory() === true && found.uid === process.getuid?.() && (found.mode & 0o077) === 0;
+}
+
+function makeRoot(root: string): void {
+  if (!isInMemory(root)) {
+    const message = 'this host has no tmpfs at /run or /dev/shm, and Skep writes no secret to a disk';
+    throw new SkepError('InvalidConfig', message);
+  }
+  // The socket may come there later, and users must reach it.
+  if (mkdirSync(dirname(root), { recursive: true }) !== undefined) chmodSync(dirname(root), 0o755);
+  mkdirSync(root, { recursive: true, mode: 0o700 });
+  if (!isPrivate(root)) throw new SkepError('InvalidConfig', `other users have access to ${root}: remove it`);
+}
+
+/** Gives a file to a user of a container. Root of a container is this agent's user, unless the engine remaps it. */
+function give(path: string, { uid = 0, gid = 0 }: Omit<FileAccess, 'mode'>, root: Owner | undefined): void {
+  if (root !== undefined) return lchownSync(path, root.uid + uid, root.gid + gid);
+  try {
+    lchownSync(path, uid || -1, gid || -1);
+  } catch (cause) {
+    if (errnoOf(cause) !== 'EPERM') throw cause;
+    const message = `this agent is not root, so it cannot give a secret or a file to ${uid}:${gid}`;
+    throw new SkepError('InvalidRequest', message, { cause });
+  }
+}
+
+/**
+ * The directory lies beside the socket, or else in /dev/shm. The data directory tells the agents of one host apart.
+ * @param remappedTo who root of a container is on this host, with `userns-remap`
+ */
+export function secretDirectory(
+  { socket, dataDir }: { readonly socket: string; readonly dataDir: string },
+  remappedTo: () => Owner | undefined = () => undefined,
+): SecretDirectory {
+  const own = `secrets-${createHash('sha256').update(dataDir).digest('hex').slice(0, 12)}`;
+  const root = isInMemory(dirname(socket)) ? `${socket}.${own}` : `/dev/shm/skep-${own}`;
+  const pathOf = (owner: string, name: string): string => join(root, owner, name);
+  return {
+    pathOf,
+    owners: () => (isPrivate(root) ? readdirSync(root) : []),
+    read(owner, name) {
+      const path = pathOf(owner, name);
+      return isPrivate(root) && isFile(path) ? readFileSync(path) : undefined;
+    },
+    readFolder: (owner, name) => (isPrivate(root) ? filesBelow(pathOf(owner, name)) : undefined),
+    write(owner, name, content, { mode, ...access } = { mode: 0o600 }) {
+      const path = pathOf(owner, name);
+      makeRoot(root);
+      mkdirSync(dirname(path), { recursive: true });
+      const isThere = isFile(path);
+      if (isThere) chmodSync(path, mode | 0o200);
+      // The engine makes a directory where it misses the source of a mount.
+      else rmSync(path, { recursive: true, force: true });
+      // It is cut afterwards, so that no reader finds it empty.
+      writeFileSync(path, content, { flag: isThere ? 'r+' : 'w' });
+      truncateSync(path, content.length);
+      give(path, access, remappedTo());
+      chmodSync(path, mode);
+    },
+    writeFolder(owner, name, entries, { uid, gid }) {
+      const top = pathOf(owner, name);
+      makeRoot(root);
+      rmSync(top, { recursive: true, force: true });
+      // An archive need not name the directories above a file.
+      const makeFolder = (path: string): void => {
+        if (existsSync(path)) return;
+        makeFolder(dirname(path));
+        mkdirSync(path);
+        give(path, { uid, gid }, remappedTo());
+        chmodSync(path, 0o755);
+      };
+      mkdirSync(dirname(top), { recursive: true });
+      makeFolder(top);
+      for (const { path: below, kind, mode, owner: had, content } of entries) {
+        const path = join(top, below);
+        makeFolder(kind === 'directory' ? path : dirname(path));
+        if (kind === 'file') writeFileSync(path, content);
+        if (kind === 'symlink') symlinkSync(content, path);
+        give(path, { uid: uid ?? had?.uid, gid: gid ?? had?.gid }, remappedTo());
+        // An agent that is not root could not empty a directory that its owner may not write.
+        if (kind !== 'symlink')
+          chmodSync(path, kind === 'file' || process.getuid?.() === 0 ? mode : mode | 0o700);
+      }
+    },
+    remove(owner) {
+      if (!isPrivate(root)) return;
+      rmSync(join(root, owner), { recursive: true, force: true });
+      if (readdirSync(root).length === 0) rmdirSync(root);
+    },
+  };
+}
+
+/** It follows no link. */
+function filesBelow(path: string): Buffer[] | undefined {
+  if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) return undefined;
+  return readdirSync(path)
+    .map((name) => join(path, name))
+    .flatMap((below) => (isFile(below) ? [readFileSync(below)] : (filesBelow(below) ?? [])));
+}
+
+const isFile = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false })?.isFile() === true;

@@ -1,0 +1,304 @@
+/**
+ * Keeps the sets of volumes on the disk of this host: `ROOT/ID/data`, with the label `ROOT/ID/set.json`. Large trees are
+ * left to cp, du and rm, so the agent's thread stays free.
+ */
+
+import { execFile } from 'node:child_process';
+import { constants } from 'node:fs';
+import * as fs from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { errnoOf } from '../../base/core/errno.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { renameDurably, syncDirectory, writeDurably } from '../../base/durable.ts';
+import { drawnIdSchema } from '../../model/volume.ts';
+import { type SetLabel, type SetNames, setLabelSchema } from '../volumes/core/set-label.ts';
+import { keepsAge } from '../volumes/core/set-state.ts';
+import type { VolumeDirectories, VolumeDisk } from '../volumes/directories.ts';
+
+const labelName = 'set.json';
+/** It shows that the right disk is mounted. */
+const markName = '.skep-volumes';
+const pausePrefix = '.paused-';
+/** Beside the files of an adopted Docker volume. It goes with that, so a new one of the same name is not taken for it. */
+const adoptedMark = (path: string, id: string): string => join(dirname(path), `skep-set-${id}`);
+const xfs = 0x58465342;
+const btrfs = 0x9123683e;
+
+interface Call {
+  readonly signal: AbortSignal;
+}
+
+interface Options {
+  readonly dataDir: string;
+  /** Absent: `volumes` in the data directory. */
+  readonly volumeDir?: string | undefined;
+  readonly clock: Pick<Clock, 'now'>;
+}
+
+/** It creates nothing before the first set. */
+export function volumeDirectories(options: Options): VolumeDirectories {
+  return new DiskFolders(options);
+}
+
+class DiskFolders implements VolumeDirectories {
+  readonly root: string;
+  readonly #options: Options;
+  /** By set. */
+  readonly #adoptedPaths = new Map<string, string>();
+  #probed: { readonly device: number; readonly canSnapshot: Promise<boolean> } | undefined;
+
+  constructor(options: Options) {
+    this.#options = options;
+    this.root = options.volumeDir ?? join(options.dataDir, 'volumes');
+  }
+
+  pathOf(id: string): string {
+    return this.#adoptedPaths.get(id) ?? join(this.#folderOf(id), 'data');
+  }
+
+  async list(): Promise<SetLabel[]> {
+    const labels: SetLabel[] = [];
+    for (const name of await this.#names()) {
+      const label = drawnIdSchema.safeParse(name).success ? await this.#label(name) : undefined;
+      if (label !== undefined) labels.push(label);
+    }
+    return labels;
+  }
+
+  async read(id: string): Promise<SetLabel | undefined> {
+    const label = await this.#label(id);
+    const stat = (path: string) => onDisk(`read set ${id}`, () => orMissing(fs.stat(path)));
+    if (label?.docker && (await stat(adoptedMark(label.docker.path, id))) === undefined) return undefined;
+    return (await stat(this.pathOf(id)))?.isDirectory() === true ? label : undefined;
+  }
+
+  adopt(names: SetNames, { name, path }: Parameters<VolumeDirectories['adopt']>[1]): Promise<void> {
+    return onDisk(`adopt the Docker volume ${name}`, async () => {
+      await this.#makeRoot();
+      const [own, other] = await Promise.all([fs.stat(this.root), fs.stat(path)]);
+      await fs.mkdir(this.#folderOf(names.id), { mode: 0o700 });
+      await writeDurably(adoptedMark(path, names.id), '');
+      const docker = { name, path, ...(own.dev !== other.dev && { isApart: true }) };
+      await this.#write({ ...names, isComplete: true, hasCounted: true, docker });
+    });
+  }
+
+  async begin({ id, volumeId, domain, name, epoch }: SetNames): Promise<void> {
+    const old = await this.#label(id);
+    const path = this.pathOf(id);
+    await onDisk(`make a directory for volume ${name}`, async () => {
+      const isForeign = old === undefined ? await orMissing(fs.stat(path)) : old.volumeId !== volumeId;
+      if (isForeign || old?.hasCounted === true)
+        throw new SkepError('InvalidStateTransition', `${path} holds data that must not be overwritten`);
+      await this.#makeRoot();
+      // Other users of the host must not reach setuid programs that a container leaves there.
+      await fs.mkdir(dirname(path), { recursive: true, mode: 0o700 });
+      await this.#write({ id, volumeId, domain, name, epoch, isComplete: false });
+      if ((await fs.mkdir(path, { recursive: true })) !== undefined) await fs.chmod(path, 0o755);
+    });
+  }
+
+  async rename(id: string, newId: string): Promise<void> {
+    await this.begin(await this.#existing(id));
+    await onDisk(`rename set ${id}`, () => renameDurably(this.#folderOf(id), this.#folderOf(newId)));
+  }
+
+  async complete(id: string, { signal }: Call): Promise<void> {
+    const label = await this.#existing(id);
+    const path = this.pathOf(id);
+    // A link would let containers mount whatever it leads to.
+    if (!(await onDisk(`read set ${id}`, () => fs.lstat(path))).isDirectory())
+      throw new SkepError('InvalidStateTransition', `${path} is a link, and no directory`);
+    await run('sync', ['--file-system', path], signal);
+    await onDisk(`complete set ${id}`, () => this.#write({ ...label, isComplete: true }));
+  }
+
+  async stamp(id: string, change: Parameters<VolumeDirectories['stamp']>[1]): Promise<void> {
+    const label = await this.#existing(id);
+    const at = keepsAge(change) ? label.at : undefined;
+    await onDisk(`write the label of set ${id}`, () => this.#write({ ...label, ...change }, at));
+  }
+
+  async copy(from: string, to: string, call: Call & { readonly isSnapshot: boolean }): Promise<void> {
+    await this.#existing(from);
+    if ((await this.#existing(to)).isComplete)
+      throw new SkepError('InvalidStateTransition', `set ${to} is complete, so nothing is copied into it`);
+    const reflink = `--reflink=${call.isSnapshot ? 'always' : 'never'}`;
+    await run('cp', ['-a', reflink, '-T', `${this.pathOf(from)}/`, this.pathOf(to)], call.signal);
+  }
+
+  moveAside(id: string, below: string, { signal }: Call): Promise<string> {
+    return onDisk(`empty a directory of set ${id}`, async () => {
+      const path = join(await fs.realpath(this.pathOf(id)), below);
+      const aside = join(this.#folderOf(id), 'unfinished-fill');
+      await run('rm', ['-rf', '--one-file-system', '--', aside], signal);
+      // A link may lead to any directory of the host.
+      if ((await orMissing(fs.realpath(path))) !== path) return aside;
+      await fs.mkdir(aside);
+      for (const name of await fs.readdir(path)) await renameDurably(join(path, name), join(aside, name));
+      return aside;
+    });
+  }
+
+  /** The data is renamed first, so half of it never passes for a set. The label goes last, so a later try finds the rest. */
+  async remove(id: string, { signal }: Call): Promise<void> {
+    const folder = this.#folderOf(id);
+    const [data, removed] = [join(folder, 'data'), join(folder, 'removed')];
+    const rm = (path: string) => run('rm', ['-rf', '--one-file-system', '--', path], signal);
+    await rm(removed);
+    // On a full disk even a rename may fail, and then removing matters most.
+    await fs.rename(data, removed).catch(() => rm(data));
+    await rm(removed);
+    const { docker } = (await this.#label(id)) ?? {};
+    if (docker !== undefined) await fs.rm(adoptedMark(docker.path, id), { force: true });
+    await rm(folder);
+    this.#adoptedPaths.delete(id);
+  }
+
+  async size(id: string, call: Call): Promise<number> {
+    await this.#existing(id);
+    return await this.sizeAt(this.pathOf(id), call);
+  }
+
+  async sizeAt(path: string, { signal }: Call): Promise<number> {
+    // du fails when a file vanishes meanwhile, but still prints the sum. With -x it would skip all files on overlayfs.
+    const hasSum = (output: string) => /^\d+\s/.test(output);
+    return Number.parseInt(await run('du', ['-sB1', `${path}/`], signal, hasSum), 10);
+  }
+
+  disk(): Promise<VolumeDisk> {
+    return onDisk('measure the disk of the volumes', async () => {
+      await this.#requireMounted();
+      let path = this.root;
+      while ((await orMissing(fs.stat(path))) === undefined) path = dirname(path);
+      const [{ bavail, blocks, bsize, type }, { dev }] = await Promise.all([fs.statfs(path), fs.stat(path)]);
+      if (this.#probed?.device !== dev) this.#probed = { device: dev, canSnapshot: canReflink(path, type) };
+      const canSnapshot = await this.#probed.canSnapshot;
+      return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, canSnapshot };
+    });
+  }
+
+  /** An empty file needs no block, so this works on a full disk too. */
+  notePause(containerId: string, isPaused: boolean): Promise<void> {
+    const path = join(this.root, `${pausePrefix}${containerId}`);
+    return onDisk('note a pause', () => (isPaused ? fs.writeFile(path, '') : fs.rm(path, { force: true })));
+  }
+
+  async notedPauses(): Promise<string[]> {
+    const notes = (await this.#names()).filter((name) => name.startsWith(pausePrefix));
+    return notes.map((name) => name.slice(pausePrefix.length));
+  }
+
+  #folderOf(id: string): string {
+    if (drawnIdSchema.safeParse(id).success) return join(this.root, id);
+    throw new SkepError('InvalidRequest', `${JSON.stringify(id)} is not the id of a set`);
+  }
+
+  async #names(): Promise<string[]> {
+    return (await onDisk('list the volumes', () => orMissing(fs.readdir(this.root)))) ?? [];
+  }
+
+  async #label(id: string): Promise<SetLabel | undefined> {
+    const path = join(this.#folderOf(id), labelName);
+    const text = await onDisk(`read set ${id}`, () => orMissing(fs.readFile(path, 'utf8')));
+    try {
+      const label = setLabelSchema.parse({ ...(JSON.parse(text ?? '') as object), id });
+      if (label.docker !== undefined) this.#adoptedPaths.set(id, label.docker.path);
+      return label;
+    } catch {
+      return undefined;
+    }
+  }
+
+  async #existing(id: string): Promise<SetLabel> {
+    const label = await this.read(id);
+    if (label !== undefined) return label;
+    throw new SkepError('ResourceNotFound', `${this.pathOf(id)} or its ${labelName} is missing`);
+  }
+
+  async #write({ id, ...label }: Omit<SetLabel, 'at'>, at = this.#options.clock.now()): Promise<void> {
+    const text = `${JSON.stringify({ ...label, at })}\n`;
+    await writeDurably(join(this.#folderOf(id), labelName), text);
+    await syncDirectory(this.root);
+  }
+
+  /** The data directory remembers that the root was used. Without that, a new volume would land below an empty mount point. */
+  get #memory(): string {
+    return join(this.#options.dataDir, 'volume-folder');
+  }
+
+  async #requireMounted(): Promise<void> {
+    const mark = join(this.root, markName);
+    if ((await orMissing(fs.stat(mark))) !== undefined) return;
+    if ((await orMissing(fs.readFile(this.#memory, 'utf8'))) !== this.root) return;
+    const message = `${this.root} is not the directory that held the volumes. Mount its disk, or, if the disk is lost: touch ${mark}`;
+    throw new SkepError('Unavailable', message);
+  }
+
+  async #makeRoot(): Promise<void> {
+    await this.#requireMounted();
+    if ((await orMissing(fs.readFile(this.#memory, 'utf8'))) === this.root) return;
+    await fs.mkdir(this.root, { recursive: true, mode: 0o700 });
+    await writeDurably(join(this.root, markName), '');
+    await syncDirectory(dirname(this.root));
+    await writeDurably(this.#memory, this.root);
+  }
+}
+
+/** XFS can be made without reflinks, so only a try shows it. */
+async function canReflink(folder: string, type: number): Promise<boolean> {
+  if (type !== xfs) return type === btrfs;
+  const probe = join(folder, `.reflink-${process.pid}`);
+  try {
+    await fs.writeFile(probe, 'x');
+    await fs.copyFile(probe, `${probe}.copy`, constants.COPYFILE_FICLONE_FORCE);
+    return true;
+  } catch (error) {
+    // A full disk says nothing, and reflinks are the default.
+    return errnoOf(error) !== 'ENOTSUP' && errnoOf(error) !== 'EOPNOTSUPP';
+  } finally {
+    await Promise.allSettled([probe, `${probe}.copy`].map((path) => fs.rm(path, { force: true })));
+  }
+}
+
+function orMissing<T>(work: Promise<T>): Promise<T | undefined> {
+  return work.catch((error: unknown) => {
+    if (errnoOf(error) === 'ENOENT' || errnoOf(error) === 'ENOTDIR') return undefined;
+    throw error;
+  });
+}
+
+const faultOf = (text: string) =>
+  /No space left|quota exceeded/i.test(text) ? 'InsufficientResources' : 'Unavailable';
+
+async function onDisk<T>(what: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (cause) {
+    if (cause instanceof SkepError) throw cause;
+    throw new SkepError(faultOf(messageOf(cause)), `cannot ${what}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Settles only when the program has ended, so it writes nothing afterwards. */
+function run(
+  program: string,
+  args: readonly string[],
+  signal: AbortSignal,
+  isEnough = (_output: string) => false,
+): Promise<string> {
+  signal.throwIfAborted();
+  return new Promise((resolve, reject) => {
+    const env = { PATH: process.env['PATH'], LC_ALL: 'C' };
+    const child = execFile(program, [...args], { env }, (error, output, complaint) => {
+      signal.removeEventListener('abort', stop);
+      if (signal.aborted) return reject(signal.reason as Error);
+      if (error === null || isEnough(output)) return resolve(output);
+      const said = complaint.split('\n')[0] || `${program}: ${error.message}`;
+      reject(new SkepError(faultOf(said), said.slice(0, 500)));
+    });
+    const stop = (): void => void child.kill('SIGKILL');
+    signal.addEventListener('abort', stop, { once: true });
+  });
+}

@@ -1,0 +1,110 @@
+/**
+ * Why an instance is on its cell: the scores of its cell and of the next best ones, as data, as sentences and as a
+ * table. Escape the texts before you show them.
+ */
+import { z } from 'zod';
+import { cellIdSchema } from '../../model/ids.ts';
+
+/** The parts of a cell's score, as if the instance were placed now. The lowest sum wins. */
+const termsSchema = z.object({
+  /** How full the cell is with the instance: the mean of memory, disk and container slots. */
+  fill: z.number(),
+  starting: z.number(),
+  /** For other instances of the LRP on the cell. */
+  locality: z.number(),
+  binPack: z.number(),
+});
+
+export const placementScoresSchema = z.object({
+  /** One sentence. */
+  summary: z.string(),
+  /** The placement rules of the LRP, in words. */
+  rules: z.array(z.string()),
+  /** How many cells there are. `candidates`: how many of them could take the instance. */
+  cells: z.number().int(),
+  candidates: z.number().int(),
+  /** The cell of the instance and the best others, the best first. */
+  ranking: z.array(
+    z.object({
+      cellId: cellIdSchema,
+      zone: z.string(),
+      isHere: z.boolean(),
+      /** How often the LRP crashed there lately, if that is too often. */
+      crashes: z.number().int().optional(),
+      /** The value of the label that instances are spread by. */
+      label: z.string().optional(),
+      /**
+       * How many other instances have this label value. `inZone`: how many are in the zone. Fewer wins, before any
+       * score.
+       */
+      inLabel: z.number().int().optional(),
+      inZone: z.number().int(),
+      terms: termsSchema,
+      score: z.number(),
+    }),
+  ),
+});
+export type PlacementScores = z.infer<typeof placementScoresSchema>;
+
+export type ScoreRow = PlacementScores['ranking'][number];
+
+interface ScoreColumn {
+  readonly title: string;
+  readonly align?: 'right' | undefined;
+  cell(row: ScoreRow): string;
+}
+
+/** The summary, the placement rules, and how many cells could take it. */
+export function scoreSentences({
+  summary,
+  rules,
+  cells,
+  candidates,
+  ranking,
+}: PlacementScores): readonly string[] {
+  return [
+    summary,
+    ...(rules.length > 0 ? [`It asks for: ${rules.join(', ')}`] : []),
+    `${candidates} of ${cells} ${cells === 1 ? 'cell' : 'cells'} could take it: ${orderText(ranking)}:`,
+  ];
+}
+
+/** What decides between the cells, in the order of the columns. */
+function orderText(ranking: PlacementScores['ranking']): string {
+  if (ranking.some(({ label }) => label !== undefined)) return 'fewest in label, in zone, lower score';
+  if (ranking.some(({ inZone }) => inZone > 0)) return 'fewest in zone first, then lower score';
+  return 'the lower score wins';
+}
+
+const points = (value: number): string => value.toFixed(3);
+
+/** The columns of the table, the most important first. Columns that say nothing are left out. */
+export function scoreColumns(ranking: readonly ScoreRow[]): readonly ScoreColumn[] {
+  const term = (title: string, name: keyof ScoreRow['terms']): readonly ScoreColumn[] =>
+    ranking.every(({ terms }) => terms[name] === 0)
+      ? []
+      : [{ title, align: 'right', cell: (row) => points(row.terms[name]).replace(/\.000$/, '') }];
+  const labels: readonly ScoreColumn[] = [
+    { title: 'LABEL', cell: (row) => (row.label === '' ? '(none)' : (row.label ?? '')) },
+    { title: 'IN LABEL', align: 'right', cell: (row) => String(row.inLabel ?? 0) },
+  ];
+  const crashes: readonly ScoreColumn[] = [
+    {
+      title: 'CRASHES',
+      align: 'right',
+      cell: (row) => (row.crashes === undefined ? '' : String(row.crashes)),
+    },
+  ];
+  return [
+    { title: 'CELL', cell: (row) => (row.isHere ? `${row.cellId} (here)` : row.cellId) },
+    { title: 'SCORE', align: 'right', cell: (row) => points(row.score) },
+    ...(ranking.some(({ crashes: count }) => count !== undefined) ? crashes : []),
+    ...(ranking.some(({ label }) => label !== undefined) ? labels : []),
+    { title: 'ZONE', cell: (row) => row.zone },
+    { title: 'IN ZONE', align: 'right', cell: (row) => String(row.inZone) },
+    ...term('SAME LRP', 'locality'),
+    ...term('STARTING', 'starting'),
+    ...term('FILL', 'fill'),
+    ...term('BIN PACK', 'binPack'),
+  ];
+}

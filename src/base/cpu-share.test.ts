@@ -1,0 +1,63 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { setPriority, tmpdir } from 'node:os';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { because } from '../../test/kit/skips.ts';
+import { favourProcess, yieldToContainers } from './cpu-share.ts';
+
+const noAutogroup = existsSync('/proc/self/autogroup') ? undefined : 'this kernel has no autogroups';
+
+async function sleeper(detached: boolean): Promise<number> {
+  const child = spawn('sleep', ['60'], { detached, stdio: 'ignore' });
+  await once(child, 'spawn');
+  onTestFinished(() => void child.kill('SIGKILL'));
+  return child.pid as number;
+}
+const shareOf = (pid: number): string => readFileSync(`/proc/${pid}/autogroup`, 'utf8').trim();
+
+test.skipIf(because(noAutogroup))('a session gets the share of the niceness of who leads it', async () => {
+  const pid = await sleeper(true);
+  setPriority(pid, 3);
+  favourProcess(pid);
+  expect(shareOf(pid)).toMatch(/nice 3$/);
+});
+
+test.skipIf(because(noAutogroup))('a process in the session of another changes nothing', async () => {
+  const pid = await sleeper(false);
+  const before = shareOf(pid);
+  setPriority(pid, 3);
+  favourProcess(pid);
+  expect(shareOf(pid)).toBe(before);
+});
+
+test.each([
+  [
+    'a child of the service gets a scope of its own, with its children',
+    '0::/system.slice/skep.service',
+    false,
+    true,
+  ],
+  ['one that ends at once does not', '0::/system.slice/skep.service', true, false],
+  ['nor does a child of a command', '0::/user.slice/session-1.scope', false, false],
+])('%s', async (_name, groups, hasEnded, isMoved) => {
+  const folder = mkdtempSync(`${tmpdir()}/skep-share-`);
+  writeFileSync(`${folder}/calls`, '');
+  // It refuses, which must do no harm.
+  writeFileSync(`${folder}/busctl`, `#!/bin/sh\necho "$*" >${folder}/calls; exit 1`, { mode: 0o755 });
+  vi.stubEnv('PATH', folder);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  const ended = hasEnded ? AbortSignal.abort() : new AbortController().signal;
+  const child = spawn('/bin/sh', ['-c', '/bin/sleep 60 & echo $!; wait'], { detached: true });
+  onTestFinished(() => void process.kill(-(child.pid as number), 'SIGKILL'));
+  const grandchild = String(await once(child.stdout, 'data')).trim();
+  await yieldToContainers(child.pid, { sleep: async () => undefined }, ended, groups);
+  expect(
+    readFileSync(`${folder}/calls`, 'utf8').includes(
+      `skep-work-${child.pid}.scope fail 2 PIDs au 2 ${child.pid} ${grandchild}`,
+    ),
+  ).toBe(isMoved);
+});

@@ -1,0 +1,72 @@
+/**
+ * Reads the certificate of the cluster's CA from a server that this host does not know yet. It accepts only
+ * the CA whose hash is in the join token. An attacker in between would have another one, and gets no secret.
+ */
+
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { connect, type DetailedPeerCertificate } from 'node:tls';
+import { splitPort } from '../../model/address.ts';
+import { caName } from '../certificates.ts';
+import { connectionError } from '../connection-error.ts';
+import { SkepError } from '../core/errors.ts';
+
+const deadlineMs = 5_000;
+/** Our chains have two certificates: the server's and its CA's. */
+const chainMax = 4;
+
+/**
+ * Returns the CA's certificate, as PEM.
+ * @throws SkepError `Unauthenticated` for a server of another cluster, `Unavailable` when nobody answers
+ */
+export function fetchCa(address: string, pin: Uint8Array, signal: AbortSignal): Promise<string> {
+  const { host, port } = splitPort(address) ?? { host: address, port: 443 };
+  return new Promise((resolve, reject) => {
+    const socket = connect({
+      host,
+      port,
+      // While the CAs are being replaced, a server has certificates of both. This names the one that we know.
+      servername: caName(pin),
+      minVersion: 'TLSv1.3',
+      // This function itself checks who answers. It sends nothing before that.
+      rejectUnauthorized: false,
+      timeout: deadlineMs,
+      signal,
+    } as Parameters<typeof connect>[0] & object);
+    const fail = (error: unknown): void => {
+      socket.destroy();
+      reject(signal.aborted ? (signal.reason as Error) : connectionError(error, address));
+    };
+    socket.once('error', fail);
+    socket.once('timeout', () => fail(new Error(`no TLS handshake within ${deadlineMs / 1_000} s`)));
+    socket.once('secureConnect', () => {
+      const found = pinned(socket.getPeerCertificate(true), pin);
+      socket.destroy();
+      if (found === undefined) reject(notPinned(address));
+      else resolve(found);
+    });
+  });
+}
+
+function pinned(leaf: DetailedPeerCertificate, pin: Uint8Array): string | undefined {
+  let certificate: DetailedPeerCertificate | undefined = leaf;
+  for (let depth = 0; certificate?.raw !== undefined && depth < chainMax; depth++) {
+    const hash = createHash('sha256').update(certificate.raw).digest();
+    if (hash.length === pin.length && timingSafeEqual(hash, pin)) {
+      const lines = certificate.raw.toString('base64').match(/.{1,64}/g) ?? [];
+      return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`;
+    }
+    if (certificate.issuerCertificate === certificate) return undefined;
+    certificate = certificate.issuerCertificate;
+  }
+  return undefined;
+}
+
+function notPinned(address: string): SkepError {
+  return new SkepError(
+    'Unauthenticated',
+    `the server at ${address} does not belong to the cluster of this token`,
+    {
+      hint: 'compare the address with that of the server which made the token; a token from before the CAs were changed (`skep cert rotate-ca`) is of no use any more: make a new one; if neither is so, somebody sits in between: the token was not sent',
+    },
+  );
+}

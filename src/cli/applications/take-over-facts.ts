@@ -1,0 +1,79 @@
+/** Puts together what the engine and the cluster know of an application that Swarm or Compose still has. */
+
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Project } from '../../compose/read/project.ts';
+import { refuseUnseenData, type TakeOverFacts, titleOf } from '../../compose/take-over/review.ts';
+import type { ApplicationSpec } from '../../model/application.ts';
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { ifAllowed } from '../lookup.ts';
+import type { ApplyFlags, ApplyRequest, Besides } from './apply.ts';
+import { applicationIfAny } from './find.ts';
+import { OldServices } from './old-services.ts';
+
+/** `skep up` does not wait longer for an engine that it may not need. */
+const glanceMs = 3_000;
+export const surveyDeadlineMs = 30_000;
+
+export interface Move {
+  readonly project: Project;
+  readonly wish: ApplyRequest & { readonly spec: ApplicationSpec };
+  readonly flags: ApplyFlags;
+  readonly besides: Besides;
+}
+
+export function surveyOf({ client, signal }: Cli, { volumes }: ApplicationSpec) {
+  const body = { volumes: volumes.flatMap(({ adopt, driver }) => (driver ? [] : (adopt ?? []))) };
+  return client.call('surveyEngines', { body }, { signal, deadlineMs: surveyDeadlineMs });
+}
+
+export async function gatherTakeOverFacts(
+  cli: Cli,
+  { wish, flags }: Move,
+  found: Awaited<ReturnType<OldServices['look']>>,
+) {
+  const { spec, empty = [] } = wish;
+  const { rows: volumes } = await cli.client.call(
+    'listVolumes',
+    { query: { domain: spec.name } },
+    { signal: cli.signal },
+  );
+  const view = await applicationIfAny(cli, spec.name);
+  const since =
+    view === undefined || view.state === 'down' ? cli.io.clock.now() : (view.history.at(-1)?.at ?? 0);
+  const survey = await surveyOf(cli, spec);
+  const { edge } = await cli.client.call('listRoutes', { query: {} }, { signal: cli.signal });
+  const scene: TakeOverFacts = {
+    edgeHosts: edge.hosts.map(({ cellId }) => cellId),
+    ...found,
+    spec,
+    survey,
+    volumes,
+    empty,
+    deletesData: flags.deleteData === true,
+    since,
+  };
+  refuseUnseenData(scene);
+  return {
+    scene,
+    hasWorked: view?.state !== 'down' && view?.history.some(({ outcome }) => outcome === 'done') === true,
+  };
+}
+
+/** For `skep up` without the flag. A machine without Docker has nothing to say. */
+export async function warnOfOld(cli: Cli, move: Move): Promise<void> {
+  const { spec } = move.wish;
+  const late = () => new SkepError('Timeout', 'the engine does not answer');
+  const found = await withDeadline(cli.io.clock, glanceMs, cli.signal, late, (signal) =>
+    new OldServices({ ...cli, signal }, move.project, spec).look(),
+  ).catch(() => undefined);
+  const names = found?.own.filter(({ isUp }) => isUp).map(titleOf) ?? [];
+  if (found === undefined || (names.length === 0 && found.elsewhere === undefined)) return;
+  cli.warn(
+    escapeText(
+      `Docker still runs ${names.join(', ') || `the stack ${spec.name}`}. Without --take-over both would run, and a new service waits while an old one has its volume.`,
+    ),
+  );
+  if (names.length > 0) await ifAllowed(gatherTakeOverFacts(cli, move, found));
+}

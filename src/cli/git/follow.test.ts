@@ -1,0 +1,73 @@
+/** What the commands say. No leader runs, so no commit is read. */
+import { expect, test } from 'vitest';
+import { FakeGit } from '../../../test/kit/applications/fake-git.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { followKey } from '../../server/follow/records.ts';
+
+const fixture = cliFixture({ git: new FakeGit() });
+const follow = (...words: string[]) => fixture.skep(['app', 'follow', 'shop', ...words, '-d']);
+const url = 'https://git.test/shop';
+
+test('without a terminal, it asks for the host key by name', async () => {
+  expect(await follow('git@git.test:shop')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('--host-key SHA256:'),
+  });
+  expect((await follow('git@git.test:shop', '--host-key', 'SHA256:a')).code).toBe(0);
+});
+
+test.each([
+  [['--every', '1s'], '--every: must be 5 s or more'],
+  [['--branch', 'a b'], '--branch: must be'],
+  [['../x'], 'PATH: must be'],
+])('an error about %j names what was typed, before any question', async (words, said) => {
+  expect(await follow('git@other.test:shop', ...words)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining(said),
+  });
+});
+
+test('skep apps points to an application that has no commit in force', async () => {
+  await follow(url);
+  expect((await fixture.skep(['apps'])).err).toContain('No commit runs yet for shop');
+  expect(await fixture.skep(['apps', '-o', 'name'])).toMatchObject({ out: '', err: '' });
+});
+
+test('the history calls a person what the status does', async () => {
+  const run = fixture.start(['up', '-f', '-', 'shop', '--yes', '-d']);
+  run.stdin.type('services: { web: { image: "web:1" } }');
+  run.stdin.type(undefined);
+  expect(await run.code, run.err.text).toBe(0);
+  expect((await fixture.skep(['history', '--app', 'shop'])).out).toMatch(/being applied +(root|uid \d+) +\d/);
+});
+
+test('a sync names the commit that is being applied already', async () => {
+  await follow(url);
+  const head = { commit: 'a'.repeat(40), subject: '', state: 'applying', since: 0 };
+  const value = JSON.stringify({ ...fixture.api.replica.state.follows.get('shop')?.value, head });
+  await fixture.api.seed({ puts: [{ key: followKey('shop'), value }] });
+  const run = fixture.start(['app', 'sync', 'shop']);
+  await expect.poll(() => run.err.text).toContain('commit aaaaaaa is being applied');
+  run.signal('SIGINT');
+  await run.code;
+});
+
+test('an error about a token does not print it', async () => {
+  const run = fixture.start(['app', 'follow', 'shop', url, '--token-stdin']);
+  run.stdin.type('Bearer hunter2');
+  run.stdin.type(undefined);
+  expect(await run.code).toBe(2);
+  expect(run.err.text).toContain('the token: must be one line');
+  expect(run.err.text).not.toContain('hunter2');
+});
+
+test('a repeated command asks before it drops a setting', async () => {
+  const stored = () => fixture.api.replica.state.follows.get('shop')?.value;
+  await follow(url, 'a', '--branch', 'live', '--env-file', 'b', '--profile', 'c', '--every', '9s');
+  const { code, err } = await follow(url, '--every', '20s');
+  expect(err).toContain('leaves out what shop has now: a --branch live --env-file b --profile c\n');
+  expect([code, stored()?.branch]).toEqual([2, 'live']);
+  expect((await follow(url, '--yes')).code).toBe(0);
+  expect(stored()?.branch).toBe('main');
+  expect((await follow(url)).code).toBe(0);
+});

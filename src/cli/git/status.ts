@@ -1,0 +1,129 @@
+/** `skep app status`, and the wait for the result of a commit. */
+import { Command } from 'commander';
+import type { FollowView } from '../../api/follow/follow-shapes.ts';
+import { commitText, followLines, followNews, headNews } from '../../api/follow/follow-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { shortCommit } from '../../model/follow.ts';
+import { applyTimeoutMs } from '../applications/follow-flags.ts';
+import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { formatDuration } from '../core/format.ts';
+import { withGlobals } from '../flags.ts';
+import { follow, whenChanged } from '../follow.ts';
+import type { Host } from '../io.ts';
+
+export interface WatchFlags {
+  readonly detach?: boolean;
+  readonly timeout?: number;
+}
+
+export async function followsOf(cli: Cli): Promise<FollowView[]> {
+  const { rows } = await cli.client.call('listFollows', {}, cli).catch((error: unknown) => {
+    if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
+    throw new SkepError('Unavailable', 'the server has an older release, which follows no repositories', {
+      hint: 'upgrade it: skep upgrade',
+    });
+  });
+  return rows;
+}
+
+export async function findFollow(cli: Cli, name: string): Promise<FollowView> {
+  const view = (await followsOf(cli)).find((one) => one.name === name);
+  if (view !== undefined) return view;
+  throw new SkepError('ResourceNotFound', `${name} follows no repository`, {
+    hint: '`skep app status` lists those that do, and `skep app follow` adds one',
+  });
+}
+
+export function statusCommand(host: Host): Command {
+  const command = new Command('status')
+    .summary('show which commit runs, and what waits or has failed')
+    .description(
+      'Lists the followed repositories. With a name it shows the settings, the deploy key and all reasons.',
+    )
+    .argument('[name]', 'name of an application')
+    .action((name: string | undefined) =>
+      runCli(host, command, (cli) => (name === undefined ? listAll(cli) : showOne(cli, name))),
+    );
+  return withGlobals(command);
+}
+
+async function listAll(cli: Cli): Promise<undefined> {
+  await printListing<FollowView>(cli, {
+    columns: [
+      { title: 'NAME', cell: ({ name }) => name },
+      { title: 'STATE', cell: (view) => followNews(view)[0]?.word ?? '' },
+      { title: 'COMMIT', cell: ({ current }) => (current ? shortCommit(current.commit) : '') },
+      { title: 'BRANCH', cell: ({ branch }) => branch },
+      { title: 'REPOSITORY', cell: ({ url }) => url },
+      { title: 'WHY', cell: (view) => followLines(view)[1]?.text ?? '' },
+    ],
+    rows: await followsOf(cli),
+    nameOf: ({ name }) => name,
+    none: 'No application follows a repository: skep app follow NAME URL',
+  });
+  return undefined;
+}
+
+async function showOne(cli: Cli, name: string): Promise<undefined> {
+  const view = await findFollow(cli, name);
+  if (isData(cli)) {
+    await printData(cli, view);
+    return;
+  }
+  const { paths, envFiles, profiles, everyMs, rehearse, publicKey, login, head } = view;
+  const [first, ...news] = followLines(view).map(({ text }) => text);
+  const lines = [
+    `${name} ${first}`,
+    ...[...news, ...(head?.details ?? [])].map((text) => `  ${text}`),
+    '',
+    `Reads: ${[...paths, ...envFiles].join(', ')}${profiles.length > 0 ? `, with the profiles ${profiles.join(', ')}` : ''}`,
+    `Asks: every ${formatDuration(everyMs)}`,
+    ...(rehearse ? ['Rehearses: each update'] : []),
+    publicKey === undefined ? `Login: ${login}` : `Deploy key: ${publicKey}`,
+  ];
+  for (const line of lines) cli.print(escapeText(line));
+}
+
+const isApplying = ({ head }: FollowView): boolean =>
+  head?.state === 'applying' || head?.state === 'rehearsing';
+
+const isSettled = (view: FollowView): boolean =>
+  (view.paused ?? view.failure) !== undefined || (!view.isDue && !isApplying(view));
+
+/** Waits until the newest commit has a result. Returns the exit status. */
+export async function untilSettled(cli: Cli, begun: FollowView, flags: WatchFlags): Promise<number> {
+  const { name } = begun;
+  const howToWatch = `skep app status ${name}`;
+  if (flags.detach === true) {
+    if (isData(cli)) await printData(cli, begun);
+    cli.note(`The cluster continues with ${name}. To see how far it is: ${howToWatch}`);
+    return exitCodes.done;
+  }
+  const view = await follow(cli, {
+    what: `the following of ${name}`,
+    howToWatch,
+    timeoutMs: flags.timeout ?? applyTimeoutMs,
+    everyMs: 500,
+    ask: () => findFollow(cli, name),
+    isDone: isSettled,
+    news: whenChanged((now) => {
+      if (isSettled(now)) return '';
+      if (!now.isDue || isApplying(now)) return escapeText(`${name}: ${headNews(now).text}`);
+      return now.isBusy ? `${name}: another change must end first` : `${name}: Skep asks the repository`;
+    }),
+  });
+  if (isData(cli)) await printData(cli, view);
+  const [{ word, text, hint } = headNews(view)] = followNews(view);
+  if (word === view.head?.state) for (const line of view.head.details) cli.warn(escapeText(line));
+  if (word === 'applied' && view.current !== undefined) {
+    cli.note(
+      escapeText(`${name} runs commit ${commitText(view.current)}: revision ${view.current.revision}.`),
+    );
+    return exitCodes.done;
+  }
+  cli.warn(escapeText(`skep: ${name}: ${text}`));
+  cli.warn(`  hint: ${hint ?? howToWatch}`);
+  return word === 'waiting' ? exitCodes.changes : exitCodes.failed;
+}

@@ -1,0 +1,111 @@
+/** The agent's data directory: creates it, checks that it can be written, and locks it for one agent. */
+
+import { createHash } from 'node:crypto';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  writeFileSync,
+} from 'node:fs';
+import { createServer, type Server } from 'node:net';
+import { join } from 'node:path';
+import { isShortage } from '../base/core/errno.ts';
+import { messageOf, SkepError } from '../base/core/errors.ts';
+import { writeDurablySync } from '../base/durable.ts';
+import type { Log } from '../base/log.ts';
+
+/** Creates the directory and its parents for the owner only, and checks that it can be written. */
+export function prepareDataDirectory(path: string): void {
+  try {
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+    accessSync(path, constants.W_OK | constants.X_OK);
+    const probe = join(path, '.writable');
+    writeFileSync(probe, '');
+  } catch (error) {
+    // A full disk is no error in the settings. With `InvalidConfig`, nobody would start the agent again.
+    const code = isShortage(error) ? 'Unavailable' : 'InvalidConfig';
+    throw new SkepError(code, `data directory ${path} cannot be written: ${messageOf(error)}`, {
+      field: 'dataDir',
+      hint: isShortage(error)
+        ? `see what this says: df -h ${path}; df -i ${path}`
+        : 'run the agent as root, or choose another directory: skep agent --data-dir PATH',
+      cause: error,
+    });
+  }
+}
+
+/**
+ * The same when an agent starts. If it ran here before, it also starts with a full or read-only disk, because its
+ * containers need their cell.
+ */
+export function openDataDirectory(path: string, log: Log): void {
+  try {
+    prepareDataDirectory(path);
+  } catch (error) {
+    if (!isShortage(error) || !existsSync(pidFile(path))) throw error;
+    log.error('agent.disk_takes_nothing', { reason: messageOf(error) });
+  }
+}
+
+/**
+ * Locks the directory until the process ends. The lock is an abstract socket, which disappears with its process, so no
+ * stale lock can remain.
+ * @throws SkepError ResourceConflict when another agent holds the lock
+ */
+export async function lockDataDirectory(path: string): Promise<Server> {
+  const name = createHash('sha256').update(realpathSync(path)).digest('hex').slice(0, 32);
+  const server = createServer((socket) => socket.destroy());
+  await new Promise<void>((resolve, reject) => {
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      reject(
+        error.code === 'EADDRINUSE'
+          ? new SkepError(
+              'ResourceConflict',
+              `another agent already uses the data directory ${path}${holder(path)}`,
+              {
+                hint: 'stop that agent first, or give this one a directory of its own: --data-dir PATH',
+              },
+            )
+          : error,
+      );
+    });
+    server.listen(`\0skep-agent-${name}`, resolve);
+  });
+  server.unref();
+  try {
+    writeFileSync(pidFile(path), `${process.pid}\n`);
+  } catch (error) {
+    // The socket is the lock. The file only says who holds it.
+    if (!isShortage(error)) throw error;
+  }
+  return server;
+}
+
+const pidFile = (path: string): string => join(path, 'agent.pid');
+
+function holder(path: string): string {
+  try {
+    return ` (pid ${readFileSync(pidFile(path), 'utf8').trim()})`;
+  } catch {
+    return '';
+  }
+}
+
+/** The id of the cluster that this host belongs to, so that the agent can answer before the store does. */
+export function readClusterId(path: string): string | undefined {
+  try {
+    const stored = JSON.parse(readFileSync(join(path, 'cluster.json'), 'utf8')) as { clusterId?: unknown };
+    return typeof stored.clusterId === 'string' ? stored.clusterId : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Writes only a new id. */
+export function writeClusterId(path: string, clusterId: string): void {
+  if (readClusterId(path) === clusterId) return;
+  writeDurablySync(join(path, 'cluster.json'), `${JSON.stringify({ clusterId })}\n`);
+}

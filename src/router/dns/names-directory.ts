@@ -1,0 +1,57 @@
+/** The hosts files of the name servers, one for each application. Only what differs is written. */
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ListedService } from '../../api/services/service-list.ts';
+import { hasOtherNames, hostsFiles } from '../core/names.ts';
+import { openDirectory, putText } from './text-file.ts';
+
+export interface KnownName {
+  readonly host: string;
+  readonly address: string;
+}
+
+export class NamesDirectory {
+  readonly #path: string;
+  #services: ReadonlyMap<string, ListedService> = new Map();
+  /** What is on the disk. Undefined while that is not known. */
+  #texts: ReadonlyMap<string, string> | undefined;
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  /** Returns whether a file may have changed. Rejects when the disk refuses one. Then call it again. */
+  async write(services: readonly ListedService[]): Promise<boolean> {
+    if (this.#texts !== undefined && !this.#differs(services)) return false;
+    const texts = this.#texts ?? (await this.#look());
+    // After a failure nobody knows what is there.
+    this.#texts = undefined;
+    const wanted = hostsFiles(services);
+    for (const [name, text] of wanted) {
+      if (texts.get(name) !== text) await putText(join(this.#path, name), text);
+    }
+    for (const name of texts.keys()) {
+      if (!wanted.has(name)) await rm(join(this.#path, name), { force: true });
+    }
+    this.#texts = wanted;
+    this.#services = new Map(services.map((service) => [service.guid, service]));
+    return true;
+  }
+
+  async #look(): Promise<ReadonlyMap<string, string>> {
+    await openDirectory(this.#path);
+    return new Map((await readdir(this.#path)).map((name) => [name, '']));
+  }
+
+  #differs(services: readonly ListedService[]): boolean {
+    if (services.length !== this.#services.size) return true;
+    return services.some((service) => hasOtherNames(this.#services.get(service.guid), service));
+  }
+
+  /** One of the names, to try the servers with. */
+  get sample(): KnownName | undefined {
+    const [text = ''] = this.#texts?.values() ?? [];
+    const [address, host] = text.slice(0, text.indexOf('\n')).split(' ');
+    return address && host ? { address, host } : undefined;
+  }
+}

@@ -1,0 +1,126 @@
+/** The files of HAProxy. It can start from them at any moment, also after a loss of power: each is checked and whole. */
+
+import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { chmod, mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { EdgeList } from '../../../api/routes/edge-shapes.ts';
+import { writeDurably } from '../../../base/durable.ts';
+import { type HeldCertificate, type ProxyConfig, pauseRules } from '../core/haproxy.ts';
+
+export const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 32);
+
+type Listed = EdgeList['certificates'][number];
+/** Returns what HAProxy has against a file. */
+type Check = (path: string) => Promise<string | undefined>;
+
+const fileOf = ({ name }: Listed): string => `certificates/${digest(name)}.pem`;
+const firstLine = ({ serial }: Listed): string => `# ${digest(serial)}`;
+
+export class ProxyDirectory {
+  readonly #folder: string;
+  readonly #check: Check;
+  /** The first line of each certificate's file, which stands for its serial number. */
+  readonly #serials = new Map<string, string>();
+
+  constructor(folder: string, check: Check) {
+    this.#folder = folder;
+    this.#check = check;
+  }
+
+  get hasConfig(): boolean {
+    return existsSync(join(this.#folder, 'haproxy.cfg'));
+  }
+
+  /** The configuration on the disk. */
+  lastConfig(): Promise<string> {
+    return readFile(join(this.#folder, 'haproxy.cfg'), 'utf8');
+  }
+
+  /** For a change of `lastConfig` that needs no other file. */
+  async amendConfig(text: string): Promise<void> {
+    await this.#put('haproxy.cfg', text);
+  }
+
+  /** Returns what HAProxy has against it. Then the old one stays. */
+  async putConfig(
+    { text, files }: ProxyConfig,
+    ports: readonly number[],
+    isNew: boolean,
+  ): Promise<string | undefined> {
+    for (const [name, content] of files) await this.#put(name, content);
+    await this.#put('pause.nft', pauseRules(ports));
+    return await this.#put('haproxy.cfg', text, isNew ? this.#check : undefined);
+  }
+
+  /** An older certificate counts until the new one is here. */
+  async held(listed: readonly Listed[]): Promise<HeldCertificate[]> {
+    const all: HeldCertificate[] = [];
+    for (const one of listed) {
+      const serial = await this.#serial(fileOf(one));
+      if (serial !== undefined) all.push({ file: fileOf(one), serial, hosts: one.hosts });
+    }
+    return all;
+  }
+
+  async has(one: Listed): Promise<boolean> {
+    return (await this.#serial(fileOf(one))) === firstLine(one);
+  }
+
+  /** Each is checked alone, so that a bad one holds up no other. */
+  async putCertificate(one: Listed, pem: string): Promise<void> {
+    const file = fileOf(one);
+    await this.#put(
+      'trial.cfg',
+      `global\n  default-path config\nfrontend trial\n  bind :443 ssl crt ${file}.new\n`,
+    );
+    const check = () => this.#check(join(this.#folder, 'trial.cfg'));
+    const complaint = await this.#put(file, `${firstLine(one)}\n${pem}\n`, check);
+    if (complaint !== undefined) throw new Error(`HAProxy refuses it: ${complaint.split(' : ').at(-1)}`);
+    this.#serials.set(file, firstLine(one));
+  }
+
+  /** Removes what neither the configuration in force nor these certificates need. */
+  async sweep({ files }: ProxyConfig, listed: readonly Listed[]): Promise<void> {
+    const needed = new Set([...files.keys(), ...listed.map(fileOf)]);
+    for (const part of ['lists', 'certificates']) {
+      for (const name of await readdir(join(this.#folder, part)).catch(() => [])) {
+        if (needed.has(`${part}/${name.replace(/\.new$/, '')}`)) continue;
+        await rm(join(this.#folder, part, name), { force: true });
+        this.#serials.delete(`${part}/${name}`);
+      }
+    }
+  }
+
+  async remove(): Promise<void> {
+    await rm(this.#folder, { recursive: true, force: true });
+  }
+
+  async #serial(file: string): Promise<string | undefined> {
+    const path = join(this.#folder, file);
+    if (!existsSync(path)) return undefined;
+    if (!this.#serials.has(file)) {
+      const [line = ''] = (await readFile(path, 'utf8')).split('\n', 1);
+      this.#serials.set(file, this.#serials.get(file) ?? line);
+    }
+    return this.#serials.get(file);
+  }
+
+  async #put(name: string, text: string, check?: Check): Promise<string | undefined> {
+    const path = join(this.#folder, name);
+    if ((await readFile(path, 'utf8').catch(() => undefined)) === text) return await check?.(path);
+    await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+    // The workers are no root, and connect to a socket here. The data directory is open for the name servers already.
+    await chmod(this.#folder, 0o711);
+    let complaint: string | undefined;
+    await writeDurably(path, text, {
+      async check(draft) {
+        complaint = await check?.(draft);
+        if (complaint !== undefined) throw new Error(complaint);
+      },
+    }).catch((error: unknown) => {
+      if (complaint === undefined) throw error;
+    });
+    return complaint;
+  }
+}

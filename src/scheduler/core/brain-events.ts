@@ -1,0 +1,341 @@
+/** Events about what the brain did. Instances of one LRP with the same reason share one line. */
+
+import { someOf } from '../../base/core/text.ts';
+import type { ActualLrp } from '../../model/actual-lrp.ts';
+import type { Placement, Unplaced } from '../../model/auction.ts';
+import type { ClusterEvent, EventType } from '../../model/event.ts';
+import type { EventFacts } from '../../model/event-facts.ts';
+import { type CellId, instanceName, type Millis } from '../../model/ids.ts';
+import { isBound } from '../../model/instance-problem.ts';
+import { moveText } from '../../model/move-cause.ts';
+import type { Rollout } from '../../model/rollout.ts';
+import type { Versioned } from '../../store/core/versioned.ts';
+import type { CellDecision, Decision, DecisionOf, TaskDecision } from './decision.ts';
+
+/** What happened to one instance or task, before equal lines are joined. */
+interface Line {
+  readonly type: EventType;
+  readonly guid: string;
+  /** Undefined for a task. */
+  readonly index: number | undefined;
+  readonly text: string;
+  readonly cellId: string | undefined;
+  readonly cause?: ClusterEvent['cause'];
+  readonly facts?: EventFacts;
+}
+
+/** How many ranges or cells a message names. It counts the rest. */
+const listedMax = 8;
+/** How many indexes the cause of an event lists. */
+const indexesMax = 100;
+
+/** Lines for decisions that were written. */
+export function decisionEvents(decisions: readonly Decision[], now: Millis): ClusterEvent[] {
+  return together(decisions.flatMap(decisionLine), now);
+}
+
+function decisionLine(decision: Decision): Line[] {
+  return linesOf(decision).map((line) => ({ ...line, cause: { ...decision.because, ...line.facts } }));
+}
+
+const renewals: ReadonlySet<string> = new Set(['restarted', 'updated', 'returned']);
+const whatFollows = ({ because: { volume } }: Decision): string =>
+  volume === undefined
+    ? 'a replacement will start on another cell'
+    : `its replacement waits for volume ${volume}`;
+
+function linesOf(decision: Decision): Line[] {
+  const { kind } = decision;
+  const because = moveText(decision.because);
+  switch (kind) {
+    case 'replace':
+      return [actualLine('instance.suspect', decision.record, `${because}; ${whatFollows(decision)}`)];
+    case 'suspect':
+      return [
+        actualLine(
+          'instance.suspect',
+          decision.record,
+          `${because}; ${isBound(decision.record.value) ? 'it waits for this cell' : decision.record.value.presence === 'EVACUATING' ? 'it stays until its replacement is ready' : 'nothing replaces it yet, because the cell may come back'}`,
+        ),
+      ];
+    case 'evacuate': {
+      const what = renewals.has(decision.because.code)
+        ? 'its replacement starts first'
+        : whatFollows(decision);
+      return [actualLine('instance.evacuating', decision.record, `${because}; ${what}`)];
+    }
+    case 'remind':
+      return [actualLine('instance.stuck', decision.record, `has not stopped: ${because}`)];
+    case 'finishDrain':
+    case 'undrain':
+      return [drainLine(decision, because)];
+    case 'progressRebalance': {
+      if (decision.moves.length > 0) return [];
+      const text = `the rebalance that ${decision.rebalance.value.by} asked for has ended`;
+      return [{ type: 'brain.rebalance', guid: 'brain', index: undefined, text, cellId: undefined }];
+    }
+    case 'stepRollout':
+      return rolloutLine(decision);
+    case 'assignCells':
+      return [cellsLine(decision)];
+    case 'retire':
+      return [actualLine('instance.retired', decision.record, `is told to stop: ${because}`)];
+    case 'delete':
+      return [
+        actualLine(
+          'instance.retired',
+          decision.record,
+          `${['RUNNING', 'CLAIMED'].includes(decision.record.value.state) ? 'is given up' : 'is removed'}: ${because}`,
+        ),
+      ];
+    case 'recover':
+      return [actualLine('instance.recovered', decision.suspect, because)];
+    case 'exchange':
+      return [actualLine('instance.recovered', decision.old, because)];
+    case 'unclaim':
+      return [actualLine('instance.unplaced', decision.record, `needs another place: ${because}`)];
+    case 'failTask':
+      return [taskLine('task.completed', decision, `failed: ${because}`)];
+    case 'unassignTask':
+      return [taskLine('task.rejected', decision, `needs another place: ${because}`)];
+    // The event log already has the line that explains these: a new LRP, a crash, a removal or a completion.
+    case 'create':
+    case 'turnAway':
+    case 'welcomeBack':
+    case 'bind':
+    case 'restart':
+    case 'complete':
+    case 'forget':
+    case 'deleteTask':
+      return [];
+  }
+}
+
+/** The API tells its beginning, and what operators do to it. */
+function rolloutLine({ rollout: { value }, next }: DecisionOf<'stepRollout'>): Line[] {
+  const text = value.ended === undefined ? rolloutNews(value, next) : undefined;
+  if (text === undefined) return [];
+  const returnsTo = value.change?.back === undefined && next?.change?.back ? next.change.from : undefined;
+  const isDone =
+    next?.ended !== undefined && next.ended.problem === undefined && next.change?.back === undefined;
+  const facts = isDone ? { isDone } : returnsTo === undefined ? {} : { returnsTo };
+  return [{ type: 'lrp.changed', guid: value.guid, index: undefined, text, cellId: undefined, facts }];
+}
+
+/** Undefined: it only continues. */
+function rolloutNews(before: Rollout, next: Rollout | undefined): string | undefined {
+  const { kind, by, change } = before;
+  if (next === undefined || next.ended !== undefined) return rolloutEnd(before, next);
+  if (change === undefined || next.change === undefined) return undefined;
+  const what = `the ${kind} to definition ${change.to} that ${by} asked for`;
+  const { pause, back } = next.change;
+  if (pause?.problem !== undefined && change.pause === undefined) {
+    return pause.problem.code === 'canary'
+      ? `${what} waits for an operator: ${pause.problem.text}`
+      : `${what} is paused: ${pause.problem.text}`;
+  }
+  if (back === undefined || change.back !== undefined) return undefined;
+  return `${what} has failed: ${back.problem.text}; the LRP returns to definition ${change.from}`;
+}
+
+function rolloutEnd({ kind, by, change }: Rollout, next: Rollout | undefined): string {
+  const target = change === undefined ? '' : ` to definition ${change.to}`;
+  const what = `the ${kind}${target} that ${by} asked for`;
+  if (next?.ended === undefined) return `${what} has ended, because the LRP was removed`;
+  const { done, of, problem } = next.ended;
+  const count = `${done} of ${of} instances are new`;
+  if (next.change?.back !== undefined) {
+    return `the LRP has returned to definition ${next.change.from}: ${done} of ${of} instances run it`;
+  }
+  return problem === undefined
+    ? `${what} has ended: ${count}`
+    : `${what} has stopped: ${problem.text}; ${count}, and the others stay as they are`;
+}
+
+/** Which cells came and went for an LRP with one instance on every cell. */
+function cellsLine({ desired, cells, because }: DecisionOf<'assignCells'>): Line {
+  const { guid, cells: before = [] } = desired.value;
+  const beyond = (some: readonly (string | null)[], others: readonly (string | null)[]): string[] => {
+    const known = new Set(others);
+    return some.filter((cellId) => cellId !== null && !known.has(cellId)) as string[];
+  };
+  const [come, gone] = [beyond(cells, before), beyond(before, cells)];
+  const news = [
+    ...(come.length === 0 ? [] : [`gets an instance on ${clipped(come)}`]),
+    ...(gone.length === 0 ? [] : [`leaves ${clipped(gone)}`]),
+  ];
+  const text = [moveText(because), ...news].join('; ');
+  return { type: 'lrp.changed', guid, index: undefined, text, cellId: undefined };
+}
+
+function actualLine(type: EventType, { value }: Versioned<ActualLrp>, text: string): Line {
+  const facts = value.presence === 'ORDINARY' ? {} : { isOld: true };
+  return { type, guid: value.guid, index: value.index, text, cellId: value.cellId, facts };
+}
+
+function taskLine(type: EventType, { task }: TaskDecision, text: string): Line {
+  return { type, guid: task.value.guid, index: undefined, text, cellId: task.value.cellId };
+}
+
+interface PlacedGroup {
+  readonly indexes: number[];
+  readonly cells: Map<string, number>;
+}
+
+/**
+ * Lines for placements that were written, one for each LRP. Tasks get a line when they start.
+ *
+ * @param unheard cells that the leader does not hear, so that they are used last
+ *
+ * @param max how many LRPs get a line. For the others only the number is returned
+ */
+export function placedEvents(
+  placements: readonly Placement[],
+  now: Millis,
+  unheard: ReadonlySet<CellId> = new Set(),
+  max = Number.POSITIVE_INFINITY,
+): { readonly events: ClusterEvent[]; readonly more: number } {
+  const byGuid = new Map<string, PlacedGroup>();
+  const others = new Set<string>();
+  for (const { work, cellId } of placements) {
+    if (work.kind !== 'lrp') continue;
+    let group = byGuid.get(work.guid);
+    if (group === undefined) {
+      if (byGuid.size >= max) {
+        others.add(work.guid);
+        continue;
+      }
+      group = { indexes: [], cells: new Map() };
+      byGuid.set(work.guid, group);
+    }
+    group.indexes.push(work.index);
+    group.cells.set(cellId, (group.cells.get(cellId) ?? 0) + 1);
+  }
+  const events = [...byGuid].map(([guid, group]) => placedEvent(guid, group, now, unheard));
+  return { events, more: others.size };
+}
+
+function placedEvent(
+  guid: string,
+  { indexes, cells }: PlacedGroup,
+  now: Millis,
+  unheard: ReadonlySet<CellId>,
+): ClusterEvent {
+  const subject = subjectOf(guid, indexes);
+  const [onlyCell] = cells.keys();
+  const cellId = cells.size === 1 ? onlyCell : undefined;
+  const where = cells.size === 1 ? `on ${onlyCell}` : spreadText(cells);
+  const what =
+    indexes.length === 1 ? 'placed' : `${indexes.length} instances (${rangesText(indexes)}) placed`;
+  const text = `${what} ${where}${unheardText(cells, unheard)}`;
+  return { ...event('instance.placed', now, subject, text, cellId), ...countOf(indexes) };
+}
+
+const countOf = ({ length }: readonly number[]): Pick<ClusterEvent, 'count'> =>
+  length > 1 ? { count: length } : {};
+
+/** Which cells the leader does not hear, and whether it had to use them. */
+function unheardText(cells: ReadonlyMap<string, number>, unheard: ReadonlySet<CellId>): string {
+  if (unheard.size === 0) return '';
+  const all = [...unheard].sort();
+  const taken = all.filter((cellId) => cells.has(cellId));
+  if (taken.length === 0) return `; not on ${clipped(all)}, which the leader does not hear`;
+  return `; the leader does not hear ${clipped(taken)}, but no other cell could take it`;
+}
+
+/** Lines for new refusals, one for each LRP and message. */
+export function unplacedEvents(unplaced: readonly Unplaced[], now: Millis): ClusterEvent[] {
+  const lines = unplaced.flatMap(({ work, refusal }): Line[] => {
+    if (work.kind !== 'lrp') return [];
+    const nearest =
+      refusal.nearest === undefined
+        ? ''
+        : `; nearest is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
+    // Only an operator can end the wait for a home, so the line says how.
+    const ways = refusal.cause?.code === 'volume-home' && nearest === '' ? `; ${refusal.change}` : '';
+    const text = `cannot be placed: ${refusal.message}${nearest}${ways}`;
+    const { guid, index } = work;
+    return [{ type: 'instance.unplaced', guid, index, text, cellId: undefined, cause: refusal.cause }];
+  });
+  return together(lines, now);
+}
+
+/** Lines for tasks that used up a try. */
+export function rejectedEvents(unplaced: readonly Unplaced[], now: Millis): ClusterEvent[] {
+  const lines = unplaced.flatMap(({ work, refusal }): Line[] => {
+    if (work.kind !== 'task') return [];
+    const text = `cannot be placed: ${refusal.message}`;
+    const { guid } = work;
+    return [{ type: 'task.rejected', guid, index: undefined, text, cellId: undefined, cause: refusal.cause }];
+  });
+  return together(lines, now);
+}
+
+/** Joins lines that say the same about one LRP. */
+function together(lines: readonly Line[], now: Millis): ClusterEvent[] {
+  const groups = new Map<string, Line[]>();
+  for (const line of lines) {
+    const key = [line.type, line.guid, line.cellId ?? '', line.text, line.facts?.isOld].join('\n');
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, [line]);
+    else group.push(line);
+  }
+  return [...groups.values()].map((group) => {
+    const { type, guid, text, cellId, cause } = group[0] as Line;
+    const indexes = group.flatMap(({ index }) => (index === undefined ? [] : [index]));
+    const several = indexes.length > 1 ? `${indexes.length} instances (${rangesText(indexes)}): ` : '';
+    const told = event(type, now, subjectOf(guid, indexes), several + text, cellId);
+    const which = indexes.length > 1 && indexes.length <= indexesMax ? { indexes } : {};
+    return {
+      ...told,
+      ...countOf(indexes),
+      ...(cause === undefined ? {} : { cause: { ...cause, ...which } }),
+    };
+  });
+}
+
+export function event(
+  type: EventType,
+  at: Millis,
+  subject: string,
+  message: string,
+  cellId?: string,
+): ClusterEvent {
+  return { v: 1, type, at, subject, message, ...(cellId === undefined ? {} : { cellId }) };
+}
+
+function subjectOf(guid: string, indexes: readonly number[]): string {
+  const [index] = indexes;
+  return indexes.length === 1 && index !== undefined ? instanceName(guid, index) : guid;
+}
+
+function spreadText(cells: ReadonlyMap<string, number>): string {
+  const all = [...cells]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([cellId, count]) => `${count} on ${cellId}`);
+  return clipped(all);
+}
+
+/** `0-5, 9`. */
+function rangesText(indexes: readonly number[]): string {
+  const sorted = [...indexes].sort((a, b) => a - b);
+  const ranges: string[] = [];
+  for (let start = 0; start < sorted.length; ) {
+    let end = start;
+    while (sorted[end + 1] === (sorted[end] as number) + 1) end++;
+    ranges.push(end === start ? `${sorted[start]}` : `${sorted[start]}-${sorted[end]}`);
+    start = end + 1;
+  }
+  return clipped(ranges);
+}
+
+const clipped = (parts: readonly string[]): string => someOf(parts, listedMax);
+
+function drainLine({ kind, spec }: CellDecision, because: string): Line {
+  const { cellId } = spec.value;
+  const [type, what] =
+    kind === 'undrain'
+      ? (['cell.undrained', 'is no longer drained'] as const)
+      : (['cell.drained', 'is drained'] as const);
+  return { type, guid: cellId, index: undefined, text: `${what}: ${because}`, cellId };
+}

@@ -1,0 +1,82 @@
+/** Why an instance is where it is, by the state as it is now. */
+import { describe, expect, test } from 'vitest';
+import { buildActual, buildCell, buildDesired, buildState, builtAt } from '../../../../test/kit/builders.ts';
+import type { CellId, ProcessGuid } from '../../../model/ids.ts';
+import { placementSchema } from '../../../model/placement.ts';
+import { scorePlacement } from './placement-scores.ts';
+
+const web = 'web' as ProcessGuid;
+const at = (index: number, cellId: string, guid = 'web') =>
+  buildActual({ guid, index, state: 'RUNNING', cellId });
+
+describe('an instance', () => {
+  test('on the best cell is told what made the difference, with the terms of the next ones', () => {
+    const state = buildState({
+      desired: [buildDesired({ instances: 2, memoryMb: 100 })],
+      actual: [at(0, 'a'), at(1, 'b')],
+      cells: [buildCell('a', { zone: 'x' }), buildCell('b', { zone: 'y' }), buildCell('c', { zone: 'x' })],
+    });
+    const standing = scorePlacement(state, web, 0, builtAt);
+    expect(standing).toMatchObject({ cells: 3, candidates: 3, rules: [] });
+    expect(standing?.summary).toBe(
+      'a is still the best place. Compared with c: both are equal, and it comes first by name',
+    );
+    expect(standing?.ranking.map(({ cellId, inZone, isHere }) => [cellId, inZone, isHere])).toEqual([
+      ['a', 0, true],
+      ['c', 0, false],
+      ['b', 1, false],
+    ]);
+    expect(standing?.ranking[2]?.terms.locality).toBe(1_000);
+  });
+  test('that could be better off is told where and why', () => {
+    const state = buildState({
+      desired: [buildDesired({ instances: 2, memoryMb: 100 })],
+      actual: [at(0, 'a'), at(1, 'a')],
+      cells: ['a', 'b'],
+    });
+    expect(scorePlacement(state, web, 1, builtAt)?.summary).toBe(
+      'cell b would be better now: it runs fewer of its instances. Skep leaves it on a until something moves it',
+    );
+  });
+  test('with rules lists them, and only cells that obey them compete', () => {
+    const placement = placementSchema.parse({ tags: ['gpu'], maxPerCell: 1 });
+    const state = buildState({
+      desired: [buildDesired({ placement, fixedPorts: [{ containerPort: 8_080, hostPort: 80 }] })],
+      actual: [at(0, 'a')],
+      cells: [buildCell('a', { optionalTags: ['gpu'] }), 'b'],
+    });
+    expect(scorePlacement(state, web, 0, builtAt)).toMatchObject({
+      summary: 'no other cell could take it',
+      rules: ['tag gpu', 'max per cell 1', 'host port 80'],
+      candidates: 1,
+    });
+  });
+  test('is told which cell is its last resort, because its LRP crashed there again and again', () => {
+    const crashes = [1, 2, 3, 4, 5].map((ms) => ({ cellId: 'a' as CellId, at: builtAt - ms }));
+    const state = buildState({
+      desired: [buildDesired({ memoryMb: 100 })],
+      actual: [buildActual({ state: 'RUNNING', cellId: 'b', crashes })],
+      cells: ['a', 'b'],
+    });
+    const standing = scorePlacement(state, web, 0, builtAt);
+    expect(standing?.summary).toBe(
+      'b is still the best place. Compared with a: it crashed 5 times on a in the last five minutes',
+    );
+    expect(standing?.ranking.map(({ cellId, crashes: count }) => [cellId, count])).toEqual([
+      ['b', undefined],
+      ['a', 5],
+    ]);
+  });
+  test('on a cell that would not take it now says so; one without a cell has no standing', () => {
+    const placement = placementSchema.parse({ tags: ['gpu'] });
+    const desired = [buildDesired({ placement })];
+    const moved = buildState({ desired, actual: [at(0, 'a')], cells: ['a'] });
+    expect(scorePlacement(moved, web, 0, builtAt)?.summary).toMatch('could not take it again');
+    expect(
+      scorePlacement(buildState({ desired, actual: [buildActual()], cells: ['a'] }), web, 0, builtAt),
+    ).toBeUndefined();
+    expect(
+      scorePlacement(buildState({ desired, actual: [at(0, 'gone')], cells: ['a'] }), web, 0, builtAt),
+    ).toBeUndefined();
+  });
+});

@@ -1,0 +1,95 @@
+/**
+ * A full event log drops its oldest events. A crash loop or a frequent job would so push a whole night out of it. Before
+ * that happens, their repeated events go, and one event says which period is not complete.
+ */
+import { defaults } from '../../model/defaults.ts';
+import type { ClusterEvent, EventType } from '../../model/event.ts';
+import { eventFacts, isFailedTask, sourceOf } from '../../model/event-facts.ts';
+import type { Millis } from '../../model/ids.ts';
+
+const repeating: ReadonlySet<EventType> = new Set([
+  'instance.placed',
+  'instance.running',
+  'instance.ready',
+  'instance.unready',
+  'instance.crashed',
+  'instance.completed',
+  'instance.retired',
+  'instance.evacuating',
+  'instance.unplaced',
+  'task.started',
+  'task.completed',
+  'task.rejected',
+  'schedule.started',
+]);
+
+const hourMs = 3_600_000;
+/** Of each kind of event in an hour, so many first ones stay, and the last one. */
+const firstKept = 3;
+/** Alerts and `skep status` read the newest events. */
+const freshMs = 300_000;
+/** Fewer are not worth a gap. */
+const droppedMin = 10;
+
+type Entry = readonly [id: string, event: ClusterEvent];
+
+export interface Thinning {
+  /** Write it before the events go. */
+  readonly note: ClusterEvent;
+  /** Ids of events, with the earlier notes that `note` replaces. */
+  readonly dropped: readonly string[];
+}
+
+/** The busiest hour of the busiest LRP or schedule loses its events first. */
+export function thinEvents(events: ReadonlyMap<string, ClusterEvent>, now: Millis): Thinning[] {
+  if (events.size < defaults.eventsCrowded) return [];
+  const hours = Map.groupBy(
+    [...events].filter(([, event]) => event.at < now - freshMs && mayGo(event)),
+    ([, event]) => `${sourceOf(event)} ${Math.floor(event.at / hourMs)}`,
+  );
+  const busiest = Array.from(hours.values(), (entries) => ({ entries, spare: spareOf(entries) }))
+    .filter(({ spare }) => spare.length >= droppedMin)
+    .sort((a, b) => b.spare.length - a.spare.length);
+  const thinnings: Thinning[] = [];
+  let surplus = events.size - defaults.eventsThinned;
+  for (const { entries, spare } of busiest) {
+    if (surplus < droppedMin) break;
+    const thinning = thinningOf([...spare.slice(0, surplus), ...entries.filter(isNote)]);
+    thinnings.push(thinning);
+    surplus -= thinning.dropped.length - 1;
+  }
+  return thinnings;
+}
+
+/** An event with an actor belongs to the audit, and stays. */
+const mayGo = ({ type, actor }: ClusterEvent): boolean =>
+  type === 'events.dropped' || (repeating.has(type) && actor === undefined);
+
+const isNote = ([, { type }]: Entry): boolean => type === 'events.dropped';
+
+/** The oldest first. */
+function spareOf(entries: readonly Entry[]): Entry[] {
+  const kinds = Map.groupBy(
+    entries.filter((entry) => !isNote(entry)),
+    ([, event]) => [event.type, event.cellId, event.cause?.code, isFailedTask(event)].join(),
+  );
+  return [...kinds.values()]
+    .flatMap((alike) => alike.slice(firstKept, -1))
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+function thinningOf(entries: readonly Entry[]): Thinning {
+  const events = entries.map(([, event]) => event);
+  const since = Math.min(
+    ...events.map((event) => (isNote(['', event]) && eventFacts(event).since) || event.at),
+  );
+  const note: ClusterEvent = {
+    v: 1,
+    type: 'events.dropped',
+    at: Math.max(...events.map(({ at }) => at)),
+    subject: sourceOf(events[0] as ClusterEvent),
+    message: `most of its repeated events since ${new Date(since).toISOString()} were dropped, to keep room for others`,
+    cause: { code: 'repeated', since },
+  };
+  return { note, dropped: entries.map(([id]) => id) };
+}

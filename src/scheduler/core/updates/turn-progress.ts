@@ -1,0 +1,159 @@
+/** How far the replacement of one instance is while it has its turn in a rollout. */
+
+import type { ActualLrp } from '../../../model/actual-lrp.ts';
+import { requestWaitMsOf } from '../../../model/cell-spec.ts';
+import { defaults } from '../../../model/defaults.ts';
+import { type DesiredLrp, wantedInstances } from '../../../model/desired-lrp.ts';
+import { instanceName, type Millis } from '../../../model/ids.ts';
+import {
+  isOutdated,
+  markOf,
+  type Rollout,
+  type RolloutProblem,
+  type RolloutProblemCode,
+} from '../../../model/rollout.ts';
+import { containersOf, stopTimeMs } from '../../../model/sidecar-use.ts';
+import { isOpen } from '../../../store/core/claims.ts';
+import { lrpOf, runsOnce } from '../../../store/core/definitions.ts';
+import { hasNoPlace, takesPart } from '../../../store/core/rollouts.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import type { ActualSlots } from '../../../store/core/versioned.ts';
+import { lackInPlaceOf, refusalInsteadOf } from '../plan/plan-cells.ts';
+import { pausedCells } from '../storm.ts';
+import { lrpToPlace } from '../volumes/storage.ts';
+import { progressOf } from './replacement.ts';
+import { lacksImage, mayStopFirst, mustStopFirst } from './stop-first.ts';
+
+/** What everything about a rollout needs to know. */
+export interface Work {
+  readonly state: ClusterState;
+  readonly now: Millis;
+  readonly rollout: Rollout;
+  readonly desired: DesiredLrp;
+}
+
+export type TurnProgress =
+  | { readonly kind: 'over' }
+  | { readonly kind: 'going'; readonly dueAt?: Millis }
+  /** The replacement finds no place while the old instance runs. `dueAt` may be over: others may still make room. */
+  | { readonly kind: 'crowded'; readonly old: ActualLrp; readonly why: string; readonly dueAt: Millis }
+  | { readonly kind: 'failed'; readonly problem: RolloutProblem };
+
+const noSlots: ActualSlots = {};
+
+export function turnProgress(work: Work, { index, since, hadNone }: Rollout['turns'][number]): TurnProgress {
+  const { state, now, rollout, desired } = work;
+  if (!takesPart(state, desired, index)) return { kind: 'over' };
+  const slots = state.actual.get(rollout.guid)?.get(index) ?? noSlots;
+  const lrp = slots.ordinary?.value;
+  const progress = progressOf(state, lrp);
+  const isNew = lrp !== undefined && !isOutdated(rollout, lrp);
+  if (isNew && progress === 'ready') return steadyFate(work, lrp);
+  // A move or a restore ends by itself, and says nothing about the new definition.
+  if (lrp?.placementError?.cause?.code === 'volume-held') return { kind: 'going' };
+  if ((hadNone === true || isBack(rollout, slots)) && hasNoPlace(rollout, lrp)) return { kind: 'over' };
+  if (progress === 'pulling' || isHeld(state, slots)) return { kind: 'going' };
+  // Nothing gets on while nobody leads, as when all hosts are off.
+  const led = Math.min(state.leader?.value.since ?? 0, now);
+  const madeAt = isNew ? Math.min(lrp.since, now) : 0;
+  // The old instance may still use the time that it has to stop.
+  const freeAt = lrp?.cellId === undefined || lrp.retire !== undefined ? stoppedBy(state, slots) : 0;
+  const begunAt = Math.max(since, led, madeAt, freeAt);
+  const dueAt = begunAt + timeoutOf(work, lrp);
+  const crowded = crowdedBy(work, slots);
+  if (crowded !== undefined) return { kind: 'crowded', ...crowded, dueAt };
+  return dueAt <= now ? { kind: 'failed', problem: lateOf(work, index, lrp) } : { kind: 'going', dueAt };
+}
+
+/** A one-shot instance may work for as long as the command before an update. */
+function timeoutOf({ state, rollout }: Work, lrp: ActualLrp | undefined): number {
+  const isWorking = lrp?.state === 'RUNNING' && !isOutdated(rollout, lrp) && runsOnce(state, lrp);
+  return isWorking ? Math.max(rollout.timeoutMs, defaults.updateBeforeMs) : rollout.timeoutMs;
+}
+
+/** Whether the LRP returns to what its old instance still runs. That one may wait for a place in a drain, not here. */
+const isBack = (rollout: Rollout, { evacuating }: ActualSlots): boolean =>
+  rollout.change?.back !== undefined && evacuating !== undefined && !isOutdated(rollout, evacuating.value);
+
+/** It must be ready for a while. One that ran before the rollout has done so. */
+function steadyFate({ now, rollout, desired }: Work, lrp: ActualLrp): TurnProgress {
+  if (lrp.rollout !== markOf(rollout) || lrp.state === 'COMPLETED') return { kind: 'over' };
+  // It may have become ready long after it began to run. The record is written then.
+  const readyAt = rollout.change === undefined ? lrp.since : lrp.updatedAt;
+  const steadyAt = readyAt + (rollout.change?.steadyMs ?? steadyMsOf(desired));
+  const isFuture = readyAt > now + defaults.clockErrorMs;
+  return steadyAt <= now || isFuture ? { kind: 'over' } : { kind: 'going', dueAt: steadyAt };
+}
+
+/** Without a check, an instance that exits at once would count as ready. */
+const steadyMsOf = ({ checks, readinessChecks }: DesiredLrp): number =>
+  checks.length + readinessChecks.length > 0 ? 0 : defaults.rolloutSteadyMs;
+
+/** When the old instance has stopped, if it uses all of its time. 0: none is stopping. */
+function stoppedBy(state: ClusterState, { ordinary, evacuating }: ActualSlots): Millis {
+  const old = ordinary?.value.retire === undefined ? evacuating?.value : ordinary.value;
+  if (old?.retire === undefined) return 0;
+  return old.retire.since + requestWaitMsOf(state.settings?.value) + stopTimeMs(lrpOf(state, old));
+}
+
+/** Whether nothing replaces it yet, because its cell was lost together with many others. */
+function isHeld(state: ClusterState, { suspect }: ActualSlots): boolean {
+  const cellId = suspect?.value.cellId;
+  return cellId !== undefined && pausedCells(state.roster?.value).has(cellId);
+}
+
+/** The old instance that keeps the place which the replacement needs, and why there is no other. */
+function crowdedBy(
+  work: Work,
+  { ordinary, evacuating }: ActualSlots,
+): { readonly old: ActualLrp; readonly why: string } | undefined {
+  const lrp = ordinary?.value;
+  if (lrp?.state === 'RUNNING' && isOutdated(work.rollout, lrp) && lrp.retire === undefined) {
+    if (!mustStopFirst(work, lrp) || mayStopFirst(work, lrp)) return undefined;
+    return { old: lrp, why: whyKept(work, lrp) };
+  }
+  // What was refused for another definition says nothing about this one.
+  const isTried = lrp?.state === 'UNCLAIMED' && !isOutdated(work.rollout, lrp);
+  const why = isTried ? lrp.placementError?.message : undefined;
+  const old = evacuating?.value;
+  return why === undefined || old === undefined || old.retire !== undefined ? undefined : { old, why };
+}
+
+function whyKept({ state, rollout, desired }: Work, old: ActualLrp): string {
+  const cell = `cell ${old.cellId}`;
+  if (lacksImage(rollout, old))
+    return `${cell} does not have image ${containersOf<{ image: string }>(desired)
+      .map(({ image }) => image)
+      .join(' or ')}, and no registry gave it`;
+  const work = lrpToPlace(state, desired, old.index, old.home);
+  const refusal = work.storage && refusalInsteadOf(state, old, work);
+  if (refusal !== undefined) return refusal.message;
+  if (!isOpen(state, old.cellId)) return `${cell} takes no new instances`;
+  return `${cell} lacks ${lackInPlaceOf(state, old, work) ?? 'room'}`;
+}
+
+export const problemOf = (code: RolloutProblemCode, text: string, index?: number): RolloutProblem => ({
+  code,
+  text,
+  ...(index === undefined ? {} : { index }),
+});
+
+export function noPlace(work: Work, index: number, why: string): RolloutProblem {
+  const { rollout, desired } = work;
+  const isAlone = rollout.change?.stopFirst === false && wantedInstances(desired) === 1;
+  const hint = isAlone ? '. With --stop-first its old instance makes room first' : '';
+  return problemOf(
+    'no-place',
+    `${instanceName(rollout.guid, index)} cannot be replaced: ${why}${hint}`,
+    index,
+  );
+}
+
+function lateOf(work: Work, index: number, lrp: ActualLrp | undefined): RolloutProblem {
+  const why = lrp?.placementError?.message;
+  if (why !== undefined) return noPlace(work, index, why);
+  const seconds = Math.round(timeoutOf(work, lrp) / 1_000);
+  const text = `the replacement of ${instanceName(work.rollout.guid, index)} was not ready within ${seconds} s`;
+  const output = lrp?.checkOutput;
+  return problemOf('late', output === undefined ? text : `${text}: ${output}`, index);
+}

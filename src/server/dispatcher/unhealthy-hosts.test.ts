@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import type { CellPresence } from '../../model/cell.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { UnhealthyHosts } from './unhealthy-hosts.ts';
+
+const full = [{ code: 'disk.full', path: '/x', figure: 0 }];
+const presence = (cellId: string, troubles?: typeof full): CellPresence =>
+  ({ cellId, troubles }) as unknown as CellPresence;
+
+/** A copy of the state that one test moves on. */
+function world(own: typeof full = []) {
+  const cells = new Map<string, { value: CellPresence; revision: number; key: string }>();
+  const replica = { state: { cells, revision: 0 } as unknown as ClusterState };
+  const hosts = new UnhealthyHosts({ replica, server: 's', own: () => own });
+  const stored = (cellId: string, revision: number, problems?: typeof full): void => {
+    cells.set(cellId, { key: cellId, revision, value: presence(cellId, problems) });
+    Object.assign(replica.state, { revision });
+  };
+  return { hosts, stored, names: () => hosts.list().map(({ host }) => host) };
+}
+
+test('the own host is told of, also when it is no cell', () => {
+  expect(world(full).names()).toEqual(['s']);
+  expect(world().names()).toEqual([]);
+});
+
+test('what a cell says counts at once, until the store has newer word of it', () => {
+  const { hosts, stored, names } = world();
+  stored('c', 5);
+  hosts.heard(presence('c', full));
+  expect(names()).toEqual(['c']);
+  // It is over, and the cell told another server.
+  stored('c', 6);
+  expect(names()).toEqual([]);
+});
+
+test('the end of a trouble is heard too, though the store still has the old word', () => {
+  const { hosts, stored, names } = world();
+  stored('c', 5, full);
+  expect(names()).toEqual(['c']);
+  hosts.heard(presence('c'));
+  expect(names()).toEqual([]);
+});

@@ -1,0 +1,49 @@
+/**
+ * What hosts lack now: this server's own host, and the cells. What a cell reports counts at once, even before it is
+ * stored. A full disk may be the very reason why it cannot be stored.
+ */
+
+import type { UnhealthyHost } from '../../api/status/status-text.ts';
+import type { CellPresence } from '../../model/cell.ts';
+import { type HostProblem, isOfCell } from '../../model/host-problem.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Replica } from '../../store/replica.ts';
+
+export interface UnhealthyHostsOptions {
+  readonly replica: Pick<Replica, 'state'>;
+  /** The name of this server, and what its own host lacks. */
+  readonly server: string;
+  own(): readonly HostProblem[];
+}
+
+export class UnhealthyHosts {
+  readonly #options: UnhealthyHostsOptions;
+  /** What cells reported here, with the revision of that moment. A newer record counts more. */
+  readonly #heard = new Map<
+    CellId,
+    { readonly troubles: readonly HostProblem[]; readonly revision: number }
+  >();
+
+  constructor(options: UnhealthyHostsOptions) {
+    this.#options = options;
+  }
+
+  /** Receives the presence of a cell before it is stored. */
+  heard({ cellId, troubles = [] }: CellPresence): void {
+    this.#heard.set(cellId, { troubles, revision: this.#options.replica.state.revision });
+  }
+
+  list(): UnhealthyHost[] {
+    const { replica, server, own } = this.#options;
+    const hosts: UnhealthyHost[] = [{ host: server, troubles: own() }];
+    for (const { value, revision } of replica.state.cells.values()) {
+      const heard = this.#heard.get(value.cellId);
+      const isNewer = heard !== undefined && heard.revision >= revision;
+      const troubles = isNewer ? heard.troubles : (value.troubles ?? []);
+      if (value.cellId !== server) hosts.push({ host: value.cellId, troubles });
+      // Only the cell of this host knows these.
+      else hosts[0] = { host: server, troubles: [...own(), ...troubles.filter(isOfCell)] };
+    }
+    return hosts.filter(({ troubles }) => troubles.length > 0);
+  }
+}

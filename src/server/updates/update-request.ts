@@ -1,0 +1,198 @@
+/** What an update would make of an LRP, and why it is refused. The plan of an update asks the same. */
+
+import { watchDifferences } from '../../api/images/watch-text.ts';
+import { autoscaleDifferences, isAsleep } from '../../api/lrps/autoscale-text.ts';
+import { serviceDifferences } from '../../api/services/service-diff.ts';
+import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Defined, definedBy } from '../../model/definition.ts';
+import {
+  type DesiredLrp,
+  redefineLrp,
+  switchEveryCell,
+  type UpdatedFields,
+  updateLrp,
+  wantedInstances,
+} from '../../model/desired-lrp.ts';
+import type { Millis } from '../../model/ids.ts';
+import { type Rollout, rolloutAtOnceMax, watchEndOf } from '../../model/rollout.ts';
+import { changedFields } from '../../model/same-meaning.ts';
+import { refuseAutoscale } from '../../store/core/autoscale.ts';
+import { historyOf, newNumber } from '../../store/core/definitions.ts';
+import { refuseScaling } from '../../store/core/every-cell.ts';
+import { rolloutCounts } from '../../store/core/rollouts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { refuseWatch } from '../images/watch/findings.ts';
+import { refuseLostPort } from '../routes/ports.ts';
+import { recordsOf } from '../rows.ts';
+import { pinSecrets } from '../secrets/pin.ts';
+import { refuseReached } from '../services/service-refusals.ts';
+import { admitMounts, refuseSwitch } from '../volumes/admit.ts';
+
+export interface PinnedRequest extends UpdateRequest {
+  /** Of the image in `change`, as `pinRequested` found it. */
+  readonly imageDigest: string | undefined;
+  /** Routes that may lose their port, because the caller moves them afterwards. */
+  readonly ownRoutes?: readonly string[];
+}
+
+export interface RequestedUpdate {
+  /** The LRP as it should run. The same object when nothing changes. */
+  readonly next: DesiredLrp;
+  /** The definition is in the history already. */
+  readonly isKnown: boolean;
+  /** The fields that differ from the definition that should run now. */
+  readonly fields: string[];
+  /** All instances run it already. */
+  readonly isDone: boolean;
+  /** The definition that the LRP returns to when this one fails. */
+  readonly from: number;
+  readonly atOnce: number;
+}
+
+/** @param running the rollout of the LRP that is in progress */
+export function requestedUpdate(
+  state: ClusterState,
+  desired: DesiredLrp,
+  running: Rollout | undefined,
+  request: PinnedRequest,
+  now: Millis,
+): RequestedUpdate {
+  refuseOther(desired, request);
+  const { defined: named, number, isKnown } = targetOf(state, desired, request);
+  const scaled = scaledAs(desired, request, now);
+  const { domain, everyCell } = scaled;
+  const defined = definedBy(admitMounts(state, { ...pinSecrets(state, named), domain, everyCell }));
+  const fields = changedFields(desired, defined);
+  const isSame = number === desired.generation || (!isKnown && fields.length === 0);
+  const next = isSame ? scaled : redefineLrp(awake(scaled, now), defined, number, now);
+  refuseAutoscale(next);
+  if (request.watchImage) refuseWatch(state, next);
+  refuseSwitch(desired, next);
+  if (next.service !== desired.service || fields.some((field) => portFields.has(field)))
+    refuseReached(state, next);
+  refuseLostPort(state, desired, next, request.ownRoutes);
+  refuseCanary(next, request);
+  const isDone = isSame && allRun(state, desired);
+  // The command of an update that is only watched has returned, and its operator goes on from there.
+  const isWatched = watchEndOf(running) !== undefined;
+  const known = running?.change?.from ?? desired.generation;
+  if (running !== undefined && !isWatched && !request.takeOver && !isDone) throw goesOn(state, running);
+  const tenth = Math.min(rolloutAtOnceMax, Math.max(1, Math.floor(wantedInstances(next) / 10)));
+  return {
+    next,
+    isKnown: isSame || isKnown,
+    fields,
+    isDone,
+    // What a running update returns to is known to work. What it has not finished, or what is taken back, is not.
+    from: isWatched && !isSame && number !== known ? desired.generation : known,
+    atOnce: request.atOnce ?? tenth,
+  };
+}
+
+/** Only an instance shows whether a definition works. Otherwise the next client would find out, with no way back. */
+const awake = (lrp: DesiredLrp, now: Millis): DesiredLrp =>
+  isAsleep(lrp) ? updateLrp(lrp, { instances: 1 }, now) : lrp;
+
+const portFields: ReadonlySet<string> = new Set(['expose', 'fixedPorts', 'ports', 'networkMode', 'networks']);
+
+/** The LRP with the instances and names that it is to have. The same object when nothing changes. */
+function scaledAs(desired: DesiredLrp, request: UpdateRequest, now: Millis): DesiredLrp {
+  const before = desired.everyCell === true;
+  const { everyCell = before, instances, autoscale, watchImage } = request;
+  if (request.instances !== undefined) refuseScaling({ guid: desired.guid, everyCell });
+  const service = serviceDifferences(desired.service, request.service ?? undefined);
+  const isReached = request.service !== undefined && service.length > 0;
+  const scaled = updateLrp(
+    desired,
+    { instances, autoscale, watchImage, ...(isReached ? { service: request.service } : {}) },
+    now,
+  );
+  const isScaled = scaled.instances !== desired.instances || autoscaleDifferences(desired, scaled).length > 0;
+  const isWatched = watchDifferences(desired, scaled).length > 0;
+  if (everyCell === before && !isScaled && !isReached && !isWatched) return desired;
+  return everyCell === before ? scaled : switchEveryCell(scaled, everyCell);
+}
+
+/** Whoever decided saw another definition, so they decided about something else. */
+function refuseOther({ guid, generation }: DesiredLrp, { ifDefinition }: UpdateRequest): void {
+  if (ifDefinition === undefined || ifDefinition === generation) return;
+  const message = `${guid} is to run definition ${generation} now, and not ${ifDefinition}: nothing was changed`;
+  const hint = `look at it again: skep history ${guid}`;
+  throw new SkepError('ResourceConflict', message, { field: 'ifDefinition', hint });
+}
+
+/** An update that stops after all instances would wait for nothing. */
+function refuseCanary(desired: DesiredLrp, { canary }: UpdateRequest): void {
+  const wanted = wantedInstances(desired);
+  if (canary === undefined || canary < wanted) return;
+  const message = `${desired.guid} has ${wanted === 1 ? 'one instance' : `${wanted} instances`}, so a canary of ${canary} leaves none of them on the old definition`;
+  const hint = wanted > 1 ? `use ${wanted - 1} or less` : 'update it without a canary';
+  throw new SkepError('InvalidRequest', message, { field: 'canary', hint });
+}
+
+/** For whoever wants to change an LRP whose instances are being replaced. */
+export function goesOn(state: ClusterState, running: Rollout): SkepError {
+  const { guid, kind, by, change } = running;
+  const { done, of } = rolloutCounts(state, running);
+  const target = change === undefined ? '' : ` to definition ${change.to}`;
+  const what = `${kind === 'update' ? 'an' : 'a'} ${kind} of "${guid}"${target} by ${by}`;
+  const hint =
+    change === undefined
+      ? `wait until it has ended, or end it: \`skep restart --stop ${guid}\``
+      : `watch it: skep update --watch ${guid}. To continue from there with your own change, add --take-over`;
+  return new SkepError('ResourceConflict', `${what} is in progress: ${done} of ${of} instances are new`, {
+    hint,
+  });
+}
+
+/** The rollout, unless it has ended. */
+export const openRollout = (rollout: Rollout | undefined): Rollout | undefined =>
+  rollout?.ended === undefined ? rollout : undefined;
+
+interface Target {
+  readonly defined: Defined;
+  readonly number: number;
+  readonly isKnown: boolean;
+}
+
+function targetOf(state: ClusterState, desired: DesiredLrp, request: PinnedRequest): Target {
+  const { to, change, imageDigest } = request;
+  if (to !== undefined && change !== undefined) {
+    const message = '`change` makes a new definition and `to` names an old one: send only one of them';
+    throw new SkepError('InvalidRequest', message, { field: 'to' });
+  }
+  if (to === undefined) {
+    const defined = changed(desired, change ?? {}, imageDigest);
+    return { defined, number: newNumber(state, desired), isKnown: false };
+  }
+  const history = historyOf(state, desired);
+  const defined = history.find((one) => one.number === to);
+  if (defined !== undefined) return { defined: definedBy(defined), number: to, isKnown: true };
+  const numbers = history.map((one) => one.number).join(', ');
+  throw new SkepError('ResourceNotFound', `LRP "${desired.guid}" has no definition ${to}`, {
+    field: 'to',
+    hint: `it has ${numbers}: skep history ${desired.guid}`,
+  });
+}
+
+/**
+ * The definition that should run, with some fields replaced.
+ * @param newDigest of the image in `change`
+ */
+function changed(desired: DesiredLrp, change: UpdatedFields, newDigest: string | undefined): Defined {
+  const { imageDigest: oldDigest, ...rest } = definedBy(desired);
+  const given = Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined));
+  const imageDigest = change.image === undefined && change.pull === undefined ? oldDigest : newDigest;
+  const next = { ...rest, ...(imageDigest === undefined ? {} : { imageDigest }), ...given };
+  // Null removes a field.
+  return Object.fromEntries(Object.entries(next).filter(([, value]) => value !== null)) as Defined;
+}
+
+/** Whether every instance has the definition that should run. */
+function allRun(state: ClusterState, { guid, generation }: DesiredLrp): boolean {
+  for (const slots of state.actual.get(guid)?.values() ?? []) {
+    if (recordsOf(slots).some(({ definition = 1 }) => definition !== generation)) return false;
+  }
+  return true;
+}

@@ -1,0 +1,51 @@
+/** What one cell learns about volumes: those of which it holds data, and those without a home that its work mounts. */
+
+import type { AssignedVolume, AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumesOf } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { volumeOf, volumesOn } from '../../store/core/volumes.ts';
+import type { AssignmentItem } from '../dispatcher/core/assignments.ts';
+
+export function volumesFor(
+  state: ClusterState,
+  cellId: CellId,
+  work: Iterable<AssignmentItem>,
+): AssignedVolumes {
+  const volumes = new Set(volumesOn(state, cellId));
+  for (const item of state.volumes.all.size === 0 ? [] : work) {
+    const uses = 'lrp' in item ? volumesOf(item.lrp.desired, item.lrp.actual) : volumesOf(item.task);
+    for (const use of uses) {
+      const volume = volumeOf(state, use);
+      if (volume?.driver !== undefined) volumes.add(volume);
+    }
+  }
+  const discards = [...(state.volumes.discards.get(cellId)?.values() ?? [])];
+  return {
+    records: [...volumes].map((volume) => toldOf(volume, cellId)),
+    discards: discards.map(({ value: { id, volumeId, isCopy } }) => ({ id, volumeId, isCopy })),
+  };
+}
+
+function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
+  const { domain, name, id: volumeId, driver, home, epoch, data, isNew, bytes, spares = [] } = volume;
+  const here = <S extends { cellId: CellId }>(sets: readonly S[]) =>
+    sets.filter((set) => set.cellId === cellId);
+  const sets = [...(home === cellId ? [{ id: data, bytes }] : []), ...here(volume.sets)];
+  return {
+    domain,
+    name,
+    volumeId,
+    driver,
+    home,
+    epoch,
+    data,
+    isNew,
+    startsEmpty: volume.startsEmpty,
+    hold: volume.hold?.text,
+    sets: sets.map((set) => ({ id: set.id, bytes: set.bytes })),
+    spares: here(spares).map(({ id }) => id),
+    hasJob: volume.job !== undefined,
+  };
+}

@@ -1,0 +1,136 @@
+/**
+ * The directory with etcd's data on this host: it is prepared, checked for a disk that cannot be written, and moved away
+ * when its data are of no use.
+ */
+
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { access, constants, mkdir, open, readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { isShortage } from '../../base/core/errno.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { renameDurably, renameDurablySync, syncDirectory, writeDurably } from '../../base/durable.ts';
+import { type EtcdMemberConfig, etcdDataDirectory } from '../core/etcd-args.ts';
+import { hasNoVoters } from '../core/etcd-output.ts';
+import { logTail } from './hand-over.ts';
+
+const prefix = 'data.left-';
+
+/**
+ * Moves etcd's data away, so that the next member begins without any. Keeps only the newest of such directories.
+ * @returns where the data are now; undefined when there were none
+ */
+export function keepAsOldData(etcdFolder: string, now: number): string | undefined {
+  const data = etcdDataDirectory(etcdFolder);
+  if (!existsSync(data)) return undefined;
+  for (const name of readdirSync(etcdFolder)) {
+    if (name.startsWith(prefix)) rmSync(join(etcdFolder, name), { recursive: true, force: true });
+  }
+  const aside = join(etcdFolder, `${prefix}${now}`);
+  renameDurablySync(data, aside);
+  return aside;
+}
+
+// etcd 3.4 can be killed between creating its log and writing the first entry. Then it never serves again. So a marker
+// file is written before the first start, and removed before anybody hears that etcd serves. Data with the marker were
+// never acknowledged to anybody and may be replaced. Data without it are never touched.
+
+const markerOf = (dataDir: string): string => `${dataDir}/never-served`;
+
+const text = `etcd in this directory has not served yet. The agent takes this file away once it has.
+While it is here, an etcd that cannot get up is renamed and begun anew.
+`;
+
+/** Marks the first member of a new cluster before its first start. Does nothing for other members. */
+export async function markFirstStart(config: EtcdMemberConfig): Promise<void> {
+  if (!isFounder(config) || (await readdir(etcdDataDirectory(config.dataDir))).length > 0) return;
+  await writeDurably(markerOf(config.dataDir), text);
+}
+
+/** Await this before anybody hears that the member serves. The result survives a power failure. */
+export async function markServed(dataDir: string): Promise<void> {
+  // Without a marker there is nothing to remove, so a read-only disk does no harm here.
+  if (await isMarked(dataDir)) await rm(markerOf(dataDir), { force: true });
+  await syncDirectory(dataDir);
+}
+
+/** Whether this etcd never served and is not a member of any cluster. Its log begins at `logStart`. */
+export async function hasNeverServed(config: EtcdMemberConfig, logStart: number): Promise<boolean> {
+  if (!isFounder(config) || !(await isMarked(config.dataDir))) return false;
+  return hasNoVoters(await logTail(config.dataDir, logStart));
+}
+
+/** Renames etcd's data directory, so that the next start creates a new one. Returns the new path. */
+export async function renameToOld(dataDir: string, now: number): Promise<string> {
+  const aside = `${dataDir}/data.never-served-${now}`;
+  await renameDurably(etcdDataDirectory(dataDir), aside);
+  return aside;
+}
+
+/** Only the first member of a new cluster. No other server can have data that this cluster acknowledged. */
+function isFounder({ initialCluster, initialClusterState }: EtcdMemberConfig): boolean {
+  return initialClusterState === 'new' && !initialCluster.includes(',');
+}
+
+async function isMarked(dataDir: string): Promise<boolean> {
+  try {
+    await access(markerOf(dataDir));
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
+    throw error;
+  }
+}
+
+/** etcd writes less than this before it serves. */
+const probeBytes = 1_048_576;
+
+/**
+ * Tries to write to the disk. Returns the error for the operator; undefined when writing works, or when the disk is not
+ * the cause.
+ */
+export async function diskRefusal(dataDir: string): Promise<SkepError | undefined> {
+  const path = `${dataDir}/.room`;
+  try {
+    const file = await open(path, 'w', 0o600);
+    try {
+      await file.writeFile(Buffer.alloc(probeBytes));
+      await file.datasync();
+    } finally {
+      await file.close();
+      await rm(path, { force: true });
+    }
+    return undefined;
+  } catch (error) {
+    if (!isShortage(error)) return undefined;
+    return new SkepError(
+      'Unavailable',
+      `the disk of etcd's data, ${dataDir}, cannot be written: ${messageOf(error)}`,
+      {
+        hint: `free space there or make it writable (df -h ${dataDir}): etcd starts again by itself`,
+        cause: error,
+      },
+    );
+  }
+}
+
+/**
+ * Creates the directories, with access only for the agent's user. Throws `InvalidConfig` when the agent is not allowed to
+ * write to them.
+ */
+export async function prepareDirectory(dataDir: string): Promise<void> {
+  try {
+    await mkdir(etcdDataDirectory(dataDir), { recursive: true, mode: 0o700 });
+    await access(dataDir, constants.W_OK | constants.X_OK);
+    await access(etcdDataDirectory(dataDir), constants.W_OK | constants.X_OK);
+  } catch (cause) {
+    throw new SkepError(
+      isShortage(cause) ? 'Unavailable' : 'InvalidConfig',
+      `etcd's data directory ${dataDir} cannot be written: ${messageOf(cause)}`,
+      {
+        field: 'dataDir',
+        hint: 'make it a directory that the user of the agent may write, on a file system that is not read-only',
+        cause,
+      },
+    );
+  }
+}

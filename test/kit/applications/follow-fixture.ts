@@ -1,0 +1,52 @@
+/** The application shop, which follows a repository. */
+import { expect } from 'vitest';
+import type { Caller } from '../../../src/api/access.ts';
+import { followProblems } from '../../../src/server/follow/core/problems.ts';
+import { ApplicationWorld, buildService, buildShop } from './application-world.ts';
+
+export const params = { name: 'shop' };
+export const url = 'https://git.test/shop';
+export const shop = (tag: number, ...more: string[]) =>
+  buildShop([buildService('web', { image: `web:${tag}` }), ...more.map((name) => buildService(name))]);
+
+export async function begin(first = shop(1), rehearse = false) {
+  const world = await ApplicationWorld.begin();
+  await world.call('changeGrants', { params, body: { add: { images: ['*'] } } });
+  const record = () => world.state.follows.get('shop')?.value;
+  const fixture = {
+    world,
+    view: async (caller?: Caller) =>
+      (await world.call('listFollows', {}, caller)).rows.find(({ name }) => name === 'shop'),
+    history: () => world.state.applications.get('shop')?.value.history ?? [],
+    problems: () => followProblems(world.state, world.server.clock.now()).map(({ code }) => code),
+    async settled() {
+      const newest = world.git.commits.at(-1)?.commit;
+      await world.until(
+        () =>
+          record()?.head?.commit === newest &&
+          !record()?.isDue &&
+          !/applying|rehearsing/.test(record()?.head?.state ?? ''),
+      );
+      return record()?.head;
+    },
+    push(...commit: Parameters<typeof world.git.push>) {
+      world.git.push(...commit);
+      return fixture.settled();
+    },
+    async steer(order: 'sync' | 'resume') {
+      await world.call('steerFollow', { params, body: { order } });
+      return await fixture.settled();
+    },
+    async approve() {
+      const { commit, plan } = await world.call('planFollow', { params });
+      await world.call('approveFollow', { params, body: { commit, basis: plan.basis } });
+    },
+  };
+  world.git.push(first, 'Open the shop');
+  await world.call('setFollow', {
+    params,
+    body: { url, everyMs: 5_000, rehearse, token: { user: 'git', value: 'hunter2' } },
+  });
+  expect(await fixture.settled()).toMatchObject({ state: 'applied' });
+  return fixture;
+}

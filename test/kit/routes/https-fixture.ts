@@ -1,0 +1,82 @@
+/** An API whose leader keeps certificates, with one edge host. The keeper's time of day can jump. */
+
+import { afterEach, beforeEach, vi } from 'vitest';
+import { silentLog } from '../../../src/base/log.ts';
+import { systemClock } from '../../../src/base/node/system-clock.ts';
+import { systemRng } from '../../../src/base/node/system-rng.ts';
+import { x509Maker } from '../../../src/base/node/x509-maker.ts';
+import { newFields, serviceAddresses } from '../../../src/model/cell.ts';
+import type { CellId } from '../../../src/model/ids.ts';
+import { edgeSettingsSchema, routeSchema } from '../../../src/model/route.ts';
+import { volumeRecords } from '../../../src/model/volume.ts';
+import type { Acme } from '../../../src/server/routes/https/acme.ts';
+import { certificateKeeper } from '../../../src/server/routes/https/keeper.ts';
+import type { Issuing } from '../../../src/server/routes/https/obtain.ts';
+import { certificateForCell } from '../../../src/server/routes/https/sealed.ts';
+import { put } from '../../../src/server/write.ts';
+import { edgeSettingsKey, leaderKey, routeKey } from '../../../src/store/core/keys.ts';
+import { buildCell } from '../builders.ts';
+import { cliFixture } from '../cli/cli-fixture.ts';
+import { testVault } from '../secrets/vault.ts';
+
+export const soon = <T>(look: () => T) => vi.waitUntil(look, 60_000);
+
+/** Called once at the top of a test file. */
+export function httpsFixture(acme: () => Acme) {
+  const scene = cliFixture({
+    edge: {
+      reports: () => new Map([['edge' as CellId, { rows: [], isCurrent: true, gaps: [] }]]),
+      onReport: () => () => undefined,
+    },
+    checkProvider: (provider, signal) => acme().checkProvider(provider, signal),
+  });
+  const vault = testVault();
+  let term = new AbortController();
+  const state = () => scene.api.replica.state;
+  const record = (name: string) => state().edge.certificates.get(name)?.value;
+
+  /** A new keeper, which knows nothing but the records. */
+  function lead({ aheadMs = 0, dnsCommand }: { aheadMs?: number; dnsCommand?: string } = {}): void {
+    term.abort();
+    term = new AbortController();
+    const { bbs, replica } = scene.api;
+    const clock = { ...systemClock, now: () => Date.now() + aheadMs };
+    const basics = { bbs, replica, vault, clock, rng: systemRng, log: silentLog, server: 'host-a' };
+    const context: Partial<Issuing> = { ...basics, maker: x509Maker, acme: acme(), dnsCommand };
+    void certificateKeeper.run(context as Issuing, term.signal);
+  }
+
+  beforeEach(async () => {
+    await scene.seed({
+      cells: ['edge', 'inner'].map((id) =>
+        buildCell(id, { knows: [newFields, serviceAddresses, volumeRecords] }),
+      ),
+    });
+    const leader = put(leaderKey, { v: 1, server: 'host-a', raftTerm: 1, since: 0 });
+    await scene.api.seed({
+      puts: [leader, put(edgeSettingsKey, edgeSettingsSchema.parse({ v: 1, hosts: ['edge'] }))],
+    });
+    lead();
+  });
+  afterEach(() => term.abort());
+
+  return {
+    scene,
+    lead,
+    state,
+    record,
+    skep: (line: string) => scene.skep(line.split(' ')),
+    route: (host: string) => {
+      const route = routeSchema.parse({ v: 1, host, targets: [{ guid: 'web', port: 80 }], at: 0, by: 'ann' });
+      return scene.api.seed({ puts: [put(routeKey(host), route)] });
+    },
+    /** Waits for a certificate other than `old`, and returns its fingerprint. */
+    issued: (name: string, old?: string) =>
+      soon(() => record(name)?.held?.fingerprint !== old && record(name)?.held?.fingerprint),
+    reason: (name: string) => soon(() => record(name)?.attempt?.reason),
+    pem: async (name: string, cellId = 'edge') =>
+      (await certificateForCell({ ...scene.api, vault, cellId } as never, { name })).pem,
+    journal: (type: string) =>
+      [...state().events.values()].flatMap((event) => (event.type === type ? event.message : [])),
+  };
+}

@@ -1,0 +1,109 @@
+/** The folders of a cell's volumes in memory. They outlive any agent that uses them, as a disk does. */
+
+import type { SetLabel } from '../../../src/agent/volumes/core/set-label.ts';
+import { keepsAge } from '../../../src/agent/volumes/core/set-state.ts';
+import type { VolumeDirectories } from '../../../src/agent/volumes/directories.ts';
+import type { HostPaths } from '../../../src/agent/volumes/host-paths.ts';
+import type { Clock } from '../../../src/base/clock.ts';
+import { SkepError } from '../../../src/base/core/errors.ts';
+import { type HostMounts, noHostMounts } from '../../../src/model/host-mounts.ts';
+
+export interface FakeSet {
+  label: SetLabel;
+  /** Contents by path. */
+  files: Map<string, string>;
+}
+
+export interface FakeVolumeDirectories extends VolumeDirectories {
+  readonly sets: Map<string, FakeSet>;
+  /** Change it to inject faults. */
+  readonly state: { isMounted: boolean; canSnapshot: boolean; freeBytes: number };
+}
+
+export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDirectories {
+  const sets = new Map<string, FakeSet>();
+  const pauses = new Set<string>();
+  const state = { isMounted: true, canSnapshot: true, freeBytes: 50 * 2 ** 30 };
+  const root = '/fake/volumes';
+  const find = (id: string) => (state.isMounted ? sets.get(id) : undefined);
+  const existing = (id: string): FakeSet => find(id) ?? fail('ResourceNotFound', `set ${id} is missing`);
+  const requireMounted = () => state.isMounted || fail('Unavailable', `${root} is not mounted`);
+  const change = async (id: string, fields: Partial<SetLabel>) => {
+    existing(id).label = {
+      ...existing(id).label,
+      ...fields,
+      ...(!keepsAge(fields) && { at: clock.now() }),
+    };
+  };
+  return {
+    sets,
+    state,
+    root,
+    pathOf: (id) => `${root}/${id}/data`,
+    list: async () => (state.isMounted ? [...sets.values()].map(({ label }) => label) : []),
+    read: async (id) => find(id)?.label,
+    async begin({ id, volumeId, domain, name, epoch }) {
+      requireMounted();
+      const old = sets.get(id);
+      if (old !== undefined && (old.label.hasCounted === true || old.label.volumeId !== volumeId))
+        fail('InvalidStateTransition', `set ${id} holds data that must not be overwritten`);
+      if (state.freeBytes === 0) fail('InsufficientResources', 'No space left on device');
+      const label = { id, volumeId, domain, name, epoch, isComplete: false, at: clock.now() };
+      sets.set(id, { label, files: old?.files ?? new Map() });
+    },
+    async adopt(names, docker) {
+      await this.begin(names);
+      await change(names.id, { isComplete: true, hasCounted: true, docker });
+    },
+    sizeAt: async () => 4_096,
+    async rename(id, newId) {
+      if (sets.has(newId)) fail('Unavailable', `set ${newId} exists`);
+      await this.begin(existing(id).label);
+      sets.set(newId, existing(id));
+      sets.delete(id);
+      await change(newId, { id: newId });
+    },
+    complete: (id) => change(id, { isComplete: true }),
+    stamp: change,
+    async copy(from, to, { isSnapshot }) {
+      if (existing(to).label.isComplete) fail('InvalidStateTransition', `set ${to} is complete`);
+      if (isSnapshot && !state.canSnapshot) fail('Unavailable', 'failed to clone: Operation not supported');
+      existing(to).files = new Map(existing(from).files);
+    },
+    async moveAside(id, below) {
+      const { files } = existing(id);
+      for (const name of files.keys()) if (below === '' || name.startsWith(`${below}/`)) files.delete(name);
+      return `${root}/${id}/unfinished-fill`;
+    },
+    remove: async (id) => void (state.isMounted && sets.delete(id)),
+    size: async (id) => [...existing(id).files.values()].reduce((sum, text) => sum + text.length, 0),
+    async disk() {
+      requireMounted();
+      return { freeBytes: state.freeBytes, totalBytes: 100 * 2 ** 30, canSnapshot: state.canSnapshot };
+    },
+    notePause: async (id, isPaused) => void (isPaused ? pauses.add(id) : pauses.delete(id)),
+    notedPauses: async () => [...pauses],
+  };
+}
+
+/** A host on which every path exists. A test may change `links` at any time. */
+export function fakeHostPaths(
+  allowed: Partial<HostMounts> = {},
+  links = new Map<string, string>(),
+): HostPaths {
+  return {
+    allowed: async () => ({ ...noHostMounts, ...allowed }),
+    resolve: async (path) => ({
+      path: links.get(path) ?? path,
+      inode: path.endsWith('/missing') ? undefined : (links.get(path) ?? path),
+    }),
+    makeFolder: async () => undefined,
+    ownerOf: async () => ({ uid: 0, gid: 0 }),
+    give: async () => undefined,
+    isEmptyFolder: async () => false,
+  };
+}
+
+function fail(code: SkepError['code'], message: string): never {
+  throw new SkepError(code, message);
+}
