@@ -80,9 +80,30 @@ export function loadStartedConfig(path: string | undefined): AgentConfig {
   }
 }
 
+/**
+ * The settings for a command that changes the store of this host. The defaults alone would make a server of any laptop.
+ * @param steps what to do in place of that
+ * @throws SkepError `InvalidRequest` unless an agent is installed here, has run here, or is named by a flag
+ */
+export function loadHostConfig(
+  { config: path, dataDir }: { readonly config?: string; readonly dataDir?: string },
+  steps: string,
+): AgentConfig {
+  const config = loadAgentConfig(path, { dataDir });
+  const isNamed = path !== undefined || dataDir !== undefined;
+  if (isNamed || existsSync(defaultConfigPath) || existsSync(flagsPath(config.dataDir))) return config;
+  throw new SkepError(
+    'InvalidRequest',
+    'this command works on a host of the cluster, and no agent is installed on this machine',
+    {
+      hint: `${steps}. For an agent that you start by hand, add --config FILE or --data-dir DIR`,
+    },
+  );
+}
+
 const flagsPath = (dataDir: string): string => join(dataDir, 'flags.json');
 
-/** Only `skep doctor` needs the file, so the agent also starts on a full disk. */
+/** The agent itself does not need the file, so it also starts on a full disk. */
 export function keepStartFlags(dataDir: string, flags: ConfigOverrides, log: Log): void {
   try {
     writeDurablySync(flagsPath(dataDir), `${JSON.stringify(flags)}\n`);

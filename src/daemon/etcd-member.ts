@@ -21,6 +21,7 @@ import type { HostCertificates } from './host-certificates.ts';
 import { type MemberStatuses, memberStatuses } from './member-statuses.ts';
 import { outsideCredentials } from './outside-etcd.ts';
 import { membershipChecker, untilRemoved } from './removal.ts';
+import { defaultEtcd } from './script-path.ts';
 import type { EtcdTrust } from './trust-keeper.ts';
 
 export interface StoreAccess {
@@ -85,7 +86,7 @@ async function ownMember(context: AgentContext, signal: AbortSignal): Promise<Ow
   const peerUrl = url(config.ports.etcdPeer);
   const dataDir = join(config.dataDir, 'etcd');
   const bootstrap = await bootstrapOf(context, dataDir, peerUrl, signal);
-  const binary = config.etcdBinary ?? 'etcd';
+  const binary = config.etcdBinary ?? defaultEtcd();
   const member = { name: config.name, dataDir, clientUrl, peerUrl, binary, ...bootstrap };
   const tls = certificates?.storeFiles;
   const unending = new AbortController().signal;

@@ -5,7 +5,7 @@
 
 import type { Server } from 'node:net';
 import { join } from 'node:path';
-import { SkepError } from '../base/core/errors.ts';
+import { messageOf, SkepError } from '../base/core/errors.ts';
 import { silentLog } from '../base/log.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
@@ -17,6 +17,7 @@ import type { Put } from '../store/bbs.ts';
 import type { EtcdMemberConfig } from '../store/core/etcd-args.ts';
 import { caSetKey, trustKey } from '../store/core/keys.ts';
 import { type EtcdBbs, etcdBbs } from '../store/etcd/etcd-bbs.ts';
+import { etcdMembers } from '../store/etcd/etcd-members.ts';
 import { endEtcd, findEtcd } from '../store/etcd/etcd-process.ts';
 import { startEtcd } from '../store/etcd/supervisor.ts';
 import { renewStore } from './certificates.ts';
@@ -25,7 +26,8 @@ import { restoredTrust, type TrustNote } from './core/restored-trust.ts';
 import { lockDataDirectory, prepareDataDirectory } from './data-directory.ts';
 import { selfSigned } from './found.ts';
 import { HostCertificates } from './host-certificates.ts';
-import { PkiDirectory } from './pki-files.ts';
+import { type HostPki, PkiDirectory } from './pki-files.ts';
+import { defaultEtcd } from './script-path.ts';
 
 /** The host's certificates; undefined without TLS. Renews expired ones. */
 async function repairCertificates(config: AgentConfig): Promise<HostCertificates | undefined> {
@@ -44,15 +46,17 @@ async function repairCertificates(config: AgentConfig): Promise<HostCertificates
 }
 
 interface Adoption {
+  /** Signed by the CAs of the backup. Absent without TLS. */
+  readonly signed?: HostPki;
+  /** The host needs them, because its own certificates do not fit the backup. */
+  readonly isNeeded?: boolean;
+  /** What to write to the store about that. */
   readonly puts: readonly Put[];
   readonly note?: TrustNote | undefined;
 }
 
-/**
- * Makes this host a server of the cluster in the backup. It signs its own certificates with the CAs in the
- * backup. Returns what to write to the store about that.
- */
-export async function adoptCaSet(config: AgentConfig, file: BackupFile): Promise<Adoption> {
+/** Says what makes this host a server of the cluster in the backup. It writes nothing. */
+export async function planAdoption(config: AgentConfig, file: BackupFile): Promise<Adoption> {
   if (config.insecure) return { puts: [] };
   const saved = await caSetIn(file);
   if (saved === undefined) {
@@ -61,16 +65,13 @@ export async function adoptCaSet(config: AgentConfig, file: BackupFile): Promise
       hint: 'set "insecure: true" in the settings of this host',
     });
   }
-  const folder = new PkiDirectory(config.dataDir);
-  const known = folder.readHost();
+  const known = new PkiDirectory(config.dataDir).readHost();
   const own = known && { clusterId: known.clusterId, epoch: known.trust ?? 0, ca: known.cluster.ca };
   const { authorities, trust, note } = restoredTrust(saved, own, systemClock.now());
   const newer = trust === undefined ? [] : [putJson(caSetKey, authorities), putJson(trustKey, trust)];
-  if (known?.store !== undefined && known.cluster.ca === authorities.cluster.certificate)
-    return { puts: newer, note };
-  const { host, puts } = await selfSigned({ config, clock: systemClock }, authorities);
-  folder.writeHost(host);
-  return { puts: [...newer, ...puts], note };
+  const isNeeded = known?.store === undefined || known.cluster.ca !== authorities.cluster.certificate;
+  const { host: signed, puts } = await selfSigned({ config, clock: systemClock }, authorities);
+  return { signed, isNeeded, puts: isNeeded ? [...newer, ...puts] : newer, note };
 }
 
 async function caSetIn(file: BackupFile) {
@@ -110,7 +111,7 @@ export const etcdDirectoryOf = (config: AgentConfig): string => join(config.data
 
 /** Ends an etcd that outlived its agent. Returns whether there was one. */
 export async function endLeftEtcd(config: AgentConfig, folder: string): Promise<boolean> {
-  const living = await findEtcd(config.etcdBinary ?? 'etcd', folder);
+  const living = await findEtcd(config.etcdBinary ?? defaultEtcd(), folder);
   if (living === undefined) return false;
   await endEtcd(living, systemClock);
   return true;
@@ -123,7 +124,10 @@ export async function withEtcd<T>(
   signal: AbortSignal,
   work: (bbs: EtcdBbs) => Promise<T>,
 ): Promise<T> {
-  const { name, address, ports, etcdBinary = 'etcd' } = config;
+  const { name, ports, etcdBinary = defaultEtcd() } = config;
+  // A host gets its address in the mesh only when its new store is complete.
+  const address =
+    config.mesh === undefined || how.initialClusterState === 'existing' ? config.address : '127.0.0.1';
   const certificates = await repairCertificates(config);
   const scheme = certificates === undefined ? 'http' : 'https';
   const clientUrl = `${scheme}://${withPort(address, ports.etcdClient)}`;
@@ -136,9 +140,25 @@ export async function withEtcd<T>(
   const bbs = etcdBbs({ endpoints: [withPort(address, ports.etcdClient)], ...common });
   try {
     await etcd.ready(readyDeadlineMs, signal);
+    if (address !== config.address) {
+      const members = etcdMembers({ clientUrl, ...common });
+      const later = `${scheme}://${withPort(config.address, ports.etcdPeer)}`;
+      await members.moveOnlyVoter(later, { signal }).finally(() => members.close());
+    }
     return await work(bbs);
   } finally {
     bbs.close();
     await etcd.stop();
   }
+}
+
+/** For an error after the first change: it keeps its code and its hint, and says in which state the host is. */
+export function unfinished(cause: unknown, state: string, next: string): SkepError {
+  const known = cause instanceof SkepError ? cause : undefined;
+  const hint = `${known?.hint ?? 'remove the cause'}. ${next}`;
+  return new SkepError(known?.code ?? 'Internal', `${state}: ${messageOf(cause)}`, {
+    ...known?.toBody(),
+    hint,
+    cause,
+  });
 }

@@ -18,7 +18,7 @@ import { etcdDataDirectory } from '../store/core/etcd-args.ts';
 import { eventKey, root } from '../store/core/keys.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { recoveryPlan, stampOf } from './core/restoring.ts';
-import { endLeftEtcd, etcdDirectoryOf, holdServer, withEtcd } from './new-store.ts';
+import { endLeftEtcd, etcdDirectoryOf, holdServer, unfinished, withEtcd } from './new-store.ts';
 
 export interface RecoverRequest {
   readonly config: AgentConfig;
@@ -57,7 +57,12 @@ export async function recover({ config, signal, confirm, say }: RecoverRequest):
       clusterToken: randomName(systemRng),
       forceNewCluster: true,
     } as const;
-    const told = await withEtcd(config, how, signal, (bbs) => settle(bbs, config, signal));
+    const told = await withEtcd(config, how, signal, (bbs) => settle(bbs, config, signal)).catch(
+      (error: unknown) => {
+        const next = `Then type the command again. A copy of the old data is in ${copiedTo}`;
+        throw unfinished(error, 'the recovery is not complete', next);
+      },
+    );
     return { ...told, copiedTo };
   } finally {
     lock.close();

@@ -22,8 +22,9 @@ import type { AgentConfig } from './core/agent-config.ts';
 import type { TrustNote } from './core/restored-trust.ts';
 import { checkBackup, type RestoreOptions, restoredRecord, stampOf } from './core/restoring.ts';
 import { readClusterId, writeClusterId } from './data-directory.ts';
-import { checkRestoredMesh, restoreMesh } from './mesh/enter.ts';
-import { adoptCaSet, endLeftEtcd, etcdDirectoryOf, holdServer, withEtcd } from './new-store.ts';
+import { checkRestoredMesh, restoredPlace } from './mesh/enter.ts';
+import { endLeftEtcd, etcdDirectoryOf, holdServer, planAdoption, unfinished, withEtcd } from './new-store.ts';
+import { PkiDirectory } from './pki-files.ts';
 
 export interface RestoreRequest extends RestoreOptions, SecretOptions {
   readonly config: AgentConfig;
@@ -57,19 +58,28 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
     const folder = etcdDirectoryOf(config);
     const secrets = await secretsIn(backup);
     const keys = secrets && (await keysFor(secrets, config.dataDir, request));
+    const place = await restoredPlace(config, meshHosts, backup.header.clusterId);
     await request.confirm(backup, existsSync(folder));
-    keys?.held.save();
     if (await endLeftEtcd(config, folder)) say('The etcd that the agent left running was ended.');
     const { at: asOf, revision } = backup.header;
     const restored = restoredRecord('backup', { asOf, revision }, systemClock.now());
     const staging = `${folder}.restoring`;
     await endLeftEtcd(config, staging);
     await rm(staging, { recursive: true, force: true });
-    const placed = { ...request, config: await restoreMesh(config, meshHosts, backup.header.clusterId) };
-    const built = await build({ request: placed, backup, staging, restored });
-    const movedTo = await exchange(folder, staging, restored.at);
-    writeClusterId(config.dataDir, backup.header.clusterId);
-    return { ...built, backup, skipped: backup.corrupt, unreadable: keys?.closed ?? [], movedTo, restored };
+    const placed = { ...request, config: { ...config, address: place?.address ?? config.address } };
+    const { certificates, ...built } = await build({ request: placed, backup, staging, restored });
+    try {
+      keys?.held.save();
+      // Before the certificates, by which a second try knows that the place is that of this cluster.
+      await place?.enter();
+      if (certificates !== undefined) new PkiDirectory(config.dataDir).writeHost(certificates);
+      const movedTo = await exchange(folder, staging, restored.at);
+      writeClusterId(config.dataDir, backup.header.clusterId);
+      return { ...built, backup, skipped: backup.corrupt, unreadable: keys?.closed ?? [], movedTo, restored };
+    } catch (error) {
+      const next = 'Then type the command again, before you start the agent';
+      throw unfinished(error, 'this host is only partly restored', next);
+    }
   } finally {
     lock.close();
   }
@@ -93,15 +103,17 @@ interface Building {
   readonly restored: Restored;
 }
 
-/** Builds the new store in a directory of its own. If that fails, it removes the directory. */
+/** Builds the new store in a directory of its own, and changes nothing else. If that fails, it removes the directory. */
 async function build({ request, backup, staging, restored }: Building) {
   const { config, signal, say } = request;
   const how = { dataDir: staging, initialClusterState: 'new', clusterToken: randomName(systemRng) } as const;
   const skip = new Set(backup.corrupt.map(({ key }) => key));
   let toldAt = systemClock.monotonic();
-  const { puts: aboutTrust, note: trustNote } = await adoptCaSet(config, backup);
+  const { puts: aboutTrust, note: trustNote, signed, isNeeded } = await planAdoption(config, backup);
+  const pki = new PkiDirectory(staging);
   try {
-    return await withEtcd(config, how, signal, async (bbs) => {
+    if (signed !== undefined) pki.writeHost(signed);
+    return await withEtcd({ ...config, dataDir: staging }, how, signal, async (bbs) => {
       const onProgress = (records: number): void => {
         if (systemClock.monotonic() - toldAt < 2_000) return;
         toldAt = systemClock.monotonic();
@@ -111,11 +123,13 @@ async function build({ request, backup, staging, restored }: Building) {
       const built = await restoreRecords({ bbs, file: backup, skip, restored, server, signal, onProgress });
       if (aboutTrust.length > 0) await bbs.commit([{ compare: [], puts: aboutTrust }], { signal });
       await note(bbs, server, { backup, restored, signal });
-      return { ...built, trustNote };
+      return { ...built, trustNote, certificates: isNeeded ? signed : undefined };
     });
   } catch (error) {
     await rm(staging, { recursive: true, force: true });
     throw error;
+  } finally {
+    await rm(pki.path, { recursive: true, force: true });
   }
 }
 

@@ -17,6 +17,7 @@ import type { AgentConfig } from './core/agent-config.ts';
 import { trialLeftMs, whyNoServer } from './core/server-role.ts';
 import { joinAsServer } from './joining.ts';
 import { PkiDirectory } from './pki-files.ts';
+import { defaultEtcd } from './script-path.ts';
 import { otherServers, readServers, readServing, writeServers, writeServing } from './serving-file.ts';
 
 /** How long to remember the result of these checks: each heartbeat asks, every two seconds. */
@@ -250,14 +251,17 @@ function noServerHere({ name, dataDir }: AgentConfig, reason: string): SkepError
 }
 
 const whatIsMissing = (config: AgentConfig): string | undefined =>
-  whyNoServer(config, {
-    isInstalled,
-    servers: () => readServers(config.dataDir),
-    freeBytes() {
-      const { bavail, bsize } = statfsSync(config.dataDir);
-      return bavail * bsize;
+  whyNoServer(
+    { ...config, etcdBinary: config.etcdBinary ?? defaultEtcd() },
+    {
+      isInstalled,
+      servers: () => readServers(config.dataDir),
+      freeBytes() {
+        const { bavail, bsize } = statfsSync(config.dataDir);
+        return bavail * bsize;
+      },
     },
-  });
+  );
 
 function isInstalled(binary: string): boolean {
   const places = binary.includes('/')

@@ -1,9 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { because } from '../../test/kit/skips.ts';
 import { silentLog } from '../base/log.ts';
-import { keepStartFlags, loadStartedConfig } from './agent-config-file.ts';
+import { defaultConfigPath, keepStartFlags, loadHostConfig, loadStartedConfig } from './agent-config-file.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skep-flags-'));
 afterAll(() => rmSync(dataDir, { recursive: true }));
@@ -20,3 +21,14 @@ test('the flags of the last start count over the settings, unless their file is 
   writeFileSync(join(dataDir, 'flags.json'), '{"addr');
   expect(loadStartedConfig(path)).toEqual(plain);
 });
+
+const hasAgent =
+  existsSync(defaultConfigPath) || existsSync(join(loadStartedConfig(undefined).dataDir, 'flags.json'));
+
+test.skipIf(because(hasAgent ? 'this machine has an agent' : undefined))(
+  'a machine without an agent is a host only when a flag says so',
+  () => {
+    expect(() => loadHostConfig({}, 'log in')).toThrow('no agent is installed on this machine');
+    expect(loadHostConfig({ dataDir }, 'log in').dataDir).toBe(dataDir);
+  },
+);

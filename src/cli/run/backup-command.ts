@@ -6,7 +6,7 @@ import { backupPath } from '../../api/paths.ts';
 import type { BackupView } from '../../api/status/doctor-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
-import { loadAgentConfig } from '../../daemon/agent-config-file.ts';
+import { loadHostConfig } from '../../daemon/agent-config-file.ts';
 import {
   type BackupSecrets,
   secretsIn,
@@ -218,9 +218,12 @@ function restoreCommand(host: Host): Command {
   return withGlobals(command);
 }
 
+const restoreSteps =
+  'copy the file to a server, and type there: systemctl stop skep; skep backup restore FILE. If no server is left, install one with skep host add --new USER@HOST, and restore there with --force';
+
 async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<number> {
-  const { config: path, dataDir, force = false, skipCorrupt = false, withoutSecrets = false } = flags;
-  const config = loadAgentConfig(path, dataDir === undefined ? {} : { dataDir });
+  const { force = false, skipCorrupt = false, withoutSecrets = false } = flags;
+  const config = loadHostConfig(flags, restoreSteps);
   const done = await restore({
     config,
     file,

@@ -12,6 +12,7 @@ import { metricsPath } from '../../api/paths.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
 import { defaultConfigPath } from '../../daemon/agent-config-file.ts';
+import { defaultEtcd } from '../../daemon/script-path.ts';
 import type { Cli } from '../cli.ts';
 import { redact, tarOf } from '../core/bundle.ts';
 import type { Examination } from './examine.ts';
@@ -154,7 +155,7 @@ async function attempt(work: () => Promise<string>): Promise<string> {
 
 async function versions({ io }: Cli): Promise<Readonly<Record<string, string>>> {
   const docker = await attempt(() => run('docker', ['version', '--format', '{{.Server.Version}}']));
-  const etcd = await attempt(() => run('etcd', ['--version']));
+  const etcd = await attempt(() => run(defaultEtcd(), ['--version']));
   const system = await attempt(() => tail('/etc/os-release'));
   return { skep: io.version, node: process.version, kernel: `${type()} ${release()}`, docker, etcd, system };
 }

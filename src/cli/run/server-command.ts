@@ -1,7 +1,7 @@
 /** `skep server`: its commands, and `recover`, which works on the server's own host while the agent is stopped. */
 import { Command } from 'commander';
 import { plural } from '../../base/core/text.ts';
-import { loadAgentConfig } from '../../daemon/agent-config-file.ts';
+import { loadHostConfig } from '../../daemon/agent-config-file.ts';
 import { recover } from '../../daemon/recover.ts';
 import { type Cli, printData, runCli } from '../cli.ts';
 import { withGlobals } from '../flags.ts';
@@ -59,8 +59,11 @@ function recoverCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-async function run(cli: Cli, { config: path, dataDir }: Flags): Promise<number> {
-  const config = loadAgentConfig(path, dataDir === undefined ? {} : { dataDir });
+async function run(cli: Cli, flags: Flags): Promise<number> {
+  const config = loadHostConfig(
+    flags,
+    'log in to a server that survived, and type there: systemctl stop skep; skep server recover',
+  );
   const recovery = await recover({
     config,
     signal: cli.signal,

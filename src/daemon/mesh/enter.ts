@@ -100,34 +100,44 @@ export function checkRestoredMesh({ mesh }: AgentConfig, hosts: readonly MeshHos
   });
 }
 
+interface RestoredPlace {
+  readonly address: string;
+  /** Writes the place, and raises the interface. */
+  enter(): Promise<void>;
+}
+
 /**
- * Gives this host its place in the mesh of a backup, and raises the interface, on which the new store listens. The
+ * Chooses the place of this host in the mesh of a backup, and changes nothing yet. Undefined without a mesh. The
  * private keys are in no backup. So on a new machine the agent registers its own key when it starts.
  * @param clusterId of the backup
  */
-export async function restoreMesh(
+export async function restoredPlace(
   config: AgentConfig,
   hosts: readonly MeshHost[],
   clusterId: string,
-): Promise<AgentConfig> {
+): Promise<RestoredPlace | undefined> {
+  const { mesh, name, dataDir } = config;
   const range = hosts[0]?.range;
-  if (config.mesh === undefined || range === undefined) return config;
-  const files = new MeshFiles(config.dataDir);
-  const isMember = new PkiDirectory(config.dataDir).readHost()?.clusterId === clusterId;
-  let place = isMember ? files.place() : undefined;
-  if (place === undefined) {
-    checkRange(config.name, range, await hostRoutes());
-    const taken = hosts.map(({ address }) => address);
-    const address = hosts.find(({ name }) => name === config.name)?.address ?? nextAddress(range, taken);
-    if (address === undefined) throw new SkepError('InvalidRequest', `the mesh ${range} is full`);
-    place = { address, range };
-    files.enter(place, { epoch: 0, revision: 0, hosts: [...hosts], servers: [] });
-    await files.put('peers.conf', peersText(config.mesh.port, []));
-  }
-  files.publicKey();
-  await describeInterface(config, place);
-  await meshDevice(files.folder).raise();
-  return { ...config, address: place.address };
+  if (mesh === undefined || range === undefined) return undefined;
+  const files = new MeshFiles(dataDir);
+  const own = new PkiDirectory(dataDir).readHost()?.clusterId === clusterId ? files.place() : undefined;
+  if (own === undefined) checkRange(name, range, await hostRoutes());
+  const taken = hosts.map((host) => host.address);
+  const address = (own ?? hosts.find((host) => host.name === name))?.address ?? nextAddress(range, taken);
+  if (address === undefined) throw new SkepError('InvalidRequest', `the mesh ${range} is full`);
+  const place = own ?? { address, range };
+  return {
+    address,
+    async enter() {
+      if (own === undefined) {
+        files.enter(place, { epoch: 0, revision: 0, hosts: [...hosts], servers: [] });
+        await files.put('peers.conf', peersText(mesh.port, []));
+      }
+      files.publicKey();
+      await describeInterface(config, place);
+      await meshDevice(files.folder).raise();
+    },
+  };
 }
 
 /** Where the API listens. In a mesh that is outside the tunnel too: hosts join there, and ask there when they are cut off. */

@@ -216,3 +216,39 @@ test('a cluster with TLS is restored onto a host that never was in it, which sig
   expect(host).toMatchObject({ clusterId: 'skep-abc', cluster: { ca: authorities.cluster.certificate } });
   expect(certificateFacts(host?.cluster.certificate ?? '').identity?.roles).toEqual(['server', 'cell']);
 }, 90_000);
+
+test('a restore that fails leaves the certificates of the host as they were', async () => {
+  const settings = { ...config, insecure: false };
+  const writeWithNewCas = async (): Promise<void> =>
+    write([{ key: caSetKey, value: JSON.stringify(await testCaSet('skep-abc', systemClock.now())) }]);
+  await writeWithNewCas();
+  await run({ settings });
+  const pki = join(dataDir, 'pki');
+  const files = (): string[] => readdirSync(pki).map((name) => readFileSync(join(pki, name), 'utf8'));
+  const before = files();
+  await writeWithNewCas();
+  const broken = { ...settings, etcdBinary: join(folder, 'missing') };
+  await expect(run({ settings: broken })).rejects.toThrow('cannot run etcd');
+  expect(files()).toEqual(before);
+  expect(folders()).toEqual(['etcd']);
+}, 90_000);
+
+test('a restore that fails after its first change says so, and can be repeated', async () => {
+  const settings = { ...config, insecure: false };
+  await write([{ key: caSetKey, value: JSON.stringify(await testCaSet('skep-abc', systemClock.now())) }]);
+  const obstacle = join(dataDir, 'pki/store.pem');
+  mkdirSync(obstacle, { recursive: true });
+  await expect(run({ settings })).rejects.toThrow('this host is only partly restored');
+  rmSync(obstacle, { recursive: true });
+  await run({ settings });
+  expect(readClusterId(dataDir)).toBe('skep-abc');
+}, 90_000);
+
+test('a recovery that fails names its copy of the store', async () => {
+  await run();
+  const broken = { ...config, etcdBinary: join(folder, 'missing') };
+  const request = { config: broken, signal, confirm: async () => undefined, say: () => undefined };
+  await expect(recover(request)).rejects.toMatchObject({
+    hint: expect.stringContaining('etcd.before-recover-'),
+  });
+}, 90_000);
