@@ -21,8 +21,14 @@ function noMatch(pattern: RegExp, why: string, read: (text: string) => string = 
       .flatMap((line, index) => (pattern.test(line) ? [at(file, index + 1, why)] : []));
 }
 
+/** Blank lines and comments count towards no limit. */
+const countCode = (text: string): number =>
+  withoutComments(text)
+    .split('\n')
+    .filter((line) => line.trim() !== '').length;
+
 const smallFile: Rule = (file) => {
-  const count = file.text.trimEnd().split('\n').length;
+  const count = countCode(file.text);
   return count > fileLines ? [at(file, fileLines, `has ${count} lines, over ${fileLines}`)] : [];
 };
 
@@ -39,7 +45,8 @@ const smallFunctions: Rule = (file) => {
   const indent = (line: string): number => line.length - line.trimStart().length;
   return lines.flatMap((line, start) => {
     if (!opensFunction.test(line) && !endsSignature.test(line)) return [];
-    const length = lines.slice(start + 1).findIndex((l) => l.trim() !== '' && indent(l) <= indent(line)) + 2;
+    const end = lines.findIndex((l, index) => index > start && l.trim() !== '' && indent(l) <= indent(line));
+    const length = countCode(lines.slice(start, end + 1).join('\n'));
     return length > functionLines
       ? [at(file, start + 1, `a function of ${length} lines, over ${functionLines}`)]
       : [];
@@ -92,6 +99,11 @@ describe('function size', () => {
     expect(smallFunctions(sample(long('export class A {', '}')))).toEqual([]);
     expect(smallFunctions(sample(long('  if (ready(x)) {', '  }')))).toEqual([]);
   });
+});
+
+test('blank lines and comments make no file and no function too long', () => {
+  const file = sample(`function f(): void {\n${'  // why\n\n  /*\n   * what\n   */\n'.repeat(fileLines)}}`);
+  expect([...smallFile(file), ...smallFunctions(file)]).toEqual([]);
 });
 
 describe('purity of cores', () => {

@@ -1,4 +1,4 @@
-/** Help, messages and the manual use the field's usual word. docs/glossary.md says what each one means. */
+/** Help, messages, names and the manual use the field's usual word. docs/glossary.md says what each one means. */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -75,4 +75,59 @@ test.each([
   ["hint('add it to cell.allowFolders, or see volume-folder');", 0],
 ])('in %j it finds %i', (text, count) =>
   expect(oldWordsIn(sentencesOf({ path: 'x', text }))).toHaveLength(count),
+);
+
+/** The same for exported names and file names. Stored fields, JSON and the wire keep their words. */
+const replacedInNames: Readonly<Record<string, string>> = {
+  events: 'journals?',
+  'record, or label': 'nouns?',
+  'request, or options': 'wish(?:es|ed)?',
+  problem: 'trouble[sd]?|oddity|oddities',
+  metrics: 'figures?',
+  'stderr, output, or text': 'said|spoken',
+  'context, fixture, or scenario': 'scenes?|seeing',
+  'state, or scores': 'standings?',
+  'outcome, decision, or result': 'verdicts?|fates?',
+  'activity, or action': 'doings?|deeds?',
+  'open, or pending': 'going|coming',
+  'sent, or assigned': 'told',
+  unhealthy: 'unwell',
+  'what it does': 'desks?|tellers?|ears?|hearing|sights?',
+  directory: 'folders?',
+  CA: 'authority|authorities',
+  CPU: 'processors?',
+  client: 'visitors?',
+  'old copy': 'aside',
+};
+
+const namePatterns = Object.entries(replacedInNames).map(([usual, old]) => ({
+  usual,
+  pattern: new RegExp(`\\b(?:${old})\\b`, 'i'),
+}));
+const exported =
+  /^export (?:(?:async |abstract )?(?:function\*?|const|let|class|interface|type) (\w+)|(?:type |const )?[{[]([^}\]]*))/gm;
+
+function oldNamesIn({ path, text }: Source): string[] {
+  const names = [...text.matchAll(exported)].map(
+    ([, name, list]) => name ?? list?.replace(/\w+(?::| as) /g, '') ?? '',
+  );
+  return [path, ...names].flatMap((name) => {
+    const words = name.replace(/_|(?<=[a-z\d])(?=[A-Z])/g, ' ');
+    return namePatterns.flatMap(({ usual, pattern }) =>
+      pattern.test(words) ? `${path}: ${name}: write ${usual}` : [],
+    );
+  });
+}
+
+test('exported names and file names use no replaced word', () => {
+  expect(sources('src', 'test', 'bench', 'scripts').flatMap(oldNamesIn)).toEqual([]);
+});
+
+test.each([
+  ['src/cell-journal.ts', '', 1],
+  ['src/x.ts', 'export async function troublesOf() {}', 1],
+  ['src/x.ts', 'export type { UpdateWish };', 1],
+  ['src/x.ts', 'export const announce = z.object({ said: text }), configured = 1;', 0],
+])('in the names of %s with %j it finds %i', (path, text, count) =>
+  expect(oldNamesIn({ path, text })).toHaveLength(count),
 );
