@@ -86,7 +86,7 @@ has undone its changes, unless the host has joined a cluster: then everything st
 
 Examples:
   $ ${SUDO}$AGAIN --demo
-  $ ${SUDO}sh skep-0.2.0-linux-x64.run cell --join 10.0.0.11:7400 --token-file token
+  $ ${SUDO}sh skep-0.3.0-linux-x64.run cell --join 10.0.0.11:7400 --token-file token
 END
 }
 

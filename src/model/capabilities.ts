@@ -3,8 +3,9 @@
  *
  * A new field or enum value of a stored record needs a row here; test/repo/stored-fields.test.ts fails without one.
  * 1. Add a row with a new word, and list the field.
- * 2. Give it `format: newestFormat`. Older releases then leave each record alone that has the field. Only a field
- *    that does no harm when it is lost, such as one of a presence or an event, keeps `format: 1`.
+ * 2. Write the number of the first format that is not released. Older releases then leave each record alone that has
+ *    the field. Only a field that does no harm when it is lost, such as one of a presence, keeps `format: 1`.
+ *    A released number never changes.
  * 3. Call `refuseOlderHosts(state, capabilities.NAME)` before the first write, or ask `hasOlderHost`.
  */
 import { type CellPresence, newFields, serviceAddresses } from './cell.ts';
@@ -52,7 +53,7 @@ export const capabilities = {
   dnsProviders: {
     servers: 'dns-providers',
     what: 'DNS providers',
-    format: newestFormat,
+    format: 3,
     fields: { httpsSettings: ['dnsProvider'] },
   },
   // An older cell gives the files of a directory to one owner.
@@ -61,7 +62,7 @@ export const capabilities = {
     servers: 'docker-defaults',
     cells: 'docker-defaults',
     what: 'Docker\'s default rights and restart: "no"',
-    format: newestFormat,
+    format: 3,
     fields: {
       desired: ['dockerDefaults', 'noRestart'],
       definition: ['dockerDefaults', 'noRestart'],
@@ -90,21 +91,21 @@ export const capabilities = {
     servers: 'route-options',
     cells: 'route-options',
     what: 'routes with HTTP/2, trusted proxies, rewrites or a login service',
-    format: newestFormat,
+    format: 3,
     fields: { route: laterRouteFields, revision: laterRouteFields.map((field) => `routes.${field}`) },
   },
   imageWatch: {
     servers: 'image-watch',
     cells: 'image-watch',
     what: 'watched images',
-    format: newestFormat,
+    format: 3,
     fields: { desired: ['watchImage'], revision: ['services.lrp.watchImage'] },
   },
   logLimits: {
     servers: 'log-limits',
     cells: 'log-limits',
     what: 'rate limits of logs',
-    format: newestFormat,
+    format: 3,
     fields: {
       desired: ['logLinesPerSecond', 'logBytesPerSecond'],
       definition: ['logLinesPerSecond', 'logBytesPerSecond'],
@@ -115,14 +116,14 @@ export const capabilities = {
   requestWait: {
     servers: 'request-wait',
     what: 'the setting requestWaitSeconds',
-    format: newestFormat,
+    format: 3,
     fields: { settings: ['requestWaitSeconds'] },
   },
   // As the leader, an older server would send nothing.
   alerts: {
     servers: 'alerts',
     what: 'alerts',
-    format: newestFormat,
+    format: 3,
     fields: { event: ['type=alert.changed', 'type=alert.sent'] },
   },
   // An older server refuses their certificates, and would let a name that they have pushed mean another image.
@@ -138,14 +139,14 @@ export const capabilities = {
     servers: 'sinks',
     cells: 'sinks',
     what: 'sinks',
-    format: newestFormat,
+    format: 3,
     fields: { event: ['type=sink.changed'] },
   },
   // As the leader, an older server would apply no commit.
   follows: {
     servers: 'follows',
     what: 'followed repositories',
-    format: newestFormat,
+    format: 3,
     fields: { event: ['type=follow.changed'] },
   },
   // The message of the revision names the commit too.
@@ -153,27 +154,27 @@ export const capabilities = {
   droppedEvents: {
     servers: 'dropped-events',
     what: 'gaps in the events',
-    format: newestFormat,
+    format: 3,
     fields: { event: ['type=events.dropped'] },
   },
   readinessEvents: {
     servers: 'readiness-events',
     what: 'events about readiness',
-    format: newestFormat,
+    format: 3,
     fields: { event: ['type=instance.ready', 'type=instance.unready'] },
   },
   likeTasks: {
     servers: 'like-tasks',
     cells: 'like-tasks',
     what: 'tasks with input or with the network rules of a service',
-    format: newestFormat,
+    format: 3,
     fields: { task: ['service', 'interactive'] },
   },
   // As the leader, an older server would leave a rebooted host drained.
   upkeep: {
     servers: 'upkeep',
     what: 'skep host reboot and skep host rm',
-    format: newestFormat,
+    format: 3,
     fields: { event: ['type=cell.rebooting'] },
   },
   // Without the fields a drain is an ordinary one.
@@ -188,7 +189,7 @@ export const capabilities = {
     servers: 'rehearsals',
     cells: 'rehearsals',
     what: 'rehearsals',
-    format: newestFormat,
+    format: 3,
     fields: {
       desired: ['rehearsal', 'watchImage.rehearse'],
       revision: ['services.lrp.watchImage.rehearse'],
@@ -203,7 +204,7 @@ export const capabilities = {
     servers: 'callbacks',
     cells: 'callbacks',
     what: 'callbacks of tasks',
-    format: newestFormat,
+    format: 3,
     fields: {
       task: ['completionCallbackUrl', 'callbackError', 'callbackGaveUpAt'],
       event: ['type=task.callback'],
@@ -233,7 +234,7 @@ export const capabilities = {
   schedules: {
     servers: 'schedules',
     what: 'schedules',
-    format: newestFormat,
+    format: 3,
     fields: {
       task: ['schedule', 'timeLimitMs'],
       revision: ['services.schedules'],
@@ -244,7 +245,7 @@ export const capabilities = {
     servers: 'sidecars',
     cells: 'sidecars',
     what: 'sidecars',
-    format: newestFormat,
+    format: 3,
     fields: { desired: ['sidecars'], definition: ['sidecars'], revision: ['services.lrp.sidecars'] },
   },
   // The sentence beside the cause names the sidecar too.
@@ -267,7 +268,7 @@ export const capabilities = {
     servers: 'steps',
     cells: 'steps',
     what: 'set-ups, downloads, uploads and other steps',
-    format: newestFormat,
+    format: 3,
     fields: {
       desired: ['setup', 'main'],
       definition: ['setup', 'main'],
@@ -289,7 +290,7 @@ export const capabilities = {
   tasksInside: {
     cells: 'tasks-inside',
     what: 'jobs inside an instance',
-    format: newestFormat,
+    format: 3,
     fields: { task: ['inside'] },
   },
 } as const satisfies Record<string, Capability>;

@@ -1,13 +1,15 @@
 /**
- * The fields and enum values of every stored record, as paths.
- * After a release: `sh scripts/node.sh test/repo/stored-fields.ts >test/repo/released-fields.txt`.
+ * The fields and enum values of every stored record, as paths, and the format that each one gives its record.
+ * Only after a release: `sh scripts/node.sh test/repo/stored-fields.ts >test/repo/released-fields.txt`.
  */
 import { z } from 'zod';
 import * as auth from '../../src/model/auth.ts';
 import { keyringSchema } from '../../src/model/keyring.ts';
 import { registrySchema } from '../../src/model/registry.ts';
+import { defaultServiceRange } from '../../src/model/service.ts';
 import { pushedSchema } from '../../src/server/images/pushed.ts';
-import { kindRows } from '../../src/store/core/kinds.ts';
+import { formatOf } from '../../src/store/core/codec.ts';
+import { type Kind, kindRows } from '../../src/store/core/kinds.ts';
 
 const schemas = Object.fromEntries(Object.entries(kindRows).map(([kind, { schema }]) => [kind, schema]));
 
@@ -49,4 +51,25 @@ export const storedFields = (
     [...new Set(pathsOf(schema, ''))].sort().map((path) => `${kind} ${path}`),
   );
 
-if (import.meta.main) process.stdout.write(`${storedFields().join('\n')}\n`);
+/** What the rules of format 2 read in every record. */
+const blankRecord = { serviceRange: defaultServiceRange, placement: {}, labels: {} };
+/** The fields whose value these rules compare. For all others it is enough that they are there and not empty. */
+const sampleValues: Readonly<Record<string, unknown>> = { generation: 2, everyCell: true };
+
+/** The format that a release must know to read a record with this field. It asks the codec, with a made-up record. */
+export function formatOfField(field: string, format = formatOf): number {
+  const [kind = '', path = '', value = sampleValues[path] ?? [{}]] = field.split(/[ =]/);
+  if (kind in plainRecords) return 1;
+  const [first = '', ...rest] = path.split('.');
+  // A path does not say where the lists are, so each level is both a list and an object.
+  const inner = rest.reduceRight<unknown>(
+    (one, name) => Object.assign([{ [name]: one }], { [name]: one }),
+    value,
+  );
+  return Math.max(
+    kindRows[kind as Kind].since ?? 1,
+    format(kind as Kind, { ...blankRecord, [first]: inner }),
+  );
+}
+
+if (import.meta.main) for (const field of storedFields()) console.log(`${formatOfField(field)} ${field}`);

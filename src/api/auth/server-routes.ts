@@ -41,7 +41,7 @@ export const serverRoutes = {
     body: autoServersSchema,
     response: z.object({ revision: z.number(), auto: serversSchema.shape.auto }),
   },
-  /** The names of what the release before this one cannot read. */
+  /** The names of what a release of the previous stored format cannot read. */
   listNewerRecords: { ...paths.listNewerRecords, response: newerRecordsSchema },
   /** A new server asks to join the store. It may ask again. */
   joinServer: {

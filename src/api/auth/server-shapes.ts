@@ -45,6 +45,11 @@ export const newerRecordsSchema = z.object({
   /** The channels of alerts. */
   alerts: names,
   sinks: names,
+  schedules: names.default([]),
+  /** The applications that follow a repository. */
+  follows: names.default([]),
+  /** The keys of records of any other kind. */
+  others: names.default([]),
 });
 export type NewerRecords = z.infer<typeof newerRecordsSchema>;
 

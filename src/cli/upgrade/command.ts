@@ -32,9 +32,9 @@ only this host and asks no other.
 
 Examples:
   $ skep upgrade
-  $ skep upgrade skep-0.2.0-linux-x64.run --check
-  $ skep upgrade skep-0.2.0-linux-x64.run --cells 5
-  $ skep upgrade skep-0.2.0-linux-x64.run --rollback`;
+  $ skep upgrade skep-0.3.0-linux-x64.run --check
+  $ skep upgrade skep-0.3.0-linux-x64.run --cells 5
+  $ skep upgrade skep-0.3.0-linux-x64.run --rollback`;
 
 const maxCellsAtOnce = 100;
 

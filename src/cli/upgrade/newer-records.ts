@@ -34,6 +34,13 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
   ['https', 'HTTPS', 'No certificate would be renewed. Remove the provider: skep https dns --off'],
   ['alerts', 'Alert channels', 'They would get no alerts and no heartbeats. Remove them: skep alert rm NAME'],
   ['sinks', 'Sinks', 'They would get no lines. Remove them: skep sink rm NAME'],
+  ['schedules', 'Schedules', 'They would start no runs. Remove them: skep schedule rm NAME'],
+  [
+    'follows',
+    'Followed repositories',
+    'No commit would be applied. Stop following them: skep app unfollow NAME',
+  ],
+  ['others', 'Other records', 'What they describe would stop working.'],
 ];
 
 const linesOf = (records: NewerRecords): string[] =>
@@ -65,9 +72,8 @@ export async function refuseNewerRecords(cli: Cli, version: string, isForced: bo
 }
 
 const manual = `
-Lists the routes, LRPs, tasks, volumes and settings that a release before ${newestFormatSince} cannot read,
-and what a rollback would do to them. It prints nothing if there are none. The command
-changes nothing.
+Lists the records that a release before ${newestFormatSince} cannot read, and what a rollback would do
+to them. It prints nothing if there are none. The command changes nothing.
 
 Example:
   $ skep debug newer`;

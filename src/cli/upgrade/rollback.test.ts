@@ -8,10 +8,11 @@ import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts'
 import { buildDesired } from '../../../test/kit/builders.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
+import { meshHostSchema } from '../../model/mesh.ts';
 import { routeSchema } from '../../model/route.ts';
 import { sidecarsSchema } from '../../model/sidecar.ts';
 import { put } from '../../server/write.ts';
-import { desiredKey, routeKey, settingsKey } from '../../store/core/keys.ts';
+import { desiredKey, keyOf, routeKey, settingsKey } from '../../store/core/keys.ts';
 
 let api: ApiServer;
 let folder: string;
@@ -78,4 +79,18 @@ test('an LRP with sidecars refuses it too', async () => {
   const lrp = buildDesired({ guid: 'api', sidecars: sidecarsSchema.parse([{ name: 'vpn', image: 'vpn' }]) });
   await api.seed({ puts: [put(desiredKey(lrp.guid), lrp)] });
   expect(await rollBack('0.2.0')).toMatch(/^failed: .*LRPs: api\n.*skep rm NAME.*--force/s);
+});
+
+test('a schedule refuses it, until the printed command removes it', async () => {
+  expect(await skep('schedule', 'add', 'night', 'daily', 'box:1', '--', 'true')).toMatch(/^done/);
+  expect(await rollBack('0.2.0')).toMatch(/^failed: .*Schedules: night\n.*skep schedule rm NAME/s);
+  await skep('schedule', 'rm', 'night', '--yes');
+  expect(await skep('debug', 'newer')).toBe('done: ');
+});
+
+test('a kind without advice of its own is listed by its key', async () => {
+  const place = { address: '10.9.0.1', range: '10.9.0.0/16' };
+  const host = meshHostSchema.parse({ v: 1, name: 'h1', publicKey: `${'A'.repeat(43)}=`, ...place });
+  await api.seed({ puts: [put(keyOf('meshHost', host), host)] });
+  expect(await rollBack('0.2.0')).toMatch(/^failed: .*Other records: \S*mesh\/h1\n/s);
 });

@@ -1,30 +1,44 @@
 /** The records that a rollback would take from the cluster, because only this release reads their format. */
 
+import { type NewerRecords, newerRecordsSchema } from '../../api/auth/server-shapes.ts';
 import { newestFormat } from '../../model/capabilities.ts';
+import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { formatOf } from '../../store/core/codec.ts';
 import type { Kind } from '../../store/core/kinds.ts';
+import { findNewerRecords, type NewerRecord } from '../../store/core/newer-records.ts';
 import { currentState, type Handler } from '../context.ts';
 
+/** The kinds for which the command has advice. Every other kind is listed by its key, in `others`. */
+const lists: Partial<Record<Kind, keyof NewerRecords>> = {
+  route: 'routes',
+  desired: 'lrps',
+  task: 'tasks',
+  volume: 'volumes',
+  settings: 'settings',
+  httpsSettings: 'https',
+  alertChannel: 'alerts',
+  sink: 'sinks',
+  schedule: 'schedules',
+  follow: 'follows',
+};
+
+function nameOf({ kind, key, name = key, value }: NewerRecord): string {
+  if (kind === 'volume') return volumeText(value as Volume);
+  if (kind === 'settings') return 'requestWaitSeconds';
+  if (kind === 'httpsSettings') return 'dnsProvider';
+  return kind in lists ? name : key;
+}
+
 const listNewerRecords: Handler<'listNewerRecords'> = async (context, _input, call) => {
-  const state = await currentState(context, call.signal);
-  const { edge, desired, tasks, volumes, settings, alertChannels } = state;
-  const isNewer = (kind: Kind, record: { value: object } | undefined): boolean =>
-    record !== undefined && formatOf(kind, record.value) === newestFormat;
-  const names = (kind: Kind, records: ReadonlyMap<string, { value: object }>): string[] =>
-    [...records].flatMap(([name, record]) => (isNewer(kind, record) ? name : [])).sort();
-  return {
-    routes: names('route', edge.routes),
-    lrps: names('desired', desired),
-    tasks: names('task', tasks),
-    volumes: [...volumes.all.values()].flatMap((one) =>
-      isNewer('volume', one) ? volumeText(one.value) : [],
-    ),
-    settings: isNewer('settings', settings) ? ['requestWaitSeconds'] : [],
-    https: isNewer('httpsSettings', edge.https) ? ['dnsProvider'] : [],
-    alerts: [...alertChannels.keys()].sort(),
-    sinks: [...state.sinks.keys()].sort(),
-  };
+  const records = findNewerRecords(await currentState(context, call.signal), newestFormat - 1);
+  const namesIn = (list: string): string[] =>
+    records
+      .filter(({ kind }) => (lists[kind] ?? 'others') === list)
+      .map(nameOf)
+      .sort();
+  return Object.fromEntries(
+    Object.keys(newerRecordsSchema.shape).map((list) => [list, namesIn(list)]),
+  ) as NewerRecords;
 };
 
 export const newerRecordHandlers = { listNewerRecords };

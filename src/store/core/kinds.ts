@@ -51,6 +51,10 @@ export interface KindRow {
    * not read its keys.
    */
   readonly format?: (record: never) => number;
+  /** The format of the first release that reads this kind, from 3 on. A rollback to an earlier one would lose it. */
+  readonly since?: number;
+  /** Why nothing breaks when an older release cannot read such a record. Absent: the record stops a rollback. */
+  readonly olderMayIgnore?: string;
 }
 
 const twoIf = (isLater: boolean): number => (isLater ? 2 : 1);
@@ -72,7 +76,11 @@ export const recordKinds = {
           (lrp.autoscale ?? lrp.service ?? lrp.expose) !== undefined,
       ),
   },
-  definition: { path: 'definition/:guid/#number', schema: definitionSchema },
+  definition: {
+    path: 'definition/:guid/#number',
+    schema: definitionSchema,
+    olderMayIgnore: 'the LRP has what runs now',
+  },
   actual: {
     schema: actualLrpSchema,
     format: (instance: ActualLrp) => twoIf(instance.definition !== undefined),
@@ -80,14 +88,26 @@ export const recordKinds = {
   /** Restarts and updates in progress, and those that ended a short while ago. */
   rollout: { path: 'rollout/:guid', schema: rolloutSchema, state: 'rollouts' },
   /** What the registry has said about the watched image of an LRP. */
-  imageWatch: { path: 'image-watch/:guid', schema: imageWatchSchema, state: 'imageWatches' },
+  imageWatch: {
+    path: 'image-watch/:guid',
+    schema: imageWatchSchema,
+    olderMayIgnore: 'the LRP has the watch',
+    since: 3,
+    state: 'imageWatches',
+  },
   /** The addresses of an LRP with ports. */
   service: { path: 'service/:guid', schema: serviceSchema, state: 'services' },
   publicAddresses: { path: 'edge/addresses', schema: publicAddressesSchema, touches: 'edge' },
   route: { schema: routeSchema, touches: 'edge' },
   edgeSettings: { path: 'edge/settings', schema: edgeSettingsSchema, touches: 'edge' },
   task: { path: 'task/:guid', schema: taskSchema, format: (task: Task) => twoIf(hasLaterWork(task)) },
-  schedule: { path: 'schedule/:name', schema: scheduleSchema, state: 'schedules', touches: 'schedules' },
+  schedule: {
+    path: 'schedule/:name',
+    schema: scheduleSchema,
+    since: 3,
+    state: 'schedules',
+    touches: 'schedules',
+  },
   secret: { schema: secretSchema },
   volume: { path: 'volume/:domain/:name', schema: volumeSchema },
   discard: { path: 'discard/:cellId/:id', schema: discardSchema },
@@ -129,30 +149,57 @@ export const recordKinds = {
     state: 'applications',
     touches: 'applications',
   },
-  rehearsal: { path: 'rehearsal/:name', schema: rehearsalSchema, state: 'rehearsals', touches: 'rehearsals' },
+  rehearsal: {
+    path: 'rehearsal/:name',
+    schema: rehearsalSchema,
+    olderMayIgnore: 'a copy that runs has LRPs',
+    since: 3,
+    state: 'rehearsals',
+    touches: 'rehearsals',
+  },
   /** What the users of one application may use beyond its own things. */
-  grants: { path: 'grants/:application', schema: grantsSchema, state: 'grants' },
+  grants: {
+    path: 'grants/:application',
+    schema: grantsSchema,
+    olderMayIgnore: 'older releases refuse these users',
+    since: 3,
+    state: 'grants',
+  },
   alertChannel: {
     path: 'alert/channel/:name',
     schema: alertChannelSchema,
+    since: 3,
     state: 'alertChannels',
     touches: 'alerts',
   },
-  alertMutes: { path: 'alert/mutes', schema: alertMutesSchema, state: 'alertMutes', touches: 'alerts' },
+  alertMutes: {
+    path: 'alert/mutes',
+    schema: alertMutesSchema,
+    olderMayIgnore: 'it only serves the channels',
+    since: 3,
+    state: 'alertMutes',
+    touches: 'alerts',
+  },
   /** What fires, and which channel has got which message. */
-  alertState: { path: 'alert/state', schema: alertStateSchema, state: 'alertState' },
-  follow: { path: 'follow/:name', schema: followSchema, state: 'follows', touches: 'follows' },
-  sink: { path: 'sink/:name', schema: sinkSchema, state: 'sinks', touches: 'sinks' },
-  meshHost: { path: 'mesh/:name', schema: meshHostSchema, state: 'meshHosts', touches: 'mesh' },
+  alertState: {
+    path: 'alert/state',
+    schema: alertStateSchema,
+    olderMayIgnore: 'it only serves the channels',
+    since: 3,
+    state: 'alertState',
+  },
+  follow: { path: 'follow/:name', schema: followSchema, since: 3, state: 'follows', touches: 'follows' },
+  sink: { path: 'sink/:name', schema: sinkSchema, since: 3, state: 'sinks', touches: 'sinks' },
+  meshHost: { path: 'mesh/:name', schema: meshHostSchema, since: 3, state: 'meshHosts', touches: 'mesh' },
   leader: { path: 'brain/leader', schema: leaderSchema, state: 'leader', touches: 'leader' },
   server: { path: 'server/:server', schema: serverSchema, state: 'servers', touches: 'servers' },
   /** A certificate that was revoked. */
   revoked: { path: 'auth/revoked/:serial', schema: revocationSchema, state: 'revoked', touches: 'revoked' },
   /** How far a change of the CAs is. Absent: there was none. */
   trust: { path: 'auth/trust', schema: trustSchema, state: 'trust', touches: 'trust' },
-  event: { schema: clusterEventSchema },
+  event: { schema: clusterEventSchema, olderMayIgnore: 'it is history' },
   /** No server's copy holds revisions, so `parseKey` does not know their keys. */
-  revision: { schema: revisionSchema },
+  revision: { schema: revisionSchema, olderMayIgnore: 'the LRPs have what runs now' },
 } as const satisfies Record<string, KindRow>;
 
 type Rows = typeof recordKinds;
