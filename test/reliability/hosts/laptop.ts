@@ -28,14 +28,26 @@ export async function useCheckout(directory = checkout): Promise<void> {
   await must(laptop, `ln -sf ${directory}/bin/skep /usr/local/bin/`);
 }
 
-/** The same with a copy of this checkout that has the next version number. */
-export async function useNextVersion(): Promise<void> {
+async function copyAsNextVersion(): Promise<void> {
   await must(
     laptop,
     `set -e; rm -rf next; mkdir next; cd ${checkout}; cp -r bin src scripts packaging install.sh ~/next
     ln -s $PWD/node_modules ~/next/; sed 's/"version": ".*"/"version": "${nextVersion}"/' package.json >~/next/package.json`,
   );
+}
+
+/** From now on, `skep` on the laptop is this checkout with the next version number. */
+export async function useNextVersion(): Promise<void> {
+  await copyAsNextVersion();
   await useCheckout('/root/next');
+}
+
+/** Makes a release file of that on the laptop, signed with the key that `skep host add` has left on h1. */
+export async function packNextVersion(notes: Notes): Promise<string> {
+  await copyAsNextVersion();
+  await must(laptop, 'scp -q h1:/etc/skep/release-key.pem next/key.pem');
+  await type(notes, 'cd next; SKEP_RELEASE_KEY=key.pem sh scripts/node.sh scripts/release.ts --fast');
+  return `next/dist-release/skep-${nextVersion}-linux-${process.arch}.run`;
 }
 
 export const addHosts = (notes: Notes, hosts: readonly string[]): Promise<string> =>

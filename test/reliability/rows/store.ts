@@ -6,7 +6,7 @@ import { tlsConnection } from '../../../src/base/certificates.ts';
 import { tlsOf } from '../../../src/cli/contexts.ts';
 import { eventually, run } from '../../kit/e2e-cluster.ts';
 import { hosts, servers, startAgent, stopAgent } from '../hosts/cluster.ts';
-import { type, useCheckout, useNextVersion } from '../hosts/laptop.ts';
+import { packNextVersion, type } from '../hosts/laptop.ts';
 import { image } from '../hosts/load.ts';
 import { nextVersion, version } from '../hosts/releases.ts';
 import { addressOf, must, rig, shell } from '../hosts/rig.ts';
@@ -242,25 +242,27 @@ export const upgraded: RowDefinition = {
   fault: 'all five hosts are upgraded, then taken back',
   outcome: 'no container restarts',
   headline: /one by one/,
+  // The load begins after the build, which is no part of the upgrade.
+  hasLoad: false,
   async play(row) {
+    const file = await packNextVersion(row);
+    row.startLoad();
     const steady = await row.runs('steady', 10);
     const from = Date.now();
     const back = hosts.map((host) => row.lose(host));
     const kept = await running(row, steady);
-    await useNextVersion();
     for (const [what, flag, wanted] of [
       ['upgraded', '', nextVersion],
       ['taken back', ' --rollback', version],
     ] as const) {
       const begun = Date.now();
-      await type(row, `skep upgrade${flag} --yes`);
+      await type(row, `skep upgrade ${file}${flag} --yes`);
       row.time(`five hosts ${what}, one by one`, Date.now() - begun, 240_000);
       await row.lab.cluster.whole();
       const found = await Promise.all(hosts.map((host) => must(host, 'skep --version')));
       row.count(`hosts without ${wanted}`, found.filter((one) => one.trim() !== wanted).length, 0);
       row.holds('the same containers', (await running(row, steady)).join() === kept.join());
     }
-    await useCheckout();
     for (const end of back) end();
     row.count('restarts of running containers', row.restarts(from), 0);
   },
