@@ -43,6 +43,8 @@ export async function setUp(cli: Cli, visits: Visits, survey: Survey): Promise<O
   const door = Promise.withResolvers<Door | undefined>();
   if (cluster !== undefined) door.resolve({ server: cluster.server.remote, join: cluster.join });
   const notes: string[] = [];
+  /** The new servers whose work has begun. The plan has them before its cells. */
+  const newServers: Promise<void>[] = [];
 
   async function bring(host: HostPlan, remote: Remote, tell: Tell): Promise<string[]> {
     const release = isNew(host) ? releases.get(host.facts.arch) : undefined;
@@ -61,6 +63,11 @@ export async function setUp(cli: Cli, visits: Visits, survey: Survey): Promise<O
     }
     if (founder !== undefined) tell(`waiting for ${founder.name}`);
     const { server, join } = (await door.promise) ?? notFounded();
+    if (host.role !== 'both' && newServers.length > 0) {
+      // A cluster that still lacks a server would make one of this cell, and end up with too many.
+      tell('waiting for the servers');
+      await Promise.all(newServers);
+    }
     return await withToken(cli, server, host.role === 'both' ? 'server' : 'cell', (token) =>
       install(cli, remote, { release, words: words(join), token }, tell),
     );
@@ -68,6 +75,8 @@ export async function setUp(cli: Cli, visits: Visits, survey: Survey): Promise<O
 
   const failures = await forHosts(cli, plan.hosts, async (host) => {
     const tell = progress(host.name);
+    const ended = Promise.withResolvers<void>();
+    if (host.role === 'both' && isNew(host)) newServers.push(ended.promise);
     try {
       const { remote, facts } = await visits.visit(host.destination);
       notes.push(...(await bring(host, remote, tell)).map((note) => `${host.name}: ${note}`));
@@ -79,6 +88,8 @@ export async function setUp(cli: Cli, visits: Visits, survey: Survey): Promise<O
       if (host === founder) door.resolve(undefined);
       tell(cli.signal.aborted ? 'interrupted' : 'failed');
       throw error;
+    } finally {
+      ended.resolve();
     }
   });
   return { server: (await door.promise)?.server, failures, notes };

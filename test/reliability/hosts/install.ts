@@ -2,7 +2,7 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Notes } from '../notes.ts';
-import { hasSystemd, hosts } from './cluster.ts';
+import { hasSystemd, hosts, servers } from './cluster.ts';
 import { loadTestImage } from './images.ts';
 import { addHosts, useCheckout } from './laptop.ts';
 import { releaseFile } from './releases.ts';
@@ -16,6 +16,8 @@ export async function install(notes: Notes): Promise<void> {
   await useCheckout();
   await addHosts(notes, hosts);
   await loadTestImage(hosts);
+  const found = (await must('h1', 'skep server ls -q -o name')).trim().split('\n').sort().join();
+  notes.holds('only the first three hosts are servers', found === servers.join(), found);
 }
 
 /** Types the commands of "A cluster by hand". */
