@@ -72,7 +72,6 @@ class RunningCell implements Cell {
   #facts: HostFacts | undefined;
   /** The engine has changed, so its containers may be on another disk now. */
   #areFactsOld = false;
-  #hasSwept = false;
   readonly meet: Links['meet'] = (servers) => this.#links.meet(servers);
   readonly request: Links['request'] = (...all) => this.#links.request(...all);
   readonly work: Cell['work'] = () => ({ presence: this.#currentPresence(), assigned: this.#assigned });
@@ -351,17 +350,10 @@ class RunningCell implements Cell {
       this.#cell.volumes.pauses.keepOnly(all);
       this.#volumes.lookAtContainers();
       void this.#cell.steps.removeLeftStandIns();
-      await this.#endLeftConsoles(all);
+      await this.#consoles.sweep(all);
     } catch (error) {
       if (!(await this.#engine.isAwayAfter(error))) throw error;
     }
-  }
-
-  /** Runs once. It ends consoles that remained when an earlier agent was killed. */
-  async #endLeftConsoles(containers: readonly Container[]): Promise<void> {
-    if (this.#hasSwept) return;
-    await this.#consoles.sweep(containers);
-    this.#hasSwept = true;
   }
 
   /** Undefined until the host and the engine have answered. A presence without them would be useless. */

@@ -218,7 +218,7 @@ export interface Runtime {
   exec(id: string, options: ExecOptions): Promise<ProcessStream>;
   /**
    * Ends processes that `exec` started and nobody reads any more. They are found by an environment variable whose value
-   * `matches`. Sends SIGHUP, then SIGKILL. Returns how many there were.
+   * `matches`. Sends SIGHUP, then SIGKILL.
    */
   endExecs(
     id: string,
@@ -227,7 +227,7 @@ export interface Runtime {
       matches(value: string): boolean;
       readonly signal: AbortSignal;
     },
-  ): Promise<number>;
+  ): Promise<EndedExecs>;
   /** Connects to the main process. `beforeStart`: of an interactive container that was only created. */
   attach(
     id: string,
@@ -245,4 +245,10 @@ export interface Runtime {
     path: string,
     options: { readonly maxBytes: number; readonly signal: AbortSignal },
   ): Promise<Uint8Array>;
+}
+
+export interface EndedExecs {
+  readonly ended: number;
+  /** Processes whose variables could not be read now. The caller must look again. */
+  readonly unknown: number;
 }

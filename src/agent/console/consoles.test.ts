@@ -288,7 +288,16 @@ test('the agent ends its consoles when it stops, and looks for those of an earli
   await all.world.until(() => all.world.runtime.calls.some((call) => call.startsWith('endExecs')));
 });
 
-test('what a console tells the journal waits until a server takes it', async () => {
+test('the next agent looks again while it cannot read a process, and then no more', async () => {
+  const { world } = await fixture();
+  await world.stopAgent();
+  world.runtime.unsureLooks = 2;
+  world.startAgent();
+  await world.clock.advance(300_000);
+  expect(world.runtime.calls.filter((call) => call.startsWith('endExecs'))).toHaveLength(3);
+});
+
+test('the event of a console waits until a server takes it', async () => {
   const all = await fixture();
   all.world.servers.mode('no-quorum');
   const console = await all.open();

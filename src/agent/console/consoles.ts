@@ -51,7 +51,9 @@ export class Consoles implements StreamService<ConsoleRequest> {
   readonly #sessions = new Map<string, ConsoleSession>();
   /** Resolves when the signal has aborted and all consoles have ended. */
   readonly done: Promise<void>;
-  #opening = 0;
+  readonly #opening = new Set<string>();
+  /** The containers in which an earlier agent may have left a console. Undefined before the first sweep. */
+  #unswept: Set<string> | undefined;
 
   constructor(options: ConsolesOptions) {
     this.#options = options;
@@ -88,15 +90,18 @@ export class Consoles implements StreamService<ConsoleRequest> {
 
   /**
    * Ends programs of consoles that an earlier agent left in these containers. Their screens are lost, so nobody could
-   * use them. Throws the errors of the engine.
+   * use them. Each call looks again into every container that was not found clean. Throws the errors of the engine.
    */
   async sweep(containers: readonly Container[]): Promise<void> {
     const { runtime, log, signal } = this.#options;
-    for (const { id, state } of containers) {
-      if (state !== 'running') continue;
-      const isLeft = (name: string): boolean => !this.#sessions.has(name);
-      const ended = await runtime.endExecs(id, { variable: consoleVariable, matches: isLeft, signal });
+    const running = containers.filter(({ state }) => state === 'running').map(({ id }) => id);
+    this.#unswept ??= new Set(running);
+    const matches = (name: string): boolean => !this.#sessions.has(name) && !this.#opening.has(name);
+    for (const id of running) {
+      if (!this.#unswept.has(id)) continue;
+      const { ended, unknown } = await runtime.endExecs(id, { variable: consoleVariable, matches, signal });
       if (ended > 0) log.info('console.left_ended', { container: id, ended });
+      if (ended + unknown === 0) this.#unswept.delete(id);
     }
   }
 
@@ -124,12 +129,14 @@ export class Consoles implements StreamService<ConsoleRequest> {
     const { cellId, rng, createEmulator, clock, log } = this.#options;
     const id = `${cellId}.${randomName(rng, nameLength)}`;
     const { size, by, via } = request;
-    this.#opening += 1;
+    this.#opening.add(id);
     const opened = ConsoleSession.start({ id, place, size, by, createEmulator, clock, log });
-    const session = await opened.finally(() => {
-      this.#opening -= 1;
-    });
-    this.#keep(session, request);
+    const session = await opened
+      .then((started) => {
+        this.#keep(started, request);
+        return started;
+      })
+      .finally(() => this.#opening.delete(id));
     if (signal.aborted) void session.close('its client disconnected before it was open', undefined);
     const shell = loginShells[place.isHost ? 1 : 0];
     const what = place.args.length === 0 ? shell : place.args.join(' ').slice(0, 200);
@@ -164,7 +171,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
   }
 
   #mustHaveRoom(): void {
-    if (this.#sessions.size + this.#opening < consoleSessionsMax) return;
+    if (this.#sessions.size + this.#opening.size < consoleSessionsMax) return;
     const detached = this.list().filter(({ detachedAt }) => detachedAt !== undefined);
     const oldest = detached
       .sort((a, b) => (a.detachedAt ?? 0) - (b.detachedAt ?? 0))

@@ -3,13 +3,12 @@
  * file uses the process numbers of the host, after it has checked that a process belongs to the container.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { statField } from '../../base/core/proc-stat.ts';
 import { cgroupDirectories, parseCgroupMounts, parseCgroupPaths } from '../core/cgroup-directories.ts';
-import type { Runtime } from '../runtime.ts';
+import type { EndedExecs, Runtime } from '../runtime.ts';
 import type { Engine } from './engine.ts';
 
 /** The engine opens the streams before the process has started, and closes them before it knows the exit status. */
@@ -219,22 +218,24 @@ const hangUpGraceMs = 1_000;
 
 type Options = Parameters<Runtime['endExecs']>[1];
 
-/** Returns how many there were. */
-export async function endLeftExecs(engine: Engine, id: string, options: Options): Promise<number> {
-  const { signal } = options;
+export async function endLeftExecs(engine: Engine, id: string, options: Options): Promise<EndedExecs> {
+  const { variable, signal } = options;
   const left: ProcessSession[] = [];
+  let unknown = 0;
   for (const pid of await execPids(engine, id, signal)) {
-    const value = await valueOf(pid, options.variable);
-    const isLeft = value !== undefined && options.matches(value);
-    if (isLeft && isInContainer(pid, id)) left.push(processSession(pid, id));
+    const environment = pid > 0 ? await readEnvironment(pid, id, engine.clock, signal) : undefined;
+    if (environment === undefined) unknown++;
+    const value = environment?.find((line) => line.startsWith(`${variable}=`))?.slice(variable.length + 1);
+    if (value !== undefined && options.matches(value)) left.push(processSession(pid, id));
   }
-  if (left.length === 0) return 0;
+
   for (const session of left) session.signal('SIGHUP');
-  await engine.clock.sleep(hangUpGraceMs, signal);
-  for (const session of left) session.signal('SIGKILL');
-  return left.length;
+  if (left.length > 0) await engine.clock.sleep(hangUpGraceMs, signal);
+  await Promise.all(left.map((session) => session.end(engine.clock)));
+  return { ended: left.length, unknown };
 }
 
+/** The numbers of the commands that run. 0: the engine does not know it yet. */
 async function execPids(engine: Engine, id: string, signal: AbortSignal): Promise<number[]> {
   const call = { what: `look for commands in container ${id.slice(0, 12)}`, signal };
   const execs = await engine
@@ -248,7 +249,7 @@ async function execPids(engine: Engine, id: string, signal: AbortSignal): Promis
   const states = await Promise.all(
     (execs ?? []).map((exec) => inspectUntil(engine, exec, signal, isKnown).catch(unlessGone)),
   );
-  return states.flatMap((state) => (state?.Running === true && state.Pid > 0 ? state.Pid : []));
+  return states.flatMap((state) => (state?.Running === true ? state.Pid : []));
 }
 
 function unlessGone(error: unknown): undefined {
@@ -256,15 +257,20 @@ function unlessGone(error: unknown): undefined {
 }
 
 /**
- * The value of an environment variable of a process. Also undefined when the process has just ended or runs on another
- * host.
+ * The variables of a process; none when it has ended, or this host cannot see it. While a process starts another program,
+ * the kernel shows an empty environment. So that is no answer, and gives undefined if it lasts.
  */
-async function valueOf(pid: number, variable: string): Promise<string | undefined> {
-  try {
-    const environment = (await readFile(`/proc/${pid}/environ`, 'utf8')).split('\0');
-    const line = environment.find((one) => one.startsWith(`${variable}=`));
-    return line?.slice(variable.length + 1);
-  } catch {
-    return undefined;
+async function readEnvironment(
+  pid: number,
+  containerId: string,
+  clock: Pick<Clock, 'sleep'>,
+  signal: AbortSignal,
+): Promise<string[] | undefined> {
+  for (let step = 0; step < stepsMax; step++) {
+    const text = readProc(`${pid}/environ`);
+    if (!isInContainer(pid, containerId)) return [];
+    if (text !== '') return text.split('\0');
+    await clock.sleep(stepMs, signal);
   }
+  return undefined;
 }

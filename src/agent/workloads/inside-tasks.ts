@@ -22,6 +22,8 @@ import { KeptOutput } from './kept-output.ts';
 
 /** The command has its attempt in this variable. So the next agent finds one that was left. */
 const attemptVariable = 'SKEP_TASK_ATTEMPT';
+/** Somebody else's process without variables stays unknown for good, and must not hold the task's end back. */
+const leftLooksMax = 10;
 const retry = { firstMs: 100, maxMs: 5_000 } as const;
 
 export interface Hosts {
@@ -221,7 +223,9 @@ export class InsideTasks {
     const container = this.#containerOf(task);
     const left = { variable: attemptVariable, matches: (value: string) => value === attempt.name, signal };
     try {
-      if (container !== undefined) await runtime.endExecs(container.id, left);
+      for (let look = 0; container !== undefined && look < leftLooksMax; look++) {
+        if ((await runtime.endExecs(container.id, left)).unknown === 0) break;
+      }
     } finally {
       const failureReason = 'the agent restarted meanwhile, so nobody knows how far the command got';
       if (isOpenTask(task))

@@ -207,10 +207,25 @@ test('what an agent left that was killed is ended by the next one', async () => 
   await vi.waitFor(async () => expect(await commands()).toContain('sleep 7773'), waiting);
   const dead = { consoles, stop };
   newConsoles();
-  await consoles.sweep([idle]);
-  await untilGone('sleep 7773');
+  // As in each pass of a cell. A sweep that wrongly finds nothing never looks at this container again.
+  await vi.waitFor(async () => {
+    await consoles.sweep([idle]);
+    expect(await commands()).not.toContain('sleep 7773');
+  }, waiting);
   dead.stop.abort();
   await dead.consoles.done;
+});
+
+test('a process that is just starting another program is not overlooked', async () => {
+  const { id } = await runContainer('sleep', '3600');
+  const again = 'exec /bin/sh -c "$AGAIN"';
+  await docker('exec', '-d', '-e', `AGAIN=${again}`, id, 'sh', '-c', again);
+  for (let look = 0; look < 20; look++) {
+    const matches = vi.fn(() => false);
+    const { unknown } = await runtime.endExecs(id, { variable: 'AGAIN', matches, signal });
+    expect(matches.mock.calls.length === 1 || unknown === 1).toBe(true);
+  }
+  await runtime.stop(id, { graceMs: 0, signal });
 });
 
 test('sessions end with the agent', async () => {

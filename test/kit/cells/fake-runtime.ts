@@ -257,10 +257,13 @@ class MemoryRuntime implements FakeRuntime {
     return this.#process({ outcome, echoes: stdin, tty, signal });
   }
 
+  /** So many of the next calls of `endExecs` cannot read a process. */
+  unsureLooks = 0;
+
   async endExecs(id: string, { signal }: Parameters<Runtime['endExecs']>[1]) {
     await this.#reach('endExecs', signal);
     this.calls.push(`endExecs ${id}`);
-    return 0;
+    return { ended: 0, unknown: this.unsureLooks-- > 0 ? 1 : 0 };
   }
 
   async attach(id: string, { stdin, beforeStart, signal }: Parameters<Runtime['attach']>[1]) {
