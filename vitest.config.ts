@@ -2,14 +2,18 @@
  * What the tests are and what runs beside what, for `npm test` and for a plain `vitest run`.
  */
 import { fileURLToPath } from 'node:url';
-import { defineConfig } from 'vitest/config';
+import { defaultExclude, defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { filesOfThisRun } from './test/kit/test-files.ts';
 
 // Much of the work of a process that a test starts is compiling: Node does it once for all of them.
 process.env['NODE_COMPILE_CACHE'] ??= fileURLToPath(new URL('node_modules/.cache/compile', import.meta.url));
 
 /** How long anything may take: it ends what hangs, and judges nothing. A busy machine is twenty times as slow. */
 const limitMs = 180_000;
+
+const { elsewhere, skipped } = filesOfThisRun();
+const exclude = [...defaultExclude, ...elsewhere, ...skipped.map(({ path }) => path)];
 
 type Extra = { maxWorkers: number; groupOrder: number; isolate?: boolean; globalSetup?: string[] };
 
@@ -19,6 +23,7 @@ function project(name: string, include: string[], { groupOrder, ...rest }: Extra
     test: {
       name,
       include,
+      exclude,
       environment: 'node' as const,
       setupFiles: ['test/kit/seed.ts'],
       testTimeout: limitMs,
@@ -47,6 +52,7 @@ const longest = [
   // It keeps Docker busy for a minute. The next files have engines of their own, so no test waits behind it.
   'e2e/tasks',
   'e2e/install/release',
+  'e2e/shared-cluster',
   'e2e/applications/parity',
   'e2e/install/upgrade',
   'e2e/install/install',

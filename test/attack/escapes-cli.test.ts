@@ -2,7 +2,7 @@
  * What the cluster says reaches the terminal of an operator through the CLI: every string of every record holds what a
  * terminal would obey, and nothing of it comes out as it is.
  */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { actualLrpSchema } from '../../src/model/actual-lrp.ts';
 import { cellPresenceSchema, leaderSchema, serverSchema } from '../../src/model/cell.ts';
@@ -146,6 +146,11 @@ test.each(commands.map((command) => [command.join(' '), command] as const))(
   'skep %s',
   async (_name, command) => {
     await fixture.api.seed({ puts: records().map(([key, value]) => ({ key, value })) });
+    // These cells answer no question. They say so at once, or the server would wait for them.
+    const refusing = setInterval(() => {
+      for (const { cell } of fixture.api.opened.splice(0)) cell.close(1000, 'no answer');
+    }, 20);
+    onTestFinished(() => clearInterval(refusing));
     for (const more of [[], ['-o', 'wide'], ['-o', 'json'], ['-o', 'yaml']]) {
       const { out, err } = await fixture.skep([...command, ...more], { terminal: false });
       const shown = (out + err).replaceAll(ownColours, '');

@@ -28,7 +28,8 @@ let cluster: E2eCluster;
 let agent: LocalAgent;
 const skep = (...args: string[]): Promise<CliResult> => cluster.skep(args);
 const call = () => ({ signal: AbortSignal.timeout(20_000), deadlineMs: 15_000 });
-const sleeper = ['--', 'sleep', '100000'];
+// As process 1, `sleep` ignores SIGTERM.
+const sleeper = ['--stop-grace', '0s', '--', 'sleep', '100000'];
 const sleeping = { kind: 'run' as const, args: ['sleep', '100000'] };
 const openStore = () => {
   const endpoint = `http://${agent.address}:${cluster.ports.etcdClient}`;

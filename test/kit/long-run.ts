@@ -1,4 +1,4 @@
-/** `npm test` tries one case of each slow fault. Row 80 of `npm run reliability` tries them all, with more seeds. */
+/** CI tries one case of each slow fault. Row 80 of `npm run reliability` tries them all, with more seeds. */
 import { test } from 'vitest';
 import { because } from './skips.ts';
 

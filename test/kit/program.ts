@@ -1,10 +1,12 @@
 /** What tests and benchmarks start as `skep`: the built program where somebody has built it, otherwise the sources. */
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
+const script = join(root, 'scripts/build.ts');
 
 /** Names the folder with the built program, for every process of a run of tests. */
 export const builtVariable = 'SKEP_TEST_PROGRAM';
@@ -18,6 +20,11 @@ export const skepProgram: readonly [string, ...string[]] =
 
 /** Builds the checkout's sources into a folder, whose `skep.mjs` starts them. */
 export async function buildProgram(folder: string): Promise<void> {
-  const script = join(root, 'scripts/build.ts');
   await promisify(execFile)(process.execPath, [script, '--out', folder], { timeout: 600_000 });
+}
+
+/** Puts the built program into a directory. It builds only if this run has not done so. */
+export function copyProgram(to: string): void {
+  if (built !== undefined) cpSync(built, to, { recursive: true });
+  else execFileSync(process.execPath, [script, '--out', to], { stdio: 'pipe', timeout: 600_000 });
 }

@@ -2,6 +2,7 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { lacksOfThisRun } from './test-files.ts';
 
 /** The condition of every `skipIf`. Without a reason the test runs. */
 export function because(reason: string | undefined): boolean {
@@ -13,4 +14,5 @@ export function because(reason: string | undefined): boolean {
   return true;
 }
 
-export const noRoot = process.getuid?.() === 0 ? undefined : 'only root can run them';
+const hasRoot = process.getuid?.() === 0 && !lacksOfThisRun().includes('root');
+export const noRoot = hasRoot ? undefined : 'only root can run them';

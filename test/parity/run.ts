@@ -1,6 +1,6 @@
 /**
  * `npm run parity -- [CASE…] [--record] [--verbose]`: runs the cases under Docker Compose and under Skep, and compares
- * what their processes see. `--record` writes down what Compose shows, for `npm test`.
+ * what their processes see. `--record` writes down what Compose shows, for CI.
  */
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

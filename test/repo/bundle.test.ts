@@ -2,19 +2,18 @@
  * What the program as installed loads: `skep ps` from shell to prompt is mostly reading and running modules (DESIGN.md
  * section 5), so what it must not load is held here, where a new import shows, not in a time that depends on the machine.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { copyProgram } from '../kit/program.ts';
 
-const script = fileURLToPath(new URL('../../scripts/build.ts', import.meta.url));
 let folder: string;
 
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'skep-bundle-test-'));
-  execFileSync(process.execPath, [script, '--out', folder], { stdio: ['ignore', 'ignore', 'inherit'] });
+  copyProgram(folder);
 }, 300_000);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 

@@ -22,14 +22,18 @@ test('skipped tests are counted, and each file says why', () => {
     join(folder, 'broken.test.ts'),
     `${head} beforeAll(() => { throw new Error('no'); }); test('one', () => {});`,
   );
-  const options = { cwd: folder, env: { ...process.env, SKEP_TEST_RUN: folder }, encoding: 'utf8' } as const;
+  const options = {
+    cwd: folder,
+    env: { ...process.env, SKEP_TEST_RUN: folder, SKEP_TEST_LACKS: '' },
+    encoding: 'utf8',
+  } as const;
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers=1', '--no-isolate', '--no-cache'];
   const ran = spawnSync(
     process.execPath,
     [...vitest, '--reporter=json', '--outputFile=report.json'],
     options,
   );
-  const words = [join(root, 'scripts/test-counts.ts'), 'report.json', String(ran.status)];
+  const words = [join(root, 'scripts/test/counts.ts'), 'report.json', String(ran.status)];
   const { stdout, stderr } = spawnSync(process.execPath, words, options);
   expect(stdout).toBe('1 1 4\n');
   expect(stderr.trim().split('\n').sort()).toEqual([

@@ -6,7 +6,7 @@ import { describe, test } from 'vitest';
 import { isLongRun } from '../kit/long-run.ts';
 import { firstApplicationSeed, firstSidecarSeed, firstVolumeSeed, report, simulate } from './simulate.ts';
 
-/** A plain `vitest run` takes 8, and `npm test` 32 (scripts/test.sh). */
+/** A plain `vitest run` takes 8, and CI 32 (scripts/test.sh). */
 const seedCount = isLongRun ? 200 : Number(process.env['SKEP_SIM_SEEDS'] ?? 8);
 
 export async function runSeed(seed: number): Promise<void> {

@@ -7,9 +7,10 @@ import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:cryp
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { copyInstaller } from '../../../scripts/install-script.ts';
+import { copyInstaller, wholeInstallScript } from '../../../scripts/install-script.ts';
 import { archive, releaseBytes, writeSums } from '../../../scripts/release-file.ts';
 import { madeOnce, sharedDirectory } from '../made-once.ts';
+import { copyProgram } from '../program.ts';
 import { checkout } from './install.ts';
 
 export interface ReleaseFactory {
@@ -44,7 +45,10 @@ export function releaseFactory(): ReleaseFactory {
   const script = (name: string, ...args: string[]): void => {
     execFileSync(process.execPath, [join(checkout, 'scripts', name), ...args], { env, stdio: 'pipe' });
   };
-  const program = madeOnce(made, 'program', (to) => script('build.ts', '--out', to));
+  const program = madeOnce(made, 'program', (to) => {
+    copyProgram(to);
+    writeFileSync(join(to, 'install.sh'), wholeInstallScript(checkout, privateKey));
+  });
   return {
     folder,
     program,

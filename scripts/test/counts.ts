@@ -1,12 +1,13 @@
 /**
  * Reads Vitest's JSON report and prints "PASSED FAILED SKIPPED". A file that could not be loaded is one failure, and so
  * is a run that failed outside any test. Standard error gets a line for each file with skipped tests, with the reasons
- * that test/kit/skips.ts has left beside the report.
+ * that test/kit/skips.ts has left beside the report. A file that this machine cannot even load counts as one skipped.
  *
- *     node scripts/test-counts.ts REPORT EXIT_STATUS
+ *     node scripts/test/counts.ts REPORT EXIT_STATUS
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { filesOfThisRun } from '../../test/kit/test-files.ts';
 
 type Report = {
   readonly numPassedTests: number;
@@ -36,5 +37,10 @@ for (const file of report.testResults) {
   const given = new Set(skips.filter((skip) => skip.file === file.name).map(({ reason }) => reason));
   const otherwise = file.status === 'failed' ? 'their set-up has failed' : 'the arguments leave them out';
   console.error(`${count} skipped in ${relative('.', file.name)}: ${[...given].join('; ') || otherwise}`);
+}
+for (const [lacking, files] of Map.groupBy(filesOfThisRun().skipped, (file) => file.lacking)) {
+  skipped += files.length;
+  const names = files.map(({ path }) => path.replace(/^test\/|\.test\.ts$/g, ''));
+  console.error(`${files.length} skipped as whole files, for lack of ${lacking}: ${names.join(' ')}`);
 }
 console.log(`${report.numPassedTests} ${failed === 0 && status !== '0' ? 1 : failed} ${skipped}`);

@@ -1,0 +1,85 @@
+/** Which files of tests `npm test` runs, which `npm run test:slow` runs, and what each needs of the machine. */
+import { globSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+
+/** Each topic keeps an end-to-end file outside this list. A name that ends with a slash is a directory. */
+export const slowFiles: readonly string[] = [
+  'test/attack/fuzz',
+  'test/sim/seeds-odd',
+  'test/sim/sim',
+  'test/contract/slowloris',
+  'test/contract/store/restore',
+  'test/contract/store/supervisor',
+  'test/e2e/applications/parity',
+  'test/e2e/bad-input',
+  'test/e2e/cluster',
+  'test/e2e/console/console',
+  'test/e2e/every-cell',
+  'test/e2e/images/image-copies',
+  'test/e2e/images/registries',
+  'test/e2e/install/install',
+  'test/e2e/install/installer-faults',
+  'test/e2e/install/npm-package',
+  'test/e2e/install/upgrade',
+  'test/e2e/mesh/',
+  'test/e2e/quorum/host-rm',
+  'test/e2e/quorum/restore-rotation',
+  'test/e2e/quorum/tls-servers',
+  'test/e2e/quorum/topologies',
+  'test/e2e/routes/routes',
+  'test/e2e/secrets/secret-leaks',
+  'test/e2e/services/ipv6',
+  'test/e2e/services/steps',
+  'test/e2e/shortage',
+  'test/e2e/store/backup',
+  'test/e2e/tasks',
+  'test/tui/app-random',
+];
+
+/** The first row that fits counts, and a file without one needs nothing. `all`: root, Docker and every program. */
+export const fileNeeds: Readonly<Record<string, readonly string[] | 'all'>> = {
+  'test/contract/alerts/': [],
+  'test/contract/install/install-engine': [],
+  'test/contract/install/install-role': [],
+  'test/contract/install/install-services': [],
+  'test/contract/launcher': [],
+  'test/contract/quorum/': ['etcd'],
+  'test/contract/routes/acme': ['pebble', 'lego'],
+  'test/contract/runtime-fake': [],
+  'test/contract/sinks/': [],
+  'test/contract/slowloris': [],
+  'test/contract/store/full-disk': ['root', 'etcd'],
+  'test/contract/store/': ['etcd'],
+  'test/contract/': 'all',
+  'test/e2e/': 'all',
+};
+
+export const fits = (name: string, path: string): boolean =>
+  name.endsWith('/') ? path.startsWith(name) : path === `${name}.test.ts`;
+
+export interface FileChoice {
+  /** The other command runs them. */
+  readonly elsewhere: readonly string[];
+  readonly skipped: readonly { readonly path: string; readonly lacking: string }[];
+}
+
+/** @param part `quick` or `slow`; anything else means both */
+export function chooseFiles(paths: readonly string[], part: string, lacks: readonly string[]): FileChoice {
+  const isElsewhere = (path: string): boolean =>
+    part === (slowFiles.some((name) => fits(name, path)) ? 'quick' : 'slow');
+  const skipped = paths.flatMap((path) => {
+    const [, needs = []] = Object.entries(fileNeeds).find(([name]) => fits(name, path)) ?? [];
+    const lacking = lacks.find((one) => needs === 'all' || needs.includes(one));
+    return lacking === undefined || isElsewhere(path) ? [] : { path, lacking };
+  });
+  return { elsewhere: paths.filter(isElsewhere), skipped };
+}
+
+export const allTestFiles = (): string[] =>
+  globSync('{src,test}/**/*.test.ts', { cwd: fileURLToPath(new URL('../..', import.meta.url)) }).sort();
+
+/** What scripts/test.sh has missed: `root`, `Docker`, and names of programs. */
+export const lacksOfThisRun = (): string[] => process.env['SKEP_TEST_LACKS']?.match(/\S+/g) ?? [];
+
+export const filesOfThisRun = (): FileChoice =>
+  chooseFiles(allTestFiles(), process.env['SKEP_TEST_PART'] ?? '', lacksOfThisRun());

@@ -1,0 +1,44 @@
+/** Nothing leaves CI: its two commands run each file of tests once. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { allTestFiles, chooseFiles, fileNeeds, fits, slowFiles } from '../kit/test-files.ts';
+import { root } from './sources.ts';
+
+const all = allTestFiles();
+
+function filesOf(part: string): string[] {
+  const { elsewhere, skipped } = chooseFiles(all, part, []);
+  return all.filter((path) => !elsewhere.includes(path) && !skipped.some((one) => one.path === path));
+}
+
+test('each file is in one of the two commands, and CI calls both', () => {
+  expect([...filesOf('quick'), ...filesOf('slow')].sort()).toEqual(all);
+  expect(filesOf('')).toEqual(all);
+  expect(readFileSync(join(root, '.ci/run'), 'utf8')).toContain('\nnpm test\nnpm run test:slow\n');
+});
+
+test('the lists name only files that exist', () => {
+  const names = [...slowFiles, ...Object.keys(fileNeeds)];
+  expect(names.filter((name) => !all.some((path) => fits(name, path)))).toEqual([]);
+});
+
+test('npm test has an end-to-end case of each topic', () => {
+  const topicsOf = (paths: readonly string[]) =>
+    paths.flatMap((path) => /^test\/e2e\/(\w+)\//.exec(path)?.[1] ?? []);
+  const shared = readFileSync(join(root, 'test/e2e/shared-cluster.test.ts'), 'utf8');
+  const quick = topicsOf(filesOf('quick'));
+  expect(
+    topicsOf(all).filter((topic) => !quick.includes(topic) && !shared.includes(`test('${topic}: `)),
+  ).toEqual([]);
+});
+
+test.each([
+  ['test/e2e/new', ['root', 'etcd'], 'root'],
+  ['test/contract/new', ['haproxy'], 'haproxy'],
+  ['test/contract/store/bbs', ['root', 'etcd'], 'etcd'],
+  ['test/contract/store/bbs', ['root'], undefined],
+  ['src/model/task', ['root', 'etcd'], undefined],
+])('%s on a machine without %j is skipped for %s', (name, lacks, lacking) => {
+  expect(chooseFiles([`${name}.test.ts`], 'quick', lacks).skipped[0]?.lacking).toBe(lacking);
+});
