@@ -231,7 +231,7 @@ export async function endLeftExecs(engine: Engine, id: string, options: Options)
 
   for (const session of left) session.signal('SIGHUP');
   if (left.length > 0) await engine.clock.sleep(hangUpGraceMs, signal);
-  await Promise.all(left.map((session) => session.end(engine.clock)));
+  for (const session of left) session.signal('SIGKILL');
   return { ended: left.length, unknown };
 }
 
