@@ -21,7 +21,7 @@ export interface Playable extends RowDescription {
 export interface Testbed {
   readonly name: string;
   readonly packages: readonly string[];
-  /** Its rows run in one process on the same hosts, until one fails. Otherwise each row gets new hosts. */
+  /** Its rows run in one process on the same hosts, until one breaks off. Otherwise each row gets new hosts. */
   readonly isShared?: boolean;
   /** Makes the hosts that a row runs inside of. Returns the words that run a command there. */
   enter?(): Promise<readonly string[]>;

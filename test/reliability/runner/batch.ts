@@ -43,7 +43,7 @@ async function removeHosts(): Promise<void> {
   await rig('down');
 }
 
-/** Returns the row that failed. The worker plays none after it. */
+/** Returns the first row that failed. The worker plays none after one that broke off. */
 async function runWorker(
   prefix: readonly string[],
   rows: readonly ListedRow[],
@@ -58,6 +58,7 @@ async function runWorker(
   const deadline = setTimeout(stop, rowDeadlineMs);
   options.signal.addEventListener('abort', stop);
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  let failed: ListedRow | undefined;
   try {
     for (const row of rows) {
       const from = Date.now();
@@ -67,10 +68,11 @@ async function runWorker(
       deadline.refresh();
       const played = line.done === true ? died(row, from, await exited) : (JSON.parse(line.value) as Played);
       options.onPlayed(row, played);
-      if (!hasPassed(summarize(row, played))) return row;
+      if (!hasPassed(summarize(row, played))) failed ??= row;
+      if (played.failure !== undefined) break;
     }
     await exited;
-    return undefined;
+    return failed;
   } finally {
     stop();
     clearTimeout(deadline);

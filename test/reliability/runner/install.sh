@@ -17,18 +17,16 @@ done
 [ -n "$missing" ] || exit 0
 echo "Installing these Debian packages, without starting their services:$missing"
 
-policy=/usr/sbin/policy-rc.d
-if [ ! -e $policy ]; then
-  trap 'rm -f $policy' EXIT
-  trap 'exit 130' HUP INT TERM
-  printf '#!/bin/sh\nexit 101\n' >$policy
-  chmod 755 $policy
-fi
-
-apt_get() {
-  DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends --no-remove -o DPkg::Lock::Timeout=600 "$@" >/dev/null
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+# Ctrl-C ends apt-get. This script goes on, so that it allows services again.
+trap : HUP INT TERM
+give_up() {
+  echo "$*" >&2
+  exit 1
 }
-# shellcheck disable=SC2086 # a list of names
-apt_get install $missing || { apt_get update && apt_get install $missing; }
+# shellcheck source=/dev/null
+. "$(dirname "$0")/../../../scripts/test/packages.sh"
+apt_install "$missing"
 # Since Debian 13 the client is a package of its own.
-command -v docker >/dev/null || apt_get install docker-cli
+command -v docker >/dev/null || apt_install docker-cli

@@ -3,7 +3,7 @@ import { messageOf } from '../../../src/base/core/errors.ts';
 import { rows } from '../list.ts';
 import { Notes } from '../notes.ts';
 import { selectRows } from './plan.ts';
-import { hasPassed, type Played, summarize } from './result.ts';
+import type { Played } from './result.ts';
 
 const [seed, ...names] = process.argv.slice(2);
 
@@ -21,7 +21,7 @@ for (const row of selectRows(rows, names)) {
   const played: Played = { id: row.id, seconds, measurements: notes.measurements, failure };
   await new Promise((written) => process.stdout.write(`${JSON.stringify(played)}\n`, written));
   // The hosts may be in any state now, so the next row gets new ones.
-  if (!hasPassed(summarize(row, played))) break;
+  if (failure !== undefined) break;
 }
 // Watchers, and the clients of a row that broke off, would keep this process. The runner ends its group.
 process.exit(0);
