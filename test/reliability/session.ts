@@ -12,7 +12,7 @@ import { hosts, openCluster, servers } from './hosts/cluster.ts';
 import { followEngines } from './hosts/engines.ts';
 import { install } from './hosts/install.ts';
 import { countMarks } from './hosts/marks.ts';
-import { fileOn, rigFolder } from './hosts/rig.ts';
+import { fileOn, rigDirectory } from './hosts/rig.ts';
 import { currentRevision, watchStore } from './hosts/store-watch.ts';
 import type { Notes } from './notes.ts';
 import { call, type Lab, Row, type RowDefinition } from './row.ts';
@@ -34,7 +34,7 @@ export const withCluster = (definition: RowDefinition): Playable => ({
 async function openLab(notes: Notes): Promise<Lab> {
   const isNew = !existsSync(fileOn('h5', 'etc/skep/agent.yaml'));
   if (isNew) await install(notes);
-  const cluster = await openCluster(rigFolder);
+  const cluster = await openCluster(rigDirectory);
   await cluster.whole();
   const from = isNew ? 1 : (await currentRevision(cluster.store, servers)) + 1;
   return {

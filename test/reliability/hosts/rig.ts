@@ -16,7 +16,7 @@ const withInit = (init: string) =>
 export const usualRig = withInit('');
 export const bareRig = withInit('systemd');
 
-export const { folder: rigFolder, addressOf, rootOf, shell, must, attempt: tryRig } = usualRig;
+export const { folder: rigDirectory, addressOf, rootOf, shell, must, attempt: tryRig } = usualRig;
 export const rig = (...words: readonly string[]): Promise<string> => usualRig.run(words);
 
 /** A file of a host, as this machine sees it. */

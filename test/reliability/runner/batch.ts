@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ListedRow, Testbed } from '../definition.ts';
-import { rig, rigFolder, rootOf, shell } from '../hosts/rig.ts';
+import { rig, rigDirectory, rootOf, shell } from '../hosts/rig.ts';
 import { vm } from '../vm/host.ts';
 import { hasPassed, type Played, summarize } from './result.ts';
 
@@ -18,7 +18,7 @@ export interface BatchOptions {
 
 /** It ends a row that hangs, and judges nothing. The long run is allowed 90 minutes. */
 const rowDeadlineMs = 100 * 60_000;
-const testbedFile = join(rigFolder, 'testbed');
+const testbedFile = join(rigDirectory, 'testbed');
 
 /** Plays at least the first row, unless it is interrupted. Throws when the hosts cannot be made. */
 export async function runBatch(rows: readonly ListedRow[], options: BatchOptions): Promise<void> {
@@ -88,7 +88,7 @@ const died = ({ id }: ListedRow, from: number, [status, signal]: unknown[]): Pla
 });
 
 async function saveLogs({ name }: ListedRow): Promise<void> {
-  const hosts = existsSync(rigFolder) ? (await rig('hosts')).trim().split('\n') : [];
+  const hosts = existsSync(rigDirectory) ? (await rig('hosts')).trim().split('\n') : [];
   const running = hosts.filter((host) => rootOf(host) !== undefined);
   if (running.length === 0) return;
   const directory = mkdtempSync(`/var/tmp/skep-row-${name}-`);
