@@ -20,7 +20,7 @@ async function lineOf(setup: Step): Promise<string | undefined> {
     late.progress,
   );
   const { progress } = nextSteps(work, ended, 5_000, 0);
-  const tools = { journal: { read: async () => JSON.stringify({ progress }) } } as unknown as StepTools;
+  const tools = { progress: { read: async () => JSON.stringify({ progress }) } } as unknown as StepTools;
   return (await failureOf(tools, { id: 'c' } as Container, work, { code: 'exited' }))?.cause.line;
 }
 

@@ -106,11 +106,11 @@ describe('skep rebalance', () => {
     expect(out).toMatch(/^1 move would lower the unevenness/);
     expect(stored()).toMatchObject({
       asked: 1,
-      by: 'uid 0 (unix socket)',
+      by: `uid ${process.getuid?.()} (unix socket)`,
       moves: [{ guid: 'web', index: 1, instanceGuid: 'i-web-1-host-1', from: 'host-1', to: 'host-3' }],
     });
     expect((await skep('status')).out).toMatch(
-      /^Rebalance {2}1 of 1 move left, asked for \d+s ago by uid 0/m,
+      /^Rebalance {2}1 of 1 move left, asked for \d+s ago by uid \d/m,
     );
   });
 
