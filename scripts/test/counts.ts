@@ -31,10 +31,12 @@ let skipped = 0;
 for (const file of report.testResults) {
   const statuses = file.assertionResults.map((test) => test.status);
   if (file.status === 'failed' && !statuses.includes('failed')) failed++;
-  const count = statuses.filter((one) => one !== 'passed' && one !== 'failed').length;
+  const given = new Set(skips.filter((skip) => skip.file === file.name).map(({ reason }) => reason));
+  // A skipped table may have no rows, because its data is what is missing.
+  const isEmpty = statuses.length === 0 && given.size > 0;
+  const count = isEmpty ? 1 : statuses.filter((one) => one !== 'passed' && one !== 'failed').length;
   if (count === 0) continue;
   skipped += count;
-  const given = new Set(skips.filter((skip) => skip.file === file.name).map(({ reason }) => reason));
   const otherwise = file.status === 'failed' ? 'their set-up has failed' : 'the arguments leave them out';
   console.error(`${count} skipped in ${relative('.', file.name)}: ${[...given].join('; ') || otherwise}`);
 }

@@ -22,6 +22,10 @@ test('skipped tests are counted, and each file says why', () => {
     join(folder, 'broken.test.ts'),
     `${head} beforeAll(() => { throw new Error('no'); }); test('one', () => {});`,
   );
+  writeFileSync(
+    join(folder, 'table.test.ts'),
+    `${head} describe.skipIf(because('no data'))('rows', () => {});`,
+  );
   const options = {
     cwd: folder,
     env: { ...process.env, SKEP_TEST_RUN: folder, SKEP_TEST_LACKS: '' },
@@ -35,9 +39,10 @@ test('skipped tests are counted, and each file says why', () => {
   );
   const words = [join(root, 'scripts/test/counts.ts'), 'report.json', String(ran.status)];
   const { stdout, stderr } = spawnSync(process.execPath, words, options);
-  expect(stdout).toBe('1 1 4\n');
+  expect(stdout).toBe('1 1 5\n');
   expect(stderr.trim().split('\n').sort()).toEqual([
     '1 skipped in broken.test.ts: their set-up has failed',
+    '1 skipped in table.test.ts: no data',
     '3 skipped in hosts.test.ts: no hosts; no musl',
   ]);
 });
