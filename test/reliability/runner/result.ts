@@ -27,7 +27,11 @@ export function summarize({ headline }: RowDescription, { measurements, failure 
   if (failure !== undefined) return failed('the row broke off');
   if (measurements.length === 0) return failed('the row checked nothing');
   if (headline === undefined) return { result: `all ${measurements.length} checks pass`, budget: 'all' };
-  const [worst] = measurements.filter(({ what }) => headline.test(what)).sort((a, b) => b.used - a.used);
+  // Of equal ones the last, because its totals cover the whole row.
+  const [worst] = measurements
+    .filter(({ what }) => headline.test(what))
+    .reverse()
+    .sort((a, b) => b.used - a.used);
   if (worst === undefined) return failed(`no measurement fits ${headline}`);
   return { result: cell(`${worst.what}: ${worst.value}`), budget: worst.limit };
 }
