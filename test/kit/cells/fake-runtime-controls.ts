@@ -6,6 +6,8 @@ import { type FakeContainer, type ImageScript } from './fake-container.ts';
 import type { FakeProcess } from './fake-process.ts';
 
 export interface FakeRuntimeControls {
+  /** So many of the next calls of `endExecs` cannot read a process. */
+  unsureLooks: number;
   readonly containers: ReadonlyMap<string, FakeContainer>;
   readonly prober: Prober;
   /** Every call that changes something, `start web-1`. */

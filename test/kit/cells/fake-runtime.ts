@@ -257,7 +257,6 @@ class MemoryRuntime implements FakeRuntime {
     return this.#process({ outcome, echoes: stdin, tty, signal });
   }
 
-  /** So many of the next calls of `endExecs` cannot read a process. */
   unsureLooks = 0;
 
   async endExecs(id: string, { signal }: Parameters<Runtime['endExecs']>[1]) {
