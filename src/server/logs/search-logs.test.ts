@@ -1,7 +1,7 @@
 /** The search from the server to the files of the cells. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { buildActual, buildCell, buildState, type ClusterRecords } from '../../../test/kit/builders.ts';
 import { logLine, logSource } from '../../../test/kit/logs/fake-log-store.ts';
 import { searchHere, searchingCell } from '../../../test/kit/logs/searching-cells.ts';
@@ -263,18 +263,20 @@ describe('a cell that fails', () => {
   });
 
   test('searches for too long, and refuses a fifth search', async () => {
-    const { b, clock, find } = cluster(never);
+    const search = vi.fn(never);
+    const { b, clock, find } = cluster(search);
     b.add(logSource(), lines(1));
-    const searches = range(5).map(async () => (await find({ cell: 'b' as CellId })).missing[0]?.text);
-    await clock.advance(122_000);
-    const slow = expect.stringContaining('took over 120 s');
-    expect(await Promise.all(searches)).toEqual([
-      slow,
-      slow,
-      slow,
-      slow,
-      expect.stringContaining('4 searches'),
-    ]);
+    const ask = async () => (await find({ cell: 'b' as CellId })).missing[0]?.text;
+    const four = range(4).map(ask);
+    // Each search first reads a real file, for which the virtual clock would not wait.
+    await expect.poll(() => search).toHaveBeenCalledTimes(4);
+
+    const fifth = ask();
+    await clock.advance(20_000);
+    expect(await fifth).toContain('4 searches');
+
+    await clock.advance(102_000);
+    for (const text of await Promise.all(four)) expect(text).toContain('took over 120 s');
   });
 });
 
