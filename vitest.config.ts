@@ -87,6 +87,11 @@ const longest = [
   'e2e/services/ipv6',
   'e2e/updates/update',
   'contract/slowloris',
+  'contract/routes/acme',
+  'e2e/volumes/volume-backups',
+  'e2e/applications/applications',
+  'e2e/volumes/volume-copies',
+  'e2e/quorum/servers',
 ].map((name) => `test/${name}.test.ts`);
 
 /** Vitest's own order, but the long files of a group first, also on a machine that never timed them. */

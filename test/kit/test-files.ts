@@ -5,11 +5,15 @@ import { fileURLToPath } from 'node:url';
 /** Each topic keeps an end-to-end file outside this list. A name that ends with a slash is a directory. */
 export const slowFiles: readonly string[] = [
   'test/attack/fuzz',
-  'test/sim/seeds-odd',
-  'test/sim/sim',
+  'test/contract/install/install-repairs',
+  'test/contract/quorum/members',
   'test/contract/slowloris',
   'test/contract/store/restore',
+  'test/contract/store/stale-reads',
   'test/contract/store/supervisor',
+  'test/contract/volumes/volume-backups',
+  'test/contract/volumes/volume-copies',
+  'test/e2e/applications/compose-files',
   'test/e2e/applications/parity',
   'test/e2e/bad-input',
   'test/e2e/cluster',
@@ -21,7 +25,9 @@ export const slowFiles: readonly string[] = [
   'test/e2e/install/installer-faults',
   'test/e2e/install/npm-package',
   'test/e2e/install/upgrade',
+  'test/e2e/live-metrics',
   'test/e2e/mesh/',
+  'test/e2e/plan',
   'test/e2e/quorum/host-rm',
   'test/e2e/quorum/restore-rotation',
   'test/e2e/quorum/tls-servers',
@@ -33,7 +39,12 @@ export const slowFiles: readonly string[] = [
   'test/e2e/shortage',
   'test/e2e/store/backup',
   'test/e2e/tasks',
+  'test/e2e/volumes/volume-homes',
+  'test/e2e/volumes/volume-mounts',
+  'test/sim/seeds-odd',
+  'test/sim/sim',
   'test/tui/app-random',
+  'test/tui/terminal-pty',
 ];
 
 /** The first row that fits counts, and a file without one needs nothing. `all`: root, Docker and every program. */
