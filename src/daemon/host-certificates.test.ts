@@ -156,3 +156,22 @@ test('while the authorities are changed a server signs with the new and shows th
   expect(founded.current().shown).toBeUndefined();
   expect(founded.storeFiles.caFile).not.toBe(both);
 });
+
+test('a request for certificates waits for a renewal, also behind one that fails, and has its new key', async () => {
+  const context = contextOf();
+  const caSet = await testCaSet('c', context.clock.now());
+  const held = new HostCertificates(new PkiDirectory(dataDir), (await selfSigned(context, caSet)).host);
+  const oldKey = held.host.cluster.key;
+  let usedKey = '';
+
+  const results = await Promise.allSettled([
+    held.requestInTurn(() => Promise.reject(new Error('no server answers'))),
+    held.requestInTurn(async () => held.replace((await selfSigned(context, caSet)).host)),
+    held.requestInTurn(async () => {
+      usedKey = held.host.cluster.key;
+    }),
+  ]);
+
+  expect(results.map(({ status }) => status)).toEqual(['rejected', 'fulfilled', 'fulfilled']);
+  expect([usedKey === oldKey, usedKey === held.host.cluster.key]).toEqual([false, true]);
+});

@@ -21,6 +21,7 @@ export class HostCertificates implements RenewedTls {
   #wanted = 0;
   #confirmed = -1;
   #wake = new AbortController();
+  #lastRequest: Promise<unknown> = Promise.resolve();
 
   constructor(folder: PkiDirectory, host: HostPki) {
     this.#folder = folder;
@@ -91,6 +92,16 @@ export class HostCertificates implements RenewedTls {
     const { store: _store, storeAuthority: _authority, ...host } = this.#host;
     this.replace(host);
     this.#wake.abort(new SkepError('Cancelled', 'this host is no server any more'));
+  }
+
+  /**
+   * Runs a request for new certificates when the earlier ones have ended. The cluster knows this host by its newest key,
+   * and a renewal changes that key. `request` must have a deadline.
+   */
+  requestInTurn(request: () => Promise<void>): Promise<void> {
+    const result = this.#lastRequest.then(request);
+    this.#lastRequest = result.catch(() => undefined);
+    return result;
   }
 
   /** Writes the certificates to the disk before it uses them. */

@@ -70,7 +70,9 @@ export async function renewCell(
     },
   };
   const work = async (): Promise<void> => {
-    if (held.isDue(clock.now())) await renewFromServers(context, held, addresses(), signal);
+    await held.requestInTurn(async () => {
+      if (held.isDue(clock.now())) await renewFromServers(context, held, addresses(), signal);
+    });
     if (!held.isConfirmed) await confirmToServers(context, held, addresses(), signal);
   };
   await keepRenewed(renewable, work, context, signal);

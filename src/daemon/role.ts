@@ -120,9 +120,10 @@ class Role implements HostRole {
     if (certificates !== undefined) {
       if (token === undefined)
         throw new SkepError('InvalidRequest', 'this host uses TLS, and the order has no token');
-      certificates.replace(
-        await joinAsServer(this.#context, certificates.host, { token, servers }, this.#signal),
-      );
+      await certificates.requestInTurn(async () => {
+        const host = await joinAsServer(this.#context, certificates.host, { token, servers }, this.#signal);
+        certificates.replace(host);
+      });
     }
     const aside = keepAsOldData(join(config.dataDir, 'etcd'), clock.now());
     if (aside !== undefined) log.info('server.old_data_laid_aside', { aside });
