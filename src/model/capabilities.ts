@@ -15,7 +15,7 @@ import { keptFailures } from './task.ts';
 import { volumeRecords } from './volume.ts';
 
 /** This release reads all formats up to this one. The first row with a format after a release raises it. */
-export const newestFormat = 3;
+export const newestFormat = 4;
 /** The first release that reads it. packaging/install/rollback.sh names the releases before it. */
 export const newestFormatSince = '0.2.0';
 
