@@ -233,18 +233,26 @@ const table = {
   },
 
   // Changing.
-  shell: { hint: 'shell', help: 'Open a shell in a pane', keys: ['s'], pages: [...instances, ...tasks] },
+  shell: {
+    hint: 'shell',
+    help: 'Open a shell in a pane',
+    keys: ['s'],
+    pages: [...instances, ...tasks],
+    changes: true,
+  },
   shellFull: {
     hint: 'full-screen shell',
     help: 'Open a shell on the whole terminal',
     keys: ['S'],
     pages: [...instances, ...tasks],
+    changes: true,
   },
   hostShell: {
     hint: 'host shell',
     help: 'Open a shell on the host itself, if its settings allow that',
     keys: ['s'],
     pages: ['cell'],
+    changes: true,
   },
   attach: {
     hint: 'attach',

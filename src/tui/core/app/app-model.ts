@@ -150,6 +150,8 @@ export interface AppParts {
   runCommand(line: string, model: AppModel): readonly Effect[];
   /** The whole lines to which the typed text can be completed. */
   completeCommand(line: string, model: AppModel): readonly string[];
+  /** Whether the `skep` command with these words only reads. */
+  readonly isReading: (words: readonly string[]) => boolean;
   helpPage(model: AppModel): Page;
   messagesPage(model: AppModel): Page;
   readonly screens: PaneScreens;

@@ -7,7 +7,7 @@ import { type AppModel, type AppParts, pageOf } from './app-model.ts';
 import { commandLanguage } from './commands.ts';
 import { helpPage } from './help-page.ts';
 import { messagesPage } from './messages-page.ts';
-import type { ShellLanguage } from './shell-language.ts';
+import { isReading, type ShellLanguage } from './shell-language.ts';
 
 export function appParts(
   pages: PageFactories,
@@ -17,6 +17,7 @@ export function appParts(
   return {
     ...keymap,
     ...commandLanguage(pages, shell),
+    isReading: (words) => isReading(shell, words),
     helpPage: (model: AppModel) => {
       const { page } = pageOf(model);
       return helpPage({

@@ -34,6 +34,7 @@ import { type PromptTurn, promptKey, promptPaste, startPrompt } from './app-prom
 import { nextOf, switchMouse, switchReadOnly, withSettings } from './app-settings.ts';
 import { atTab, forwarded, gone, pushed, type Tab, tabs } from './app-stack.ts';
 import { withStatus } from './app-status.ts';
+import { guardConsoles } from './read-only.ts';
 
 /** How long a message stays. An error stays until a key is pressed. A warning also disappears with the next key. */
 const flashMs = 6_000;
@@ -75,6 +76,10 @@ export function contextOf(model: AppModel): PageContext {
 
 /** The next state. A pure function: it depends only on its arguments. */
 export function updateApp(model: AppModel, message: AppMessage, parts: AppParts): AppStep {
+  return guardConsoles(model, react(model, message, parts), parts);
+}
+
+function react(model: AppModel, message: AppMessage, parts: AppParts): AppStep {
   switch (message.kind) {
     case 'key':
       return keyPressed(model, message.key, parts);

@@ -268,3 +268,40 @@ test(':logs and :shell reach a sidecar', () => {
   );
   expect(focusedPane(run('shell web:cache').model.workspace)?.request.args).toEqual(['exec', 'web:cache']);
 });
+
+describe('consoles in read-only mode', () => {
+  test.each(['sh web', 'sh web:proxy', 'sh cell:host-01', 'sh task:one', 'exec web -- true'])(
+    ':%s opens none',
+    (line) => {
+      const { model } = run(line, 'cells', true);
+      expect([model.workspace.panes, model.prompt]).toEqual([[], undefined]);
+      expect(model.flash?.text).toContain('read-only');
+    },
+  );
+
+  test.each(['s', 'S'])('the key %s opens none', (key) => {
+    const app = drive('instances', true);
+    app.press(key);
+    expect([app.model.workspace.panes, app.effects]).toEqual([[], []]);
+    expect(app.model.flash?.text).toContain('read-only');
+  });
+
+  test('a shell from before gets no input, and is neither doubled nor ended', () => {
+    const app = run('sh web');
+    const switchMode = () => app.press('ctrl-]', ':', 'r', 'o', 'enter');
+    switchMode();
+    app.press('x', 'ctrl-]', 'c', 'ctrl-]', 'r', 'ctrl-]', 'x', 'y');
+    app.send({ kind: 'paste', text: 'rm x' });
+    expect([app.model.workspace.panes.length, app.effects]).toEqual([1, []]);
+    switchMode();
+    app.press('x');
+    expect(app.effects).toMatchObject([{ pane: { do: 'input' } }]);
+  });
+
+  test('one may watch a process, and type into a command that only reads', () => {
+    expect(run('attach web', 'cells', true).model.workspace.panes).toHaveLength(1);
+    const app = run('doctor', 'cells', true);
+    app.press('q');
+    expect(app.effects).toMatchObject([{ pane: { do: 'input' } }]);
+  });
+});

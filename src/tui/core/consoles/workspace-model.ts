@@ -137,7 +137,8 @@ export const focusedPane = (workspace: Workspace): Pane | undefined =>
   paneOf(workspace, tabOf(workspace)?.focus);
 
 /** True for a pane that sends no typed text to its program. */
-export const isReadOnly = ({ request }: Pane): boolean => request.kind === 'attach' || request.watch === true;
+export const isReadOnly = ({ request }: Pick<Pane, 'request'>): boolean =>
+  request.kind === 'attach' || request.watch === true;
 
 export function withTab(workspace: Workspace, change: Partial<Tab>): Workspace {
   const tabs = workspace.tabs.map((tab, at) => (at === workspace.tab ? { ...tab, ...change } : tab));
