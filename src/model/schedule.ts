@@ -53,7 +53,10 @@ const jobSchema = z.discriminatedUnion('kind', [
 export type Job = z.infer<typeof jobSchema>;
 
 export const timingShape = {
-  /** Five fields of cron, or `hourly`, `daily 02:30`, `sunday 04:00`, `every 6h`. */
+  /**
+   * Five fields of cron, or `hourly`, `daily 02:30`, `sunday 04:00`, `every 6h`. A day must fit both day fields when
+   * the last one begins with `+`. Skep adds that sign where cron means it.
+   */
   cron: z.string().min(1, 'must not be empty').max(128),
   /** Such as `Europe/Berlin`. */
   timeZone: z.string().min(1).max(64).default(scheduleDefaults.timeZone),
@@ -131,6 +134,10 @@ export const serviceOf = (job: Job) => (job.kind === 'image' ? undefined : job.s
 
 export const argsOf = (job: Job): readonly string[] =>
   job.kind === 'in' ? job.args : ((job.kind === 'like' ? job.change : job.task).action?.args ?? []);
+
+/** The engine would look for a program of that name, unless the entrypoint is a shell. */
+export const isLineInOneWord = (args: readonly string[]): boolean =>
+  args.length === 1 && /\s/.test(args.join());
 
 /** The secrets, files and mounts that the job names itself, and not through its service. */
 export function ownUsesOf(job: Job): Pick<UnnamedTask, 'secrets' | 'files' | 'mounts'> {

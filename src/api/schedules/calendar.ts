@@ -1,6 +1,7 @@
 /** Reads the times of jobs and of backups. */
 import { Cron } from 'croner';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { resolveZone } from './time-zone.ts';
 
 export interface Calendar {
   /** Five fields of cron, or words such as `daily 02:30`. */
@@ -9,6 +10,46 @@ export interface Calendar {
 }
 
 const days = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
+
+/** Other programs' words, and ours for the same times. */
+const otherWords = new Map([
+  ['@midnight', '@daily'],
+  ['every 1d', '@daily'],
+  ['@yearly', '0 0 1 1 *'],
+  ['@annually', '0 0 1 1 *'],
+]);
+
+/** The same times in words that every release reads, so that an older leader runs them too. */
+export function inUsualWords({ schedule, timeZone }: Calendar): Calendar {
+  const [, zone = timeZone, rest = schedule] = /^\s*(?:CRON_)?TZ=(\S+)\s+(.+)$/.exec(schedule) ?? [];
+  const text = rest
+    .replace(/^\s*@every /i, 'every ')
+    .replace(/^[a-z]{3}\b/i, (word) => days.find((day) => day.startsWith(word.toLowerCase())) ?? word);
+  return { schedule: otherWords.get(text.trim().toLowerCase()) ?? text, timeZone: zone };
+}
+
+/**
+ * In Debian's cron a day must fit both day fields when one begins with a star. In a stored text, one field is enough
+ * unless the other is a plain star. Returns a text for each meaning, or undefined when they are the same.
+ */
+export function twoMeanings(schedule: string): { asInCron: string; asStored: string } | undefined {
+  const fields = schedule.trim().split(/\s+/);
+  const [minute, hour, day = '', month, weekday = ''] = fields;
+  const isEither = (form: RegExp): boolean => form.test(day) || form.test(weekday);
+  if (fields.length !== 5 || !isEither(/^\*\//) || isEither(/^([*?](,|$)|\+)/)) return undefined;
+  if (/^(\*|1-31)(\/1)?$/.test(day) && /^(\*|0-[67]|1-7)(\/1)?$/.test(weekday)) return undefined;
+  return {
+    asInCron: `${minute} ${hour} ${day} ${month} +${weekday}`,
+    asStored: `${minute} ${hour} ${day.replace('*', '1-31')} ${month} ${weekday.replace('*', '0-7')}`,
+  };
+}
+
+/** New times get the meaning of Debian's cron. The stored text keeps its own, also when a file repeats it. */
+export function calendarToStore(given: Calendar, stored: Calendar | undefined): Calendar {
+  const { schedule, timeZone } = inUsualWords(given);
+  if (schedule === stored?.schedule) return { schedule, timeZone };
+  return { schedule: twoMeanings(schedule)?.asInCron ?? schedule, timeZone };
+}
 
 /** Words become cron. Anything else is left for the library to judge. */
 function patternOf(schedule: string): string {
@@ -29,22 +70,19 @@ function patternOf(schedule: string): string {
 
 /** Undefined for `never`. Throws `InvalidRequest`. */
 export function nextRun({ schedule, timeZone }: Calendar, after: number): number | undefined {
-  try {
-    new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions();
-  } catch {
-    const message = `${JSON.stringify(timeZone)} is no time zone`;
-    throw new SkepError('InvalidRequest', message, {
-      field: 'timeZone',
-      hint: 'for example UTC or Europe/Berlin',
-    });
-  }
+  resolveZone(timeZone);
   if (schedule === 'never') return undefined;
   const pattern = patternOf(schedule);
-  let why = '';
+  let why = /^[\d*]\S*(\s+\S+){5}$/.test(pattern)
+    ? ': it has six fields, and cron has five. If the first one is the second of the minute, leave it out'
+    : '';
   try {
     // The library would also take seconds, and a date.
     if (/^[^\s:]+(\s+[^\s:]+){4}$/.test(pattern)) {
-      const next = new Cron(pattern, { timezone: timeZone }).nextRun(new Date(after));
+      // As in cron, `30 2,14 * * *` runs once when 02:30 comes twice.
+      const next = new Cron(pattern, { timezone: timeZone, fixedTimeRule: 'no-wildcard' }).nextRun(
+        new Date(after),
+      );
       if (next !== null) return next.getTime();
       why = ': its day never comes';
     }

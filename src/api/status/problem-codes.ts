@@ -185,6 +185,11 @@ const kinds = {
     warning: 'jobs cannot run',
     means: 'its service is gone or stopped, or the clock went back behind its last run',
   },
+  'schedule.times': {
+    subject: 'schedule',
+    warning: 'jobs have unclear times',
+    means: 'an older release stored days that differ from those of cron, or a time zone such as BST',
+  },
   'task.callback': {
     subject: 'task',
     list: 'tasks',
@@ -212,6 +217,11 @@ const kinds = {
   'volume.drill': {
     ...volumeError,
     means: 'the last drill of its backups failed. It ends with the next that passes',
+  },
+  'volume.times': {
+    ...volumeWarning,
+    subject: 'volume:job',
+    means: 'as `schedule.times`, for its backups or drills',
   },
   'volume.backup-late': {
     ...volumeWarning,

@@ -1,11 +1,11 @@
 /** `x-skep.schedules` of a service. */
 
-import { nextRun } from '../../api/schedules/calendar.ts';
+import { inUsualWords, nextRun } from '../../api/schedules/calendar.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import { type ServiceSchedule, scheduleNameOf } from '../../model/application-schedule.ts';
 import { spellsPassword } from '../../model/passwords.ts';
-import { scheduleNameSchema } from '../../model/schedule.ts';
+import { isLineInOneWord, scheduleNameSchema } from '../../model/schedule.ts';
 import type { Job, Member } from './job.ts';
 import type { Passwords } from './passwords.ts';
 import type { Spot } from './spot.ts';
@@ -32,7 +32,15 @@ export function schedulesOf(job: Job, member: Member, passwords: Passwords): Ser
       place.warn(
         `It runs in a new container, without the network that ${member.name} shares. If that has a VPN, the job bypasses it. Add "in: true".`,
       );
-    checkTimes(place, schedule);
+    const { schedule: cron, timeZone } = inUsualWords({
+      schedule: schedule.cron,
+      timeZone: schedule.timeZone,
+    });
+    checkTimes(place, { cron, timeZone });
+    if (isLineInOneWord(schedule.command ?? []))
+      place
+        .at('command')
+        .warn('This is one word with spaces, and no shell splits it. For a shell, write [sh, -c, "…"].');
     const line = schedule.command?.join(' ') ?? '';
     if (spellsPassword(line) || passwords.hide(line) !== line)
       place
@@ -40,7 +48,7 @@ export function schedulesOf(job: Job, member: Member, passwords: Passwords): Ser
         .warn(
           'This seems to hold a password. Skep stores it without encryption, and operators can read it. Use a variable of the service: sh -c "… $$NAME".',
         );
-    return { name, ...schedule, ...(main && { sidecar: member.name }) };
+    return { name, ...schedule, cron, timeZone, ...(main && { sidecar: member.name }) };
   });
 }
 

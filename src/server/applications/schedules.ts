@@ -17,7 +17,13 @@ import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { refuseBypass } from '../lrps/without-sidecars.ts';
-import { deleteSchedule, refuseUnusable, storeSchedule } from '../schedules/records.ts';
+import {
+  deleteSchedule,
+  refuseTooMany,
+  refuseUnusable,
+  specToStore,
+  storeSchedule,
+} from '../schedules/records.ts';
 import type { Kept } from './kept.ts';
 import { type Applying, guidOf } from './records.ts';
 
@@ -40,8 +46,9 @@ const isSame = (a: ScheduleSpec, b: ScheduleSpec): boolean =>
 
 function changesOf(state: ClusterState, { name: application, services }: Services): ScheduleChange[] {
   const wanted = services.flatMap(schedulesOf);
-  const changed = wanted.flatMap(({ name, spec: after }) => {
+  const changed = wanted.flatMap(({ name, spec }) => {
     const before = state.schedules.get(name)?.value;
+    const after = specToStore(spec, before);
     const stays = before?.application === application && isSame(before, after);
     return stays ? [] : { name, guid: serviceOf(after.job), before, after };
   });
@@ -96,9 +103,10 @@ export function compareSchedules(
     refuseSecondWriter(service);
     refuseWrongContainer(service);
   }
-  for (const { before, after } of changes) {
+  refuseTooMany(state, changes.filter(({ before }) => before === undefined).length);
+  for (const { name, before, after } of changes) {
     refuseForeign(target.name, before);
-    if (after !== undefined) refuseUnusable(state, after, now);
+    if (after !== undefined) refuseUnusable(state, name, after, now);
   }
   return changes;
 }

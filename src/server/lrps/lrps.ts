@@ -161,7 +161,7 @@ function refuseExisting(guid: string, record: StoredRecord | undefined): void {
 export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, body }, call) => {
   const key = desiredKey(params.guid);
   if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
-  refuseWatch(context.replica.state, { watchImage: body.watchImage ?? undefined });
+  refuseWatch(context.replica.state, { guid: params.guid, watchImage: body.watchImage ?? undefined });
   const shown = context.replica.state.desired.get(params.guid)?.value;
   const scaled = { instances: body.instances, autoscale: body.autoscale ?? undefined };
   if (shown !== undefined) await admitNewVolumes(context, { ...shown, ...scaled }, shown, call.signal);

@@ -1,7 +1,8 @@
 /** Plans, begins, lists and ends rehearsals and drills. rehearsals/loop.ts does the work. */
 
 import { closedTo } from '../../api/access.ts';
-import { nextRun } from '../../api/schedules/calendar.ts';
+import { calendarToStore, nextRun } from '../../api/schedules/calendar.ts';
+import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
 import { personOf } from '../../api/status/event-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -87,7 +88,9 @@ const setDrill: Handler<'setDrill'> = async (context, { params, body: { schedule
       throw new SkepError('ResourceNotFound', `volume ${volumeText(volume)} has no backups`, {
         hint: `choose a target first: skep volume backup ${volumeText(volume)} --to TARGET`,
       });
-    const drill = { schedule, timeZone: timeZone ?? before?.timeZone ?? volume.backup.timeZone, since };
+    const storedZone = (before ?? volume.backup).timeZone;
+    const drill = { ...calendarToStore({ schedule, timeZone: timeZone ?? storedZone }, before), since };
+    refuseUnclearZone(drill.timeZone, storedZone);
     nextAt = nextRun(drill, since);
     return nextAt === undefined ? volume : { ...volume, drill };
   };

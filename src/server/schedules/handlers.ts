@@ -2,9 +2,10 @@
 
 import { authorize } from '../../api/access.ts';
 import { likeSidecar, requireSidecar } from '../../api/lrps/sidecar-text.ts';
+import { lineOf } from '../../api/status/problem.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { TaskGuid } from '../../model/ids.ts';
-import { type Job, runName, type Schedule } from '../../model/schedule.ts';
+import { argsOf, isLineInOneWord, type Job, runName, type Schedule } from '../../model/schedule.ts';
 import { type ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchLrp, sidecarService } from '../lookup.ts';
@@ -20,10 +21,12 @@ import {
   noSuchSchedule,
   refuseUnusable,
   scheduleKey,
+  specToStore,
   storeRuns,
   storeSchedule,
 } from './records.ts';
 import { withRun } from './runs.ts';
+import { unclearTimesOf } from './unclear-times.ts';
 import { scheduleView } from './view.ts';
 
 /** A command inside an instance needs what `skep exec` needs. */
@@ -65,8 +68,8 @@ const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, 
   authorizeJob(call, given.job);
   const state = await latestState(context, call.signal);
   const job = withKnownService(state, given.job);
-  const spec = { ...given, job };
-  refuseUnusable(state, spec, context.clock.now());
+  const spec = specToStore({ ...given, job }, state.schedules.get(name)?.value);
+  refuseUnusable(state, name, spec, context.clock.now());
   // What the first run would refuse in the night is refused now.
   if (job.kind !== 'in') await taskOfRun(context, { name, job }, name as TaskGuid, call.signal);
   const lacks = job.kind === 'like' ? specLike(state, { ...job, guid: name as TaskGuid }).notes : [];
@@ -79,9 +82,14 @@ const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, 
   };
   const { revision, result } = await storeSchedule(context, { name, spec, check }, call);
   const { application } = result;
-  const notes = application
-    ? [`the next skep up of ${application} returns it to what the Compose file says`]
-    : [];
+  const unclear = unclearTimesOf(result);
+  const notes = [
+    application && `the next skep up of ${application} returns it to what the Compose file says`,
+    unclear && lineOf(unclear),
+    isLineInOneWord(argsOf(job))
+      ? "its command is one word with spaces, and no shell splits it. For a shell, write: -- sh -c 'COMMAND'"
+      : undefined,
+  ].filter((note) => note !== undefined);
   return {
     revision,
     schedule: scheduleView(state, result, context.clock.now()),

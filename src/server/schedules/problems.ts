@@ -6,13 +6,18 @@ import { isBad, lastBadRun, type Schedule, serviceOf } from '../../model/schedul
 import type { ClusterState } from '../../store/core/state.ts';
 import { isAheadOfClock, serviceFault } from './obstacles.ts';
 import { taskOf } from './runs.ts';
+import { unclearBackupTimes, unclearTimesOf } from './unclear-times.ts';
 import { clockText } from './view.ts';
 
 export function scheduleProblems(state: ClusterState, now: Millis): FoundProblem[] {
   const found = [...state.schedules.values()].flatMap(({ value }) =>
     [failureOf(state, value) ?? [], blockOf(state, value, now) ?? []].flat(),
   );
-  return withFewLines(found, 3, (count) => `${count} more problems of schedules: skep schedule ls`);
+  return [
+    ...withFewLines(found, 3, (count) => `${count} more problems of schedules: skep schedule ls`),
+    ...[...state.schedules.values()].flatMap(({ value }) => timesOf(state, value) ?? []),
+    ...[...state.volumes.all.values()].flatMap(({ value }) => unclearBackupTimes(value)),
+  ];
 }
 
 /** When its service is gone, the tasks of its runs still know the application. */
@@ -64,5 +69,17 @@ function blockOf(state: ClusterState, schedule: Schedule, now: Millis): FoundPro
     short: `job ${name} cannot run`,
     ...sentence,
     concerns,
+  });
+}
+
+function timesOf(state: ClusterState, schedule: Schedule): FoundProblem | undefined {
+  const choice = unclearTimesOf(schedule);
+  if (choice === undefined) return undefined;
+  return problem('schedule.times', {
+    subject: schedule.name,
+    short: `job ${schedule.name} has unclear times`,
+    text: `schedule ${schedule.name}: ${choice.text}`,
+    hint: choice.hint,
+    concerns: { application: applicationOf(state, schedule) },
   });
 }

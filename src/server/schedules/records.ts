@@ -1,7 +1,8 @@
 /** Finds a schedule, and says what to write when it gets new runs or settings. */
 
-import { nextRun } from '../../api/schedules/calendar.ts';
+import { calendarToStore, nextRun } from '../../api/schedules/calendar.ts';
 import { runText, scheduleText } from '../../api/schedules/schedule-text.ts';
+import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -81,8 +82,21 @@ export function storeRuns(context: ApiContext, change: RunsChange, call: Call): 
   });
 }
 
+export function specToStore(given: ScheduleSpec, stored: Schedule | undefined): ScheduleSpec {
+  const { schedule: cron, timeZone } = calendarToStore(calendarOf(given), stored && calendarOf(stored));
+  return { ...given, cron, timeZone };
+}
+
+export function refuseTooMany({ schedules }: ClusterState, added: number): void {
+  const count = schedules.size + added;
+  if (added === 0 || count <= scheduleLimits.schedules) return;
+  const message = `the cluster would have ${count} schedules, and takes at most ${scheduleLimits.schedules}`;
+  throw new SkepError('TooLarge', message, { hint: 'remove some first: skep schedule rm NAME' });
+}
+
 /** Throws when the cluster could never run it. */
-export function refuseUnusable(state: ClusterState, spec: ScheduleSpec, now: number): void {
+export function refuseUnusable(state: ClusterState, name: string, spec: ScheduleSpec, now: number): void {
+  refuseUnclearZone(spec.timeZone, state.schedules.get(name)?.value.timeZone);
   refuseOlderHosts(state, capabilities.schedules);
   if (spec.job.kind === 'in') refuseOlderHosts(state, capabilities.tasksInside);
   if (nextRun(calendarOf(spec), now) !== undefined) return;
@@ -107,10 +121,7 @@ export function storeSchedule(context: ApiContext, setting: Setting, call: Call)
   return write(context, call, [scheduleKey(name)], ([record]) => {
     const before = decodeRecord('schedule', record);
     check(before);
-    if (before === undefined && context.replica.state.schedules.size >= scheduleLimits.schedules) {
-      const message = `the cluster has ${scheduleLimits.schedules} schedules already`;
-      throw new SkepError('TooLarge', message, { hint: 'remove one: skep schedule rm NAME' });
-    }
+    if (before === undefined) refuseTooMany(context.replica.state, 1);
     const now = context.clock.now();
     const { paused, runs = [], doneUntil = now } = before ?? {};
     const hasSameTimes = before?.cron === spec.cron && before.timeZone === spec.timeZone;

@@ -34,6 +34,8 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'follow.waiting': { afterMs: 10 * second },
   'follow.failed': { afterMs: 10 * second },
   'follow.paused': advice,
+  'schedule.times': advice,
+  'volume.times': advice,
   'lrp.memory': advice,
   'volume.standby': advice,
   'volume.backup-target': advice,

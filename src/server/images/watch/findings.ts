@@ -1,6 +1,7 @@
 /** Decides when to ask about a watched image, what an answer means, and whether Skep may update. All of it is pure. */
 import type { ImageNews } from '../../../api/images/image-shapes.ts';
 import { watchText } from '../../../api/images/watch-text.ts';
+import { refuseUnclearZone } from '../../../api/schedules/time-zone.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { capabilities } from '../../../model/capabilities.ts';
 import type { Definition } from '../../../model/definition.ts';
@@ -8,7 +9,7 @@ import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { isBuiltName, isExact, registryHostOf, splitImage } from '../../../model/image-name.ts';
 import { majorOf } from '../../../model/image-series.ts';
-import { clockTime, type ImageWatch, pauseMaxMs, watchEveryMs } from '../../../model/image-watch.ts';
+import { type ImageWatch, pauseMaxMs, watchEveryMs } from '../../../model/image-watch.ts';
 import { historyOf } from '../../../store/core/definitions.ts';
 import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -16,7 +17,10 @@ import type { ClusterState } from '../../../store/core/state.ts';
 const retryMs = { least: 60_000, most: 3_600_000 };
 
 /** Throws why the cluster cannot take the setting. */
-export function refuseWatch(state: ClusterState, { watchImage }: Pick<DesiredLrp, 'watchImage'>): void {
+export function refuseWatch(
+  state: ClusterState,
+  { guid, watchImage }: Pick<DesiredLrp, 'guid' | 'watchImage'>,
+): void {
   if (watchImage === undefined) return;
   refuseOlderHosts(state, capabilities.imageWatch);
   if (watchImage.rehearse === true) refuseOlderHosts(state, capabilities.rehearsals);
@@ -25,14 +29,8 @@ export function refuseWatch(state: ClusterState, { watchImage }: Pick<DesiredLrp
       field: 'watchImage.rehearse',
       hint: 'name the hours of such updates too: autoUpdate, or --auto-update',
     });
-  try {
-    clockTime(0, watchImage.timeZone);
-  } catch {
-    throw new SkepError('InvalidRequest', `${JSON.stringify(watchImage.timeZone)} is no time zone`, {
-      field: 'watchImage.timeZone',
-      hint: 'write it like Europe/Berlin or UTC',
-    });
-  }
+  const storedZone = state.desired.get(guid)?.value.watchImage?.timeZone;
+  refuseUnclearZone(watchImage.timeZone ?? 'UTC', storedZone, 'watchImage.timeZone');
 }
 
 export const isAbout = (watch: ImageWatch, { image, imageDigest }: DesiredLrp): boolean =>

@@ -1,7 +1,8 @@
 /** Sets, begins, lists and restores the backups of a volume. volumes/backups has the jobs. */
 
 import { authorize } from '../../../api/access.ts';
-import { nextRun } from '../../../api/schedules/calendar.ts';
+import { calendarToStore, nextRun } from '../../../api/schedules/calendar.ts';
+import { refuseUnclearZone } from '../../../api/schedules/time-zone.ts';
 import { type Listing, listingSchema } from '../../../api/volumes/backup-asks.ts';
 import {
   chosenBackup,
@@ -149,9 +150,12 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
       { kind: 'backupTargets', name: target },
     ]);
   const since = context.clock.now();
-  const merged = (old: VolumeBackup | undefined) =>
-    ({ ...backupDefaults, ...old, ...given, target, since }) as VolumeBackup;
+  const merged = (old: VolumeBackup | undefined): VolumeBackup => {
+    const all = { ...backupDefaults, ...old, ...given, target, since } as VolumeBackup;
+    return { ...all, ...calendarToStore(all, old) };
+  };
   const wanted = merged(volume.backup);
+  refuseUnclearZone(wanted.timeZone, volume.backup?.timeZone);
   const nextAt = nextRun(wanted, since);
   if (wanted.before || wanted.after) commandsLrp(state, volume, wanted);
   refuseSharedTarget(state, volume, target);
