@@ -104,6 +104,14 @@ test('a forgotten application still stops a file that asks for the name, and no 
   expect(await refusalOf(world.plan(shared))).toBe('');
 });
 
+test('the volume of a rehearsal is no known data', async () => {
+  const world = await ApplicationWorld.begin();
+  const spec = fileOf('shop', 'uploads', 'uploads');
+  const { name } = await world.call('startRehearsal', { params: { name: 'shop' }, body: { spec } });
+  await store(world, buildVolume(`${name}/uploads`, 'a'));
+  expect(await refusalOf(world.plan(spec))).toBe('');
+});
+
 test('a rename says whether the last file of the application names the volume', async () => {
   const world = await withBlog(fileOf('blog', 'pg', 'pg'));
   await takeDown(world);

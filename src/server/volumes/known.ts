@@ -1,6 +1,6 @@
 /**
  * Nothing starts on an empty volume while its data is known. That is data of the same name on a cell, from an earlier
- * cluster, or a volume of another application that has the same name in Docker.
+ * cluster, or a volume of another application that has the same name in Docker. The volumes of a rehearsal have none.
  */
 
 import { clusterLimits, refusePastLimit } from '../../api/status/cluster-limits.ts';
@@ -88,7 +88,9 @@ export async function knownData(
   const storedEntry = entryReader(context, signal);
   const inOtherApplication = async (wanted: VolumeId): Promise<KnownDataMatch | undefined> => {
     const others = (name: string) =>
-      (holders.get(name) ?? []).filter(({ domain }) => domain !== wanted.domain);
+      (holders.get(name) ?? []).filter(
+        ({ domain }) => domain !== wanted.domain && !state.rehearsals.has(domain),
+      );
     if (entries === undefined && possibleNames(wanted).flatMap(others).length === 0) return undefined;
     const entry = entries === undefined ? await storedEntry(wanted) : entryOf(entries, wanted.name);
     const dockerName = entry === undefined ? plainName(wanted) : nameByEntry(entry, wanted.name);
