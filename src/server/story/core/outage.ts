@@ -104,9 +104,11 @@ export function recoveryTime(
     if (!isOwn(event)) continue;
     if (event.type === 'instance.completed' || event.cause?.code === 'scaled') return 'unknown';
     if (knownBy(event)?.state !== 'running' || eventFacts(event).isRestarted) continue;
-    // Skep counts on the instances of a host that returns, until the host says that they are gone.
-    const next = event.type === 'instance.recovered' ? later.slice(place + 1).find(isOwn) : undefined;
-    if (next?.type !== 'instance.crashed' || next.at - event.at >= echoMs) return event.at;
+    // A start that crashes within a minute ends no outage. Nor does a host that returns without its containers.
+    const crash = later.find(
+      (one, at) => at > place && one.type === 'instance.crashed' && isOwn(one) && !eventFacts(one).isOld,
+    );
+    if (crash === undefined || crash.at - event.at >= echoMs) return event.at;
   }
   return 'never';
 }

@@ -284,3 +284,39 @@ test('an instance that was removed while it was down stays on the page of its ho
     'web/0 stayed down until it was removed',
   );
 });
+
+const lost = [
+  ...begun,
+  event('03:10:00', 'cell.lost', 'a', { cellId: 'a' }),
+  event('03:10:00', 'instance.suspect', 'web/0', {
+    cellId: 'a',
+    cause: { code: 'cell-lost', volume: 'shop/data' },
+  }),
+];
+
+test.each(['web', 'a'])(
+  'the page of %s says who took over, also hours later, and what is missing',
+  (name) => {
+    const takeover = (time: string, volume: string, actor: string) =>
+      event(time, 'volume.takeover', volume, { actor, message: 'b took over. Later writes are missing' });
+    const events = [
+      ...lost,
+      takeover('07:00:00', 'shop/data', 'ann'),
+      takeover('07:00:01', 'blog/data', 'bob'),
+      runs('07:00:15', 'web/0', 'b'),
+      takeover('12:00:00', 'shop/data', 'bob'),
+    ];
+    const { page } = tell(events, '03:11:00', { question: { name } });
+    expect(page).toContain(
+      'ann replaced the data of volume shop/data at 07:00:00: b took over. Later writes are missing.',
+    );
+    expect(page).not.toContain('bob');
+  },
+);
+
+test.each(['web', 'a'])('on the page of %s, a replacement that crashes at once is not back', (name) => {
+  const events = [...lost, runs('03:10:01', 'web/0', 'b'), { ...killed('03:10:02'), cellId: 'b' }];
+  const pageOf = (all: typeof events) => tell(all, '03:10:00', { question: { name } }).page;
+  expect(pageOf(events)).toContain('web/0 has not been back since');
+  expect(pageOf([...events, runs('03:12:00', 'web/0', 'b')])).toContain('web/0 was back after 2 min');
+});

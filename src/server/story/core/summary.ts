@@ -14,6 +14,7 @@ import { type MoveCause, moveText } from '../../../model/move-cause.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { afterMs, beforeMs, gapIn, isBeforeEvents, isRestore, type StoryContext } from './context.ts';
 import { endOf, nextLoss } from './later-events.ts';
+import { replacedDataTexts } from './replaced-data.ts';
 import { dataText, outageTexts, responseText, unplacedText } from './response.ts';
 import { isForcedOut, type StateWithEvent } from './states.ts';
 
@@ -36,6 +37,7 @@ export function summaryOf(
           restoreText(context),
           stopText(context),
           drainText(context),
+          ...replacedDataTexts(state, context, sequel),
           calmText(context),
           stateText(state, context),
           otherProblemText(context),
@@ -51,6 +53,7 @@ export function summaryOf(
           changeText(incident, change),
           repeatsText(context),
           unplacedText(incident, sequel),
+          ...replacedDataTexts(state, context, sequel),
           responseText(context, incident, sequel),
           dataText(state, context, [incident, ...sequel]),
           ...outageTexts(state, context, incident, sequel),
