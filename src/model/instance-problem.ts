@@ -59,7 +59,7 @@ export function serves({ ordinary, evacuating }: IndexRecords): boolean {
   return isReady(ordinary) || isReady(evacuating) || ordinary?.state === 'COMPLETED';
 }
 
-const isReady = (lrp: ActualLrp | undefined): boolean =>
+export const isReady = (lrp: ActualLrp | undefined): boolean =>
   lrp?.state === 'RUNNING' && lrp.routable && lrp.retire === undefined;
 
 /** A crash is forgotten after some time. */

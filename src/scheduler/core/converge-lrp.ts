@@ -16,6 +16,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots, Versioned } from '../../store/core/versioned.ts';
 import { isLost } from './cell-watch.ts';
 import type { LrpDecision } from './decision.ts';
+import { earlyStartOf } from './dependants.ts';
 import type { DrainTurns } from './drain.ts';
 import { drained, suspectIsDrained } from './drain.ts';
 import { isMisbound, whyLeaves } from './every-cell.ts';
@@ -175,7 +176,7 @@ function missing(
 
 /** An index that needs an instance and has a record. */
 function wanted(context: ConvergeContext, slots: ActualSlots, desired: DesiredLrp): IndexConvergence {
-  const { state, now } = context;
+  const { state } = context;
   const { suspect } = slots;
   const ordinary = slots.ordinary as Actual;
   const lrp = ordinary.value;
@@ -200,7 +201,7 @@ function wanted(context: ConvergeContext, slots: ActualSlots, desired: DesiredLr
     }
     case 'CRASHED': {
       const { decision } = renewal(context, slots, desired);
-      return decision === undefined ? crashed(ordinary, now) : decided(decision);
+      return decision === undefined ? crashed(context, ordinary, desired) : decided(decision);
     }
     case 'CLAIMED':
     case 'RUNNING':
@@ -268,10 +269,10 @@ function recover(suspect: Actual, ordinary: Actual | undefined): LrpDecision {
   return { kind: 'recover', suspect, ordinary, because };
 }
 
-function crashed(record: Actual, now: Millis): IndexConvergence {
+function crashed({ state, now }: ConvergeContext, record: Actual, desired: DesiredLrp): IndexConvergence {
   const { crashCount, since } = record.value;
-  const dueAt = nextStartOf(record.value);
-  if (dueAt === undefined) return nothing;
+  const dueAt = Math.min(nextStartOf(record.value) ?? Infinity, earlyStartOf(state, record, desired));
+  if (dueAt === Infinity) return nothing;
   if (dueAt > now && since <= now + defaults.clockErrorMs) return { decisions: [], unclaimed: false, dueAt };
   return decided({ kind: 'restart', record, because: { code: 'crashed', count: crashCount } });
 }

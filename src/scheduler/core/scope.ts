@@ -5,6 +5,7 @@
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import { addIndex, addIndexes } from '../../store/core/touches.ts';
+import { crashedDependants } from './dependants.ts';
 import { neighbourNames } from './every-cell.ts';
 
 /** Stands for all indexes of an LRP. */
@@ -49,6 +50,7 @@ export function markTouched(scope: Scope, touched: Touched, state: ClusterState)
   if (touched.all || isMost(scope, state)) scope.all = true;
   if (scope.all) return;
   for (const [guid, indexes] of touched.lrps) addIndexes(scope.lrps, guid, indexes);
+  if (state.applications.size > 0) markDependants(scope, touched, state);
   for (const guid of touched.tasks) scope.tasks.add(guid);
   if (touched.tasks.size > 0) markPrepared(scope, touched, state);
   for (const cellId of touched.cells) markCell(scope, cellId, state);
@@ -75,6 +77,11 @@ function markEveryCell(scope: Scope, { cells, lrps }: Touched, state: ClusterSta
     const isNear = rules !== undefined && neighbourNames(rules).some((name) => lrps.has(name));
     if (isNear || cells.size + scope.cells.size > 0) markIndex(scope, guid, 0);
   }
+}
+
+function markDependants(scope: Scope, { lrps }: Touched, state: ClusterState): void {
+  for (const changed of lrps.keys())
+    for (const { guid, index } of crashedDependants(state, changed)) markIndex(scope, guid, index);
 }
 
 /** An update waits for the task that runs before it. */
