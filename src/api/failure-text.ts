@@ -15,13 +15,15 @@ export function quoted(said: string, secrets: readonly string[]): string {
   return cleanLine(said.replace(secret, '(hidden)'), quoteMaxChars).trim();
 }
 
-const errorSchema = z.object({ error: z.string().optional(), message: z.string().optional() });
+const errorSchema = z
+  .object({ error: z.string(), message: z.string(), description: z.string(), errorDescription: z.string() })
+  .partial();
 
-/** ntfy, Mattermost and Discord give their reason in JSON, and Slack as text. A web page says nothing useful. */
+/** Most receivers give their reason in JSON, and Slack as text. A web page says nothing useful. */
 function reasonIn(body: string): string {
   try {
-    const { error, message } = errorSchema.parse(JSON.parse(body));
-    return error ?? message ?? '';
+    const { error, message, description, errorDescription } = errorSchema.parse(JSON.parse(body));
+    return errorDescription ?? description ?? error ?? message ?? '';
   } catch {
     return /^\s*[<{[]/.test(body) ? '' : body;
   }

@@ -17,7 +17,7 @@ export async function readSecretUrl(
     throw new SkepError('InvalidRequest', 'give one URL', { hint: oneHint });
   }
   if (fromFile !== undefined) return readFile(cli.io, fromFile, '--from-file').trim();
-  if (typed !== '-') return typed;
+  if (typed !== '-') return typed.trim();
   const canRead = cli.io.stdin.isTTY !== true || mayAsk(cli);
   const url = canRead ? (await readPassword(cli, 'URL')).trim() : '';
   if (url !== '') return url;

@@ -13,7 +13,7 @@ export const alertChannelSchema = z.object({
   name: guidSchema,
   /** A channel that is removed and added again gets another one. */
   id: z.string(),
-  kind: z.enum(['webhook', 'ntfy', 'slack', 'mail', 'heartbeat']),
+  kind: z.enum(['webhook', 'ntfy', 'slack', 'telegram', 'gotify', 'mail', 'heartbeat']),
   /** The address without token and password. */
   shown: z.string(),
   /** It gets only alerts about these. Empty: all, also those about the cluster. */

@@ -126,6 +126,12 @@ export const capabilities = {
     format: 3,
     fields: { event: ['type=alert.changed', 'type=alert.sent'] },
   },
+  pushChannels: {
+    servers: 'push-channels',
+    what: 'Telegram and Gotify',
+    format: 4,
+    fields: { alertChannel: ['kind=telegram', 'kind=gotify'] },
+  },
   // An older server refuses their certificates, and would let a name that they have pushed mean another image.
   // The certificate decides the rights, so an older release that drops these fields widens none.
   applicationUsers: {

@@ -1,7 +1,7 @@
 /** What the URL of an alert channel means. A URL may hold a token or a password, so no refusal repeats it. */
 import { SkepError } from '../../base/core/errors.ts';
 
-export const channelKinds = ['webhook', 'ntfy', 'slack', 'mail', 'heartbeat'] as const;
+export const channelKinds = ['webhook', 'ntfy', 'slack', 'telegram', 'gotify', 'mail', 'heartbeat'] as const;
 export type ChannelKind = (typeof channelKinds)[number];
 
 interface Url {
@@ -57,6 +57,14 @@ export function parseChannelUrl(text: string, options: ChannelOptions = {}): Cha
     throw refusal('only mail has a sender and recipients', 'leave out --to and --from', 'to');
   }
   if (kind === 'ntfy') ntfyOf(url);
+  if (kind === 'telegram' && !(isTelegram(url) && url.searchParams.get('chat_id'))) {
+    const form = 'https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT';
+    throw refusal('the URL of Telegram needs the token of a bot and a chat', `write it as '${form}'`);
+  }
+  if (kind === 'gotify' && gotifyToken(url) === '') {
+    const form = 'https://HOST/message?token=TOKEN';
+    throw refusal('the URL of Gotify needs the token of an application', `write it as '${form}'`);
+  }
   const hasMore = url.pathname.length > 1 || url.search !== '';
   return { kind, shown: `${url.protocol}//${url.host}${hasMore ? '/...' : ''}` };
 }
@@ -91,7 +99,16 @@ export function loginOf({ username, password }: Url): Login | undefined {
   return { user: decodeURIComponent(username), password: decodeURIComponent(password) };
 }
 
+const isTelegram = ({ pathname }: Url): boolean => /\/bot\d+:[\w-]+\/sendMessage$/i.test(pathname);
+
+const gotifyToken = ({ pathname, searchParams }: Url): string =>
+  pathname.endsWith('/message') ? (searchParams.get('token') ?? '') : '';
+
 function kindOf(url: Url): ChannelKind {
+  if (isTelegram(url) || url.hostname === 'api.telegram.org') return 'telegram';
+  // A webhook may have this path too, so the name of the host or the form of the token must fit.
+  const token = gotifyToken(url);
+  if (/^(A|gtfy)/.test(token) || (token !== '' && url.hostname.startsWith('gotify.'))) return 'gotify';
   if (chatOf(url) !== undefined) return 'slack';
   return url.hostname.startsWith('ntfy.') || ntfyToken(loginOf(url)) !== undefined ? 'ntfy' : 'webhook';
 }

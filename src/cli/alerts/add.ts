@@ -12,10 +12,12 @@ import { sendTest, type TestResult } from './send-test.ts';
 
 const manual = `
 The URL says what kind of channel it is:
-  ntfy     https://ntfy.sh/TOPIC, or https://TOKEN@HOST/TOPIC?priority=5&tags=prod
-  slack    the URL of an incoming webhook of Slack, Mattermost or Discord
-  mail     smtp://USER:PASSWORD@HOST (STARTTLS), smtps://USER:PASSWORD@HOST, smtp://RELAY
-  webhook  any other URL. It gets signed JSON, and Skep prints the signing key once
+  ntfy      https://ntfy.sh/TOPIC, or https://TOKEN@HOST/TOPIC?priority=5&tags=prod
+  slack     the URL of an incoming webhook of Slack, Mattermost or Discord
+  telegram  https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT
+  gotify    https://HOST/message?token=TOKEN
+  mail      smtp://USER:PASSWORD@HOST (STARTTLS), smtps://USER:PASSWORD@HOST, smtp://RELAY
+  webhook   any other URL. It gets signed JSON, and Skep prints the signing key once
 
 Most URLs are secrets. To keep one out of your shell's history, leave it out: Skep then asks
 for it, or reads standard input. Skep stores it encrypted, and shows only its host.
@@ -84,7 +86,9 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   for (const note of notes) cli.warn(escapeText(`Note: ${note}.`));
   if (/^http:\/\/[^/]*@/i.test(url)) cli.warn('Without TLS, everybody on the way can read the login.');
   if (kind === 'webhook' && flags.type === undefined) {
-    cli.note('If this URL belongs to ntfy or a chat, add it with --type ntfy or --type slack instead.');
+    cli.note(
+      'If this URL belongs to ntfy, Gotify or a chat, add it with --type ntfy, gotify or slack instead.',
+    );
   }
   if (signingKey !== undefined) {
     cli.note('The receiver can verify messages with this key. Skep shows it only now.');

@@ -175,3 +175,29 @@ test('rm asks first, and the doctor advises a channel without changing its exit 
   expect((await skep('alert rm webhook')).err).toContain('--yes');
   expect((await skep('alert rm webhook --yes')).err).toContain('Now there is no alert channel');
 });
+
+test('Telegram and Gotify are known by their URLs, and get their own forms', async () => {
+  const { host, calls } = await httpReceiver();
+  await skep(`alert add http://${host}/bot12:s3cret/sendMessage?chat_id=-100&message_thread_id=7`);
+  await skep(`alert add http://${host}/push/message?token=As3cret\r`);
+  const title = expect.stringContaining('Test: ');
+  expect(calls.map(({ url, body }) => [url, JSON.parse(body)])).toMatchObject([
+    ['/bot12:s3cret/sendMessage?message_thread_id=7', { chat_id: '-100', text: title }],
+    ['/push/message?token=As3cret', { title, message: expect.stringContaining('Skep'), priority: 8 }],
+  ]);
+  expect((await skep('alert ls -o name')).out).toBe('gotify\ntelegram\n');
+  expect((await skep(`alert add http://${host}/bot12:s3cret/sendMessage`)).err).toContain('?chat_id=CHAT');
+  expect((await skep(`alert add --type gotify http://${host}/`)).err).toContain('/message?token=TOKEN');
+});
+
+test.each([
+  ['/bot12:s3cret/sendMessage?chat_id=-100', { ok: false, description: 'chat not found' }, 'chat not found'],
+  [
+    '/message?token=As3cret',
+    { error: 'Bad', errorDescription: 'wrong token As3cret' },
+    'wrong token (hidden)',
+  ],
+])('the refusal at %s is shown with its reason', async (path, body, reason) => {
+  const { host } = await httpReceiver((response) => response.writeHead(400).end(JSON.stringify(body)));
+  expect((await skep(`alert add http://${host}${path}`)).err).toContain(`status 400: ${reason}`);
+});

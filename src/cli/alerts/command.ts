@@ -23,7 +23,9 @@ Examples:
 export function alertCommand(host: Host): Command {
   return new Command('alert')
     .summary('get a message when something breaks')
-    .description('Sends problems to a webhook, ntfy, Slack, Mattermost, Discord or by mail.')
+    .description(
+      'Sends problems to a webhook, ntfy, Gotify, Telegram, Slack, Mattermost, Discord or by mail.',
+    )
     .usage('COMMAND [OPTIONS]')
     .addCommand(addCommand(host))
     .addCommand(listCommand(host))

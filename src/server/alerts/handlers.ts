@@ -105,6 +105,7 @@ const addAlertChannel: Handler<'addAlertChannel'> = async (context, { body }, ca
   const ca = body.ca === undefined ? undefined : readCertificates(body.ca, 'CA').join('');
   const state = await latestState(context, call.signal);
   refuseOlderHosts(state, capabilities.alerts);
+  if (kind === 'telegram' || kind === 'gotify') refuseOlderHosts(state, capabilities.pushChannels);
   const twin = await twinOf(context, state, body, call);
   const name = body.name ?? freeName(state, kind, twin);
   const keptKey = body.replace ? (await knownTarget(context, name, call))?.signingKey : undefined;

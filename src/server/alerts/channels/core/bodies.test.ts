@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { alertFullOf, anAlert } from '../../../../../test/kit/alerts/messages.ts';
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
 import { retryAfterMs, statusText } from '../../../../api/failure-text.ts';
-import { mailBody, ntfyBody, webhookBody } from './bodies.ts';
-import { discordBody, markdownBody, slackBody } from './chat-bodies.ts';
+import { gotifyBody, mailBody, ntfyBody, webhookBody } from './bodies.ts';
+import { discordBody, markdownBody, slackBody, telegramBody } from './chat-bodies.ts';
 
 const topic = { base: '/', topic: 'ops', priority: undefined, tags: [] };
 const ntfy = (message: AlertMessage) => ntfyBody(message, topic);
@@ -83,7 +83,16 @@ test('the JSON of a webhook', () => {
 });
 
 describe('text stays text', () => {
-  const forms = { webhookBody, ntfy, mailBody, slackBody, markdownBody, discordBody };
+  const forms = {
+    webhookBody,
+    ntfy,
+    mailBody,
+    slackBody,
+    markdownBody,
+    discordBody,
+    telegramBody,
+    gotifyBody,
+  };
 
   test.each(Object.entries(forms))('%s has no control characters', (_name, form) => {
     const all = stringsIn(
@@ -98,6 +107,7 @@ describe('text stays text', () => {
     (unit) => {
       const message = alertFullOf(unit.repeat(3e6));
       expect(discord(message).length).toBeLessThanOrEqual(2_000);
+      expect(stringsIn(telegramBody(message)).join('').length).toBeLessThanOrEqual(4_096);
       expect(markdown(message).length).toBeLessThanOrEqual(4_000);
       expect(Buffer.byteLength(JSON.stringify(ntfy(message)))).toBeLessThan(3_700);
       for (const text of stringsIn(Object.values(forms).map((form) => form(message)))) {

@@ -1,4 +1,4 @@
-/** An alert for a webhook, for ntfy, and as a mail. */
+/** An alert for a webhook, for ntfy and Gotify, and as a mail. */
 
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
 import { alertStory } from '../../../../api/alerts/alert-story.ts';
@@ -56,6 +56,13 @@ export function ntfyBody(message: AlertMessage, { topic, priority = 4, tags }: N
     priority: Math.min(priority, priorityMax),
     tags: [tag, ...tags],
   };
+}
+
+const gotifyPriorities = { error: 8, warning: 5, resolved: 2, test: 8 };
+
+export function gotifyBody(message: AlertMessage): object {
+  const parts = partsOf(message);
+  return { title: parts.title, message: plainBody(parts), priority: gotifyPriorities[toneOf(message)] };
 }
 
 export function mailBody(message: AlertMessage): { readonly subject: string; readonly text: string } {

@@ -1,6 +1,6 @@
-/** An alert for Slack, Mattermost or Discord. They take similar requests, but each reads other markup. */
+/** An alert for Slack, Mattermost, Discord or Telegram. They take similar requests, but each reads other markup. */
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
-import { fitted, type Paragraph, type Parts, partsOf, toneOf } from './message-parts.ts';
+import { fitted, type Paragraph, type Parts, partsOf, plainBody, toneOf } from './message-parts.ts';
 
 const signs = { error: '🔴', warning: '🟡', resolved: '✅', test: '🔔' };
 
@@ -35,6 +35,16 @@ export const discordBody = (message: AlertMessage): object => ({
   allowed_mentions: { parse: [] },
   flags: suppressEmbeds,
 });
+
+/** Without `parse_mode` Telegram reads no markup. */
+export function telegramBody(message: AlertMessage): object {
+  const form = (parts: Parts): string =>
+    defused(`${signs[toneOf(message)]} ${parts.title}\n\n${plainBody(parts)}`);
+  return {
+    text: fitted(message, form, (text) => text.length <= 4_096),
+    link_preview_options: { is_disabled: true },
+  };
+}
 
 function markdown(message: AlertMessage, maxChars: number): string {
   const paragraph = ({ label, text }: Paragraph): string =>

@@ -37,7 +37,10 @@ function attemptOf(target: AlertTarget, message: AlertMessage): Attempt {
   const encoded = [password, `${user}:${password}`, `\0${user}\0${password}`].map((text) =>
     Buffer.from(text).toString('base64'),
   );
-  const inAddress = [user, url.pathname.slice(1), url.search.slice(1), ...url.searchParams.values()];
+  const query = [...url.searchParams.values()];
+  // The names in these URLs are no secrets, and refusals use them: "chat not found".
+  const hasKnownNames = target.kind === 'telegram' || target.kind === 'gotify';
+  const inAddress = [user, url.pathname.slice(1), hasKnownNames ? '' : url.search.slice(1), ...query];
   const hash = createHash('sha256').update(`${message.cluster}\n${message.id}`).digest('hex');
   return {
     target,

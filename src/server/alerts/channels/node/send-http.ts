@@ -5,8 +5,8 @@ import { request as httpsRequest } from 'node:https';
 import { chatOf, ntfyOf, ntfyToken } from '../../../../api/alerts/channel-url.ts';
 import { retryAfterMs, statusText } from '../../../../api/failure-text.ts';
 import { type Clock, within } from '../../../../base/clock.ts';
-import { ntfyBody, webhookBody } from '../core/bodies.ts';
-import { discordBody, markdownBody, slackBody } from '../core/chat-bodies.ts';
+import { gotifyBody, ntfyBody, webhookBody } from '../core/bodies.ts';
+import { discordBody, markdownBody, slackBody, telegramBody } from '../core/chat-bodies.ts';
 import { SendError } from '../sender.ts';
 import type { Attempt } from './attempt.ts';
 
@@ -51,6 +51,12 @@ function requestOf({ target: { kind }, message, url: given }: Attempt): { url: U
   const url = Object.assign(new URL(given), { username: '', password: '' });
   if (kind === 'heartbeat') return { url };
   if (kind === 'webhook') return { url, data: webhookBody(message) };
+  if (kind === 'gotify') return { url, data: gotifyBody(message) };
+  if (kind === 'telegram') {
+    const data = { chat_id: url.searchParams.get('chat_id'), ...telegramBody(message) };
+    url.searchParams.delete('chat_id');
+    return { url, data };
+  }
   if (kind === 'ntfy') {
     // As JSON, no text of a user is in a header.
     const settings = ntfyOf(url);
