@@ -18,10 +18,17 @@ const level = /^\[?(?:error|err|fatal|crit|critical|emerg|panic)\]?(?:: *| +(?=\
  * with words.
  */
 export function lastWords(lines: readonly string[]): string {
-  const line = lines.findLast((each) => !isBelow(each)) ?? lines.findLast((each) => /\S/.test(each)) ?? '';
+  const line = lines[reasonIndex(lines)] ?? lines.findLast((each) => /\S/.test(each)) ?? '';
   const bare = [init, time, process, level].reduce((text, part) => text.replace(part, ''), line.trim());
   return bare === '' ? line.trim() : bare;
 }
+
+/** So many of the last lines are read, because a stack trace may be long. */
+export const traceLinesMax = 300;
+
+/** Where the line is that says why, or -1. */
+export const reasonIndex = (lines: readonly string[]): number =>
+  lines.findLastIndex((line) => !isBelow(line));
 
 /** What a container says when the kernel cannot run its program. */
 export const isFormatError = (line: string): boolean => /exec format error/i.test(line);

@@ -1,4 +1,6 @@
 /** Why a container ended, as a sentence and as data. The sentence is Diego's, with the last output added. */
+
+import { plainText } from '../../base/core/log-text.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';
 import { exitText, signalOf } from '../../model/exit-status.ts';
 import { lastWords } from '../../model/last-words.ts';
@@ -42,7 +44,7 @@ export function exitCause(
 /** What it wrote to standard error counts first. */
 function lineOf(lines: readonly OutputLine[]): string {
   const errors = lines.filter(({ stream }) => stream === 'stderr');
-  return lastWords((errors.length > 0 ? errors : lines).map(({ text }) => plain(text))).slice(
+  return lastWords((errors.length > 0 ? errors : lines).map(({ text }) => plainText(text))).slice(
     0,
     lineMaxChars,
   );
@@ -54,14 +56,9 @@ export function withLastLines(reason: string, lines: readonly string[]): string 
   return text === '' ? reason : `${reason}; last output: ${text}`;
 }
 
-const colour = new RegExp(`${String.fromCodePoint(0x1b)}\\[[\\d;]*m`, 'g');
-
-/** A program with a terminal writes its errors in colour. */
-const plain = (line: string): string => line.replace(colour, '');
-
 function lastText(lines: readonly string[], between: string): string {
   const last = lines
-    .map(plain)
+    .map(plainText)
     .filter((line) => line.trim() !== '')
     .slice(-maxLines);
   const text = last.map((line) => line.trimEnd()).join(between);

@@ -2,8 +2,9 @@
 
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { plainText } from '../../base/core/log-text.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';
-import { isFormatError } from '../../model/last-words.ts';
+import { isFormatError, reasonIndex, traceLinesMax } from '../../model/last-words.ts';
 import type { SecretUser } from '../../model/secret-use.ts';
 import type { CellContext } from '../cell-context.ts';
 import { exitCause } from '../core/exit-reason.ts';
@@ -11,8 +12,8 @@ import type { Container, LogLine } from '../runtime.ts';
 
 /** A busy host needs seconds to read a log. */
 const deadlineMs = 3_000;
-/** Below the line that says why, some programs write where in their code that was. */
-const linesMax = 40;
+/** An older line counts only if a stack trace leads from it to these. */
+const recentLines = 40;
 
 /** If the log cannot be read in time, the end is reported without it. */
 export async function readLastLines(
@@ -28,13 +29,14 @@ export async function readLastLines(
       // After a restart of the host the values are gone, but the log is not.
       await cell.secrets.ensure(identity.instanceGuid, work, signal);
       const hide = await cell.secrets.logHider(container, signal);
-      for await (const line of cell.runtime.logs(containerId, { follow: false, tail: linesMax, signal }))
+      for await (const line of cell.runtime.logs(containerId, { follow: false, tail: traceLinesMax, signal }))
         lines.push({ ...line, text: hide(line.text) });
     });
   } catch (error) {
     cell.log.debug('container.log_unread', { containerId, reason: messageOf(error) });
   }
-  return lines;
+  const older = lines.slice(0, 1 - recentLines).map(({ text }) => plainText(text));
+  return lines.slice(Math.max(0, reasonIndex(older)));
 }
 
 /**

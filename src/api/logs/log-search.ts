@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { cellIdSchema, domainNameSchema } from '../../model/ids.ts';
 
 export const logTailMax = 1_000_000;
+export const logContextMax = 1_000;
 const namesMax = 1_000;
 
 const nameSchema = z.string().regex(/^[\w-]{1,256}(\/(0|[1-9]\d{0,8}))?$/, 'must be NAME or NAME/INDEX');
@@ -31,6 +32,9 @@ export const logQuerySchema = z.object({
   ignoreCase: flagSchema,
   /** Only lines that `grep` does not match. */
   invert: flagSchema,
+  /** Also so many lines of the same container before and after each match. `tail` does not count them. */
+  before: z.coerce.number().int().min(0).max(logContextMax).optional(),
+  after: z.coerce.number().int().min(0).max(logContextMax).optional(),
   /** Only the last lines that fit. */
   tail: z.coerce.number().int().min(1).max(logTailMax).optional(),
   /** `tail` counts for each index, task and sidecar. Otherwise it counts all lines together. */
@@ -72,6 +76,10 @@ const foundLineSchema = z.object({
   text: z.string(),
   /** The next line of this stream continues it. */
   goesOn: z.boolean().optional(),
+  /** With `before` or `after`: it is only near a match. */
+  isContext: z.boolean().optional(),
+  /** With `before` or `after`: the line before it in its log is left out. */
+  beginsGroup: z.boolean().optional(),
   from: timeSchema.optional(),
 });
 export type FoundLine = z.infer<typeof foundLineSchema>;
@@ -119,6 +127,8 @@ export const logMessageSchema = z.discriminatedUnion('type', [
     type: z.literal('begun'),
     present: z.array(presentLogSchema),
     cells: z.array(z.string()).optional(),
+    /** `before` and `after` are honoured. An older server or cell ignores them. */
+    hasContext: z.boolean().optional(),
   }),
   z.object({ type: z.literal('logs'), logs: z.array(foundLogSchema) }),
   z.object({ type: z.literal('lines'), lines: z.array(foundLineSchema) }),

@@ -2,6 +2,7 @@
  * Makes text safe for a terminal. All text from the cluster (names, reasons, log lines) must pass through here before
  * it is printed. Otherwise a container could move the cursor, set the title or hide text.
  */
+import { withoutModes } from '../../base/core/log-text.ts';
 
 /**
  * C0 (with tab and newline), DEL, C1, line separators, halves of characters, marks that change the direction of text,
@@ -46,7 +47,8 @@ export function escapeLines(text: string): string {
 /**
  * For one log line: tabs become spaces. Colours (SGR) stay if the terminal shows colours, and are removed otherwise.
  */
-export function escapeLogLine(text: string, keepColours: boolean): string {
+export function escapeLogLine(line: string, keepColours: boolean): string {
+  const text = withoutModes(line);
   const parts: string[] = [];
   let from = 0;
   let coloured = false;

@@ -1,8 +1,10 @@
 /** The flags of `logs` and `task logs`. */
 import type { Command } from 'commander';
-import { type LogSearch, logTailMax } from '../../api/logs/log-search.ts';
+import { type Around, wantsContext } from '../../api/logs/log-context.ts';
+import { type LogSearch, logContextMax, logTailMax } from '../../api/logs/log-search.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { expressionOf } from '../../base/core/expression.ts';
+import { plainText } from '../../base/core/log-text.ts';
 import { loadLinear } from '../../base/linear-expression.ts';
 import type { LogQuery, LogReader } from '../../client/log-source.ts';
 import type { Cli } from '../cli.ts';
@@ -28,6 +30,10 @@ export interface LogFlags {
   readonly stream?: string;
   readonly grep?: string;
   readonly ignoreCase?: boolean;
+  readonly invertMatch?: boolean;
+  readonly afterContext?: number;
+  readonly beforeContext?: number;
+  readonly around?: number;
   readonly timestamps?: boolean;
   readonly utc?: boolean;
   readonly raw?: boolean;
@@ -36,7 +42,10 @@ export interface LogFlags {
 export const defaultLines = 100;
 
 /** Which lines of a log are wanted. */
-export interface LogRange extends Period, Pick<LogSearch, 'grep' | 'ignoreCase' | 'stream'> {
+export interface LogRange
+  extends Period,
+    Around,
+    Pick<LogSearch, 'grep' | 'ignoreCase' | 'invert' | 'stream'> {
   /** Undefined: all. */
   readonly tail: number | undefined;
   /**
@@ -75,10 +84,21 @@ export function withLogFlags(command: Command): Command {
       "only those of the lines that match, in JavaScript's syntax: 'timeout|status=5\\d\\d'",
     )
     .option('-i, --ignore-case', 'capitals do not count in --grep')
+    .option('-v, --invert-match', 'only the lines that --grep does not match')
+    .option('-A, --after-context <n>', 'also so many lines after each match', parseContext('-A'))
+    .option('-B, --before-context <n>', 'also so many lines before each match', parseContext('-B'))
+    .option('-C, --around <n>', 'also so many lines before and after each match', parseContext('-C'))
     .option('-t, --timestamps', 'print when each line was written, in local time')
     .option('--utc', 'print when each line was written, in UTC')
     .option('--raw', 'print control characters as they are');
 }
+
+const parseContext = (flag: string) => (text: string) => parseWhole(flag, text, 0, logContextMax);
+
+const aroundOf = ({ around, beforeContext = around, afterContext = around }: LogFlags): Around => ({
+  before: beforeContext,
+  after: afterContext,
+});
 
 function parseLines(text: string): number | 'all' {
   return text === 'all' ? 'all' : parseWhole('-n', text, 0, logTailMax);
@@ -96,6 +116,7 @@ export async function printerOptionsOf(cli: Cli, flags: LogFlags): Promise<Print
     time: flags.utc === true ? 'utc' : local,
     streams: streamsOf(flags.stream),
     matches: await matcherOf(cli, flags),
+    ...aroundOf(flags),
     json: format === 'jsonl' || format === 'json',
   };
 }
@@ -125,6 +146,8 @@ export function rangeOf(cli: Cli, flags: LogFlags): LogRange {
     until,
     grep,
     ignoreCase,
+    invert: flags.invertMatch,
+    ...aroundOf(flags),
     stream: flags.stream === undefined ? undefined : streamsOf(flags.stream)[0],
     tail: lines === 'all' ? undefined : lines,
     isSearch: mustBeWhole || since !== undefined,
@@ -150,17 +173,17 @@ function streamsOf(text: string | undefined): readonly ('stdout' | 'stderr')[] {
  * Workloads write these lines. No expression may take much longer on a line than the line is long, or one line could
  * block the command.
  */
-async function matcherOf(
-  cli: Cli,
-  { grep: pattern, ignoreCase = false }: LogFlags,
-): Promise<(text: string) => boolean> {
+async function matcherOf(cli: Cli, flags: LogFlags): Promise<(text: string) => boolean> {
+  const { grep: pattern, ignoreCase = false, invertMatch = false } = flags;
+  if (pattern === undefined && (invertMatch || wantsContext(aroundOf(flags))))
+    throw new SkepError('InvalidRequest', '-v, -A, -B and -C need --grep', { hint: 'add --grep REGEXP' });
   if (pattern === undefined) return () => true;
   if (/\[:[a-z]+:\]|\\<\w+\\>/.test(pattern))
     cli.warn(
       "--grep has JavaScript's syntax: write \\d, \\s or \\w for [[:digit:]] and the like, and \\b for \\< and \\>",
     );
   const { isLiteral, test } = expressionOf(pattern, await loadLinear(), ignoreCase);
-  if (!isLiteral) return test;
+  if (!isLiteral) return (text) => test(plainText(text)) !== invertMatch;
   const message = `--grep: ${JSON.stringify(pattern)} is not a regular expression that Skep can use`;
   throw new SkepError('InvalidRequest', message, {
     field: '--grep',

@@ -1,6 +1,7 @@
 /** Prints the lines of many logs in the order of their time. */
 
 import { gapNote, type LogFrame, lineText } from '../../api/cells/stream-frames.ts';
+import { type Around, contextTaker, type TakeLine } from '../../api/logs/log-context.ts';
 import { isMark, markText } from '../../api/logs/log-filter.ts';
 import type { FoundLine } from '../../api/logs/log-search.ts';
 import type { Timer } from '../../base/clock.ts';
@@ -24,7 +25,7 @@ export interface LogOrigin {
   readonly sidecar?: string | undefined;
 }
 
-interface Line extends MergedLine {
+interface Line extends MergedLine, Pick<FoundLine, 'isContext' | 'beginsGroup'> {
   readonly origin: LogOrigin;
   /** Set for a mark of missing lines. */
   readonly mark?: FoundLine | undefined;
@@ -39,7 +40,7 @@ export const secondOf = ({ io }: Cli, at: number): string =>
 /** With more instances, nobody reads the notes. */
 const lateNotesMax = 10;
 
-export interface PrinterOptions extends LogLineOptions {
+export interface PrinterOptions extends LogLineOptions, Around {
   /** The time of `--since`, if containers may have been replaced after it. */
   readonly since?: number | undefined;
   readonly until?: number | undefined;
@@ -61,6 +62,8 @@ export class LogPrinter {
   readonly #definitions = new Map<string, Set<number | undefined>>();
   readonly #out: string[] = [];
   #stored: PromiseWithResolvers<void> | undefined;
+  readonly #takers = new WeakMap<LogOrigin, TakeLine<Line>>();
+  #hasPrinted = false;
   #width = 0;
   #timer: Timer | undefined;
   #waiting: (() => void)[] = [];
@@ -82,9 +85,13 @@ export class LogPrinter {
     return origin;
   }
 
-  isWanted({ stream, text }: Pick<FoundLine, 'stream' | 'text'>): boolean {
+  /** The line if it is wanted, and those before it that are wanted because of it. */
+  #select(line: Line): Line[] {
     const { streams, matches } = this.#options;
-    return streams.some((one) => one === stream) && matches(text);
+    if (!streams.some((one) => one === line.channel)) return [];
+    const take = this.#takers.get(line.origin) ?? contextTaker<Line>(this.#options);
+    this.#takers.set(line.origin, take);
+    return take(line, matches(line.text));
   }
 
   /** From now on all other lines wait for the stored ones. */
@@ -95,15 +102,15 @@ export class LogPrinter {
 
   async pushStored(
     lines: readonly { readonly line: FoundLine; readonly origin: LogOrigin }[],
+    isFiltered: boolean,
   ): Promise<void> {
     const now = this.#cli.io.clock.monotonic();
     for (const { line, origin } of lines) {
-      const { at, text, goesOn, stream } = line;
+      const { at, text, goesOn, stream, isContext, beginsGroup } = line;
       const channel = stream === 'stdout' || stream === 'stderr' ? stream : 'note';
-      this.#merge.push(
-        { stream: stored, channel, at, text, goesOn, origin, mark: isMark(line) ? line : undefined },
-        now,
-      );
+      const mark = isMark(line) ? line : undefined;
+      const whole: Line = { stream: stored, channel, at, text, goesOn, origin, mark, isContext, beginsGroup };
+      for (const one of isFiltered || mark ? [whole] : this.#select(whole)) this.#merge.push(one, now);
     }
     await this.#flushFor(stored);
   }
@@ -168,11 +175,12 @@ export class LogPrinter {
   async #push(origin: LogOrigin, frame: LogFrame, channel: 'stdout' | 'stderr'): Promise<void> {
     const { until = Infinity } = this.#options;
     const stream = origin.id;
-    if (frame.at > until || !this.isWanted({ stream: channel, text: frame.text })) {
+    const lines = frame.at > until ? [] : this.#select({ stream, channel, ...frame, origin });
+    if (lines.length === 0) {
       this.#merge.opened(stream, this.#cli.io.clock.monotonic());
       return;
     }
-    this.#merge.push({ stream, channel, ...frame, origin }, this.#cli.io.clock.monotonic());
+    for (const line of lines) this.#merge.push(line, this.#cli.io.clock.monotonic());
     await this.#flushFor(stream);
   }
 
@@ -236,11 +244,14 @@ export class LogPrinter {
         stream: line.channel,
         text: line.text,
         ...(line.goesOn === true ? { goesOn: true } : {}),
+        isContext: line.isContext,
         ...(this.#afterGap.delete(origin) || line.isAfterGap === true ? { isAfterGap: true } : {}),
       };
       return void this.#out.push(escapeData(JSON.stringify(record)));
     }
     if (line.isAfterGap === true) this.#warn(`${nameOf(origin)}: ${gapNote}`);
+    if (line.beginsGroup === true && this.#hasPrinted) this.#out.push('--');
+    this.#hasPrinted = true;
     const shown = { ...line, text: lineText(line) };
     this.#out.push(formatLogLine(shown, this.#sourceOf(origin), this.#width, this.#options));
   }

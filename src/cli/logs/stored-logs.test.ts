@@ -271,3 +271,42 @@ describe('-f continues the stored lines without a hole or a double', () => {
     expect(run.err.text).toContain('web/0: lines are missing here');
   });
 });
+
+describe.each([
+  ['the present container', []],
+  ['a search', ['--history']],
+])('--grep in %s', (_, more) => {
+  async function grep(texts: readonly string[]) {
+    const { b } = await seed({ desired: [buildDesired({ instances: 1 })], actual: [running('b', 'new')] });
+    const all = texts.map((text, at) => logLine(base + at * 1_000, text));
+    engine.set('new', all);
+    for (let at = 0; at < all.length; at += 2)
+      b.add(logSource({ instanceGuid: 'new' }), all.slice(at, at + 2));
+    return async (...args: string[]) =>
+      (await skep(['logs', 'web', '--no-prefix', ...more, '--grep', ...args])).out
+        .trim()
+        .replaceAll('\n', ',');
+  }
+
+  test('matches the text as it is shown', async () => {
+    const found = await grep(['\u001b[31mERROR\u001b[0m payment', '\u001b[?1h\u001b=info', '10%\r50%']);
+    expect(await found('ERROR payment')).toBe('ERROR payment');
+    expect(await found('^info|10% 50%')).toBe('info,10% 50%');
+    expect(await found('31m')).toBe('');
+  });
+
+  test('has -A, -B, -C and -v, as grep has', async () => {
+    const found = await grep('a b c X1 d e f g X2 h X3 i j'.split(' '));
+    expect(await found('X', '-A', '1')).toBe('X1,d,--,X2,h,X3,i');
+    expect(await found('X', '-B', '3')).toBe('a,b,c,X1,--,e,f,g,X2,h,X3');
+    expect(await found('X', '-C', '2', '-A', '0')).toBe('b,c,X1,--,f,g,X2,h,X3');
+    expect(await found('[a-j]', '-v')).toBe('X1,X2,X3');
+  });
+});
+
+test('in a search -n counts the matches, and each has the lines of its own container around it', async () => {
+  await updated();
+  expect(await numbers('web/0', '--history', '--grep', '[12]', '-n', '1', '-C', '1')).toEqual([1, 2, 4]);
+  expect(await numbers('web/0', '--history', '--grep', '[25]', '-n', '1', '-B', '1')).toEqual([3, 5]);
+  expect((await skep(['logs', 'web', '-A', '1'])).err).toContain('need --grep');
+});

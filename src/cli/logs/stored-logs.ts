@@ -1,4 +1,6 @@
 /** Prints what cells have stored, and says what is missing in it. */
+
+import { wantsContext } from '../../api/logs/log-context.ts';
 import { isMark, missingText, ownerName } from '../../api/logs/log-filter.ts';
 import type { FoundLog, LogMessage, LogSearch, MissingLogs, PresentLog } from '../../api/logs/log-search.ts';
 import { olderServerText, searchLogs } from '../../client/log-search.ts';
@@ -41,14 +43,14 @@ export async function openStored(
   range: LogRange,
   about: LogSearch,
 ): Promise<StoredLogs> {
-  const { tail, since, until, grep, ignoreCase, stream, isSearch } = range;
+  const { tail, since, until, grep, ignoreCase, invert, before, after, stream, isSearch } = range;
   const query = {
     ...about,
     tail,
     tailEach: true,
     since,
     until,
-    ...(isSearch && { grep, ignoreCase, stream }),
+    ...(isSearch && { grep, ignoreCase, invert, before, after, stream }),
   };
   const messages = searchLogs(cli, query);
   if (tail === 0) return nothingStored;
@@ -56,6 +58,8 @@ export async function openStored(
   const begun = first.done !== true && first.value.type === 'begun' ? first.value : undefined;
   if (begun === undefined && isSearch && !cli.signal.aborted) cli.warn(`-- ${olderServerText} --`);
   if (begun === undefined) return nothingStored;
+  if (wantsContext(query) && begun.hasContext !== true)
+    cli.warn('-- a host runs an older release, so some matches lack the lines around them: skep upgrade --');
   const present = new Map(begun.present.map((log) => [withSidecarName(log.instanceGuid, log.sidecar), log]));
   printer.beginStored();
   return {
@@ -92,12 +96,11 @@ async function printAll(
     if (message.type !== 'lines') continue;
     const lines = message.lines.flatMap((line) => {
       const origin = origins.get(line.log);
-      if (origin !== undefined && !isMark(line)) counts.set(origin.name, (counts.get(origin.name) ?? 0) + 1);
+      if (origin !== undefined && !isMark(line) && line.isContext !== true)
+        counts.set(origin.name, (counts.get(origin.name) ?? 0) + 1);
       return origin === undefined ? [] : { line, origin };
     });
-    await printer.pushStored(
-      isFiltered ? lines : lines.filter(({ line }) => isMark(line) || printer.isWanted(line)),
-    );
+    await printer.pushStored(lines, isFiltered);
   }
   return { counts, missing };
 }

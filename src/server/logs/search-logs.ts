@@ -1,13 +1,8 @@
 /** Searches the logs that cells keep. Each cell searches its own, and the server merges their lines by time. */
+
+import { wantsContext } from '../../api/logs/log-context.ts';
 import { isMark, tailGroup } from '../../api/logs/log-filter.ts';
-import type {
-  FoundLine,
-  FoundLog,
-  LogMessage,
-  LogSearch,
-  MissingLogs,
-  PresentLog,
-} from '../../api/logs/log-search.ts';
+import type { FoundLine, FoundLog, LogMessage, LogSearch, MissingLogs } from '../../api/logs/log-search.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { type Batch, mergeBatches } from '../../base/merge-batches.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -41,7 +36,9 @@ export async function* searchLogs(
     const begun = await Promise.all(readers.map((reader) => reader.begin()));
     signal.throwIfAborted();
     const searching = cells.asked.flatMap(({ cellId }, at) => (begun[at] === undefined ? [] : cellId));
-    yield { type: 'begun', present: begun.flatMap((present) => present ?? []), cells: searching };
+    const hasContext = wantsContext(query) && begun.every((one) => one === undefined || one.hasContext);
+    const present = begun.flatMap((one) => one?.present ?? []);
+    yield { type: 'begun', present, cells: searching, ...(hasContext && { hasContext }) };
     // Cells name all their logs before their first line.
     await Promise.all(readers.map((reader) => reader.prepare()));
     const isKept = tailOf(query, found.logs);
@@ -96,7 +93,7 @@ function tailOf(query: LogSearch, logs: readonly FoundLog[]): (line: FoundLine) 
   for (const { id, count = 0 } of logs) surplus.set(groups[id], (surplus.get(groups[id]) ?? -tail) + count);
   return (line) => {
     const left = surplus.get(groups[line.log]) ?? 0;
-    if (left > 0 && !isMark(line)) surplus.set(groups[line.log], left - 1);
+    if (left > 0 && !isMark(line) && line.isContext !== true) surplus.set(groups[line.log], left - 1);
     return left <= 0;
   };
 }
@@ -133,9 +130,9 @@ class CellReader {
   }
 
   /** Undefined: it does not search. */
-  async begin(): Promise<PresentLog[] | undefined> {
+  async begin(): Promise<Extract<LogMessage, { type: 'begun' }> | undefined> {
     const message = await this.#next();
-    return message?.type === 'begun' ? message.present : undefined;
+    return message?.type === 'begun' ? message : undefined;
   }
 
   async prepare(): Promise<void> {

@@ -1,6 +1,7 @@
 /** Takes the entries that a search wants out of a block. */
 import type { LogSearch } from '../../../api/logs/log-search.ts';
 import { type CompileLinear, expressionOf } from '../../../base/core/expression.ts';
+import { plainText } from '../../../base/core/log-text.ts';
 import { type LogEntry, parseEntries, parseEntry } from '../core/log-entry.ts';
 import { requiredTexts } from '../core/required-texts.ts';
 import type { ReadBlock } from '../log-files.ts';
@@ -8,6 +9,9 @@ import { everyBlock, type SkipBlocks, skipBlocksWithout } from './skip-blocks.ts
 
 export interface LineFilter {
   entriesOf(block: ReadBlock): LogEntry[];
+  /** Those of the period and the stream, whether they match or not. */
+  allOf(block: ReadBlock): LogEntry[];
+  readonly matches: (entry: LogEntry) => boolean;
   /** Leaves out blocks of which `entriesOf` would take nothing. */
   readonly skip: SkipBlocks;
 }
@@ -16,12 +20,12 @@ export interface LineFilter {
 export function lineFilter(query: LogSearch, linear: CompileLinear | undefined): LineFilter {
   const { since = -Infinity, until = Infinity, stream, grep, ignoreCase = false, invert = false } = query;
   const expression = grep === undefined ? undefined : expressionOf(grep, linear, ignoreCase);
-  const isWanted = (entry: LogEntry): boolean => {
+  const isInScope = (entry: LogEntry): boolean => {
     if (entry.at < since || (entry.kind === 'gap' ? entry.from : entry.at) > until) return false;
-    if (entry.kind !== 'line') return true;
-    if (stream !== undefined && entry.stream !== stream) return false;
-    return expression === undefined || expression.test(shownText(entry.text)) !== invert;
+    return entry.kind !== 'line' || stream === undefined || entry.stream === stream;
   };
+  const matches = ({ kind, text }: LogEntry): boolean =>
+    kind !== 'line' || expression === undefined || expression.test(plainText(text)) !== invert;
   const texts = grep === undefined || invert || expression?.isLiteral === true ? [] : requiredTexts(grep);
   const finderOf = texts.length === 0 ? undefined : finders(texts, ignoreCase);
   return {
@@ -30,15 +34,26 @@ export function lineFilter(query: LogSearch, linear: CompileLinear | undefined):
       // A damaged block has a gap in place of its lines, and its head does not know that.
       const hasMarks = block.marks > 0 || /^\d+ !/.test(text.toString('latin1', 0, 20));
       const all =
-        hasMarks || finderOf === undefined ? parseEntries(text.toString()) : entriesAt(text, finderOf(text));
-      return all.filter(isWanted);
+        hasMarks || finderOf === undefined || hasCodes(text)
+          ? parseEntries(text.toString())
+          : entriesAt(text, finderOf(text));
+      return all.filter((entry) => isInScope(entry) && matches(entry));
     },
-    skip: finderOf === undefined ? everyBlock : skipBlocksWithout((bytes) => finderOf(bytes)(0) >= 0),
+    allOf: (block) => parseEntries(block.text().toString()).filter(isInScope),
+    matches,
+    skip:
+      finderOf === undefined ? everyBlock : skipBlocksWithout((bytes) => finderOf(plainBytes(bytes))(0) >= 0),
   };
 }
 
 /** As the engine's log is shown, without the carriage return of a terminal. */
 export const shownText = (text: string): string => (text.endsWith('\r') ? text.slice(0, -1) : text);
+
+/** A colour or a carriage return may stand in the middle of the text that is looked for. */
+const hasCodes = (bytes: Buffer): boolean => bytes.includes(0x1b) || bytes.includes(0x0d);
+
+const plainBytes = (bytes: Buffer): Buffer =>
+  hasCodes(bytes) ? Buffer.from(plainText(bytes.toString('latin1')), 'latin1') : bytes;
 
 /** Where the next of some texts is, or -1. */
 type Find = (from: number) => number;

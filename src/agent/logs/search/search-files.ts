@@ -1,4 +1,6 @@
 /** The search in the files of a cell. It may keep a processor busy for long, so it runs in a process of its own. */
+
+import { contextTaker, wantsContext } from '../../../api/logs/log-context.ts';
 import { disorderMs, logName, tailGroup } from '../../../api/logs/log-filter.ts';
 import type {
   FoundLine,
@@ -58,7 +60,7 @@ export async function* searchFiles(job: SearchJob, filter: LineFilter): AsyncGen
     if (log.present) present.push({ ...log.present, last });
     all.push({ log, end, taken: new Map(), count: 0 });
   }
-  yield { type: 'begun', present };
+  yield { type: 'begun', present, ...(wantsContext(query) && { hasContext: true }) };
   const filled = query.tail === undefined ? [] : await takeTails(job, all, filter);
   for (const missing of deletedOf(job, filled)) yield { type: 'missing', missing };
   const parts = query.tail === undefined ? all : all.filter(({ taken }) => taken.size > 0);
@@ -69,7 +71,7 @@ export async function* searchFiles(job: SearchJob, filter: LineFilter): AsyncGen
     yield { type: 'logs', logs: logs.slice(at, at + logsInMessage) };
   const sources = parts.map((part) => ({
     lowest: part.log.firstAt,
-    open: () => forwards(job, part, filter),
+    open: () => (wantsContext(query) ? withContext : forwards)(job, part, filter),
   }));
   for await (const merged of mergeBatches(sources, ({ at }) => at)) yield* inMessages(merged);
 }
@@ -117,8 +119,10 @@ async function* readLog(
 }
 
 async function* filesOf(job: SearchJob, part: Part, isNewestFirst: boolean): AsyncGenerator<ReadBlock[]> {
-  const { since, until } = job.query;
-  const position = isNewestFirst ? undefined : [...part.taken.keys()].at(-1);
+  const { since, until, before = 0, stream } = job.query;
+  // The lines before a match may be far back if only one stream counts.
+  const isWhole = isNewestFirst || (before > 0 && stream !== undefined);
+  const position = isWhole ? 0 : Math.max(0, ([...part.taken.keys()].at(-1) ?? 0) - before);
   for await (const blocks of readLog(job.directory, part.log, {
     since,
     until,
@@ -137,6 +141,26 @@ async function* forwards(job: SearchJob, part: Part, filter: LineFilter): AsyncG
     if (count === undefined) continue;
     yield { lowest: block.from, items: () => linesOf(id, filter.entriesOf(block).slice(-count)) };
     if (--left === 0) return;
+  }
+}
+
+/** It skips no block, because the lines around a match may be in the next one. */
+async function* withContext(
+  job: SearchJob,
+  part: Part,
+  filter: LineFilter,
+): AsyncGenerator<Batch<FoundLine>> {
+  const take = contextTaker<FoundLine>(job.query);
+  for await (const block of everyBlock(filesOf(job, part, false))) {
+    const entries = filter.allOf(block);
+    const count = job.query.tail === undefined ? Infinity : part.taken.get(block.first);
+    const hits = new Set(count === undefined ? [] : entries.filter(filter.matches).slice(-count));
+    const lines = entries.flatMap((entry) => {
+      const found = linesOf(part.log.found.id, [entry]);
+      if (entry.kind !== 'line') return hits.has(entry) ? found : [];
+      return found.flatMap((line) => take(line, hits.has(entry)));
+    });
+    if (lines.length > 0) yield { lowest: -Infinity, items: () => lines };
   }
 }
 

@@ -44,6 +44,7 @@ async function afterCrash(writes: string[]) {
   servers.claim('web');
   await world.until(() => servers.actual('web').state === 'RUNNING');
   return {
+    reason: servers.actual('web').crashCause?.line,
     async restart(of: 'agent' | 'host') {
       await world.stopAgent();
       if (of === 'host') for (const owner of folder.owners()) folder.remove(owner);
@@ -69,6 +70,13 @@ const counted = Array.from({ length: 30 }, (_, at) => `line ${at}`);
 test('it has the last ten lines of the container that crashed, without its secret', async () => {
   const world = await afterCrash([...counted, 'login with value of db failed']);
   expect(await world.lines()).toEqual([...counted.slice(-9), 'login with [secret db] failed']);
+});
+
+test('a long stack trace does not push its exception out of the alert or the reason', async () => {
+  const frames = Array.from({ length: 120 }, (_, at) => `\tat org.x.Y(Z.java:${at})`);
+  const world = await afterCrash([...counted, 'x.Bad: no port', ...frames]);
+  expect(await world.lines()).toEqual(['x.Bad: no port', ...frames.slice(0, 8), '…']);
+  expect(world.reason).toBe('x.Bad: no port');
 });
 
 test.each(['agent', 'host'] as const)('the secret stays hidden after a restart of the %s', async (of) => {

@@ -2,7 +2,9 @@
 import { controlSchema, lineText, logFrameSchema, unpackFrame } from '../../../api/cells/stream-frames.ts';
 import { withDeadline } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
+import { plainText } from '../../../base/core/log-text.ts';
 import type { Socket } from '../../../base/socket.ts';
+import { reasonIndex, traceLinesMax } from '../../../model/last-words.ts';
 import type { Asking } from '../../ask-cell.ts';
 import type { ApiContext } from '../../context.ts';
 import { type FailedContainer, failedContainerOf } from './failed-container.ts';
@@ -25,32 +27,26 @@ export async function lastLinesOf(
 ): Promise<string[]> {
   const container = logOf && failedContainerOf(context.replica.state, logOf, context.clock.now());
   if (container === undefined) return [];
-  const lines = await readLog(context, container, signal, limits).catch(() => []);
-  return lines.length > 0
-    ? lines
-    : (container.recorded?.split('\n') ?? []).reduce<string[]>(
-        (all, line) => withLine(all, line, limits),
-        [],
-      );
+  const lines = await readLog(context, container, signal).catch(() => []);
+  return excerptOf(lines.length > 0 ? lines : (container.recorded?.split('\n').map(shortened) ?? []), limits);
 }
 
 async function readLog(
   { replica, dispatcher, clock }: Context,
   { cellId, request, hadSecrets }: FailedContainer,
   signal: AbortSignal,
-  limits: Limits,
 ): Promise<string[]> {
   const cell = cellId && replica.state.cells.get(cellId)?.value;
   if (cell === undefined) return [];
   const late = () => new SkepError('Timeout', `cell ${cellId} did not send the log in time`);
   return await withDeadline(clock, deadlineMs, signal, late, async (within) => {
-    const logs = { kind: 'logs', follow: false, tail: limits.lines, ...request } as const;
+    const logs = { kind: 'logs', follow: false, tail: traceLinesMax, ...request } as const;
     const socket = await dispatcher.openStream(cell.cellId, logs, { signal: within });
     const stop = (): void => socket.close(1000, 'nobody waits any more');
     if (within.aborted) stop();
     within.addEventListener('abort', stop, { once: true });
     try {
-      const { lines, startedAt } = await logOn(socket, limits);
+      const { lines, startedAt } = await logOn(socket);
       // A host that restarts forgets the secrets of ended containers, and an older release then hides nothing.
       return hadSecrets === true && startedAt < cell.registeredAt ? [] : lines;
     } finally {
@@ -60,14 +56,15 @@ async function readLog(
   });
 }
 
-async function logOn(socket: Socket, limits: Limits): Promise<{ lines: string[]; startedAt: number }> {
+async function logOn(socket: Socket): Promise<{ lines: string[]; startedAt: number }> {
   let lines: string[] = [];
   let startedAt = 0;
   for await (const data of socket.messages) {
     const frame = typeof data === 'string' ? undefined : unpackFrame(data);
     if (frame === undefined) continue;
     const json: unknown = JSON.parse(new TextDecoder().decode(frame.payload));
-    if (frame.channel !== 'control') lines = withLine(lines, lineText(logFrameSchema.parse(json)), limits);
+    if (frame.channel !== 'control')
+      lines = [...lines, shortened(lineText(logFrameSchema.parse(json)))].slice(-traceLinesMax);
     else {
       const control = controlSchema.parse(json);
       if (control.kind !== 'opened') break;
@@ -77,10 +74,17 @@ async function logOn(socket: Socket, limits: Limits): Promise<{ lines: string[];
   return { lines, startedAt };
 }
 
-/** Adds a line, and drops the oldest ones that no longer fit. */
-function withLine(before: string[], line: string, limits: Limits): string[] {
-  const clipped = line.length <= lineMaxChars ? line : `${line.slice(0, lineMaxChars).toWellFormed()}…`;
-  const lines = [...before, clipped].slice(-limits.lines);
-  while (Buffer.byteLength(lines.join('\n')) > limits.bytes) lines.shift();
-  return lines;
+const shortened = (line: string): string =>
+  line.length <= lineMaxChars ? line : `${line.slice(0, lineMaxChars).toWellFormed()}…`;
+
+/** The last lines that fit. If these are only the end of a stack trace, its beginning takes their place. */
+function excerptOf(all: readonly string[], limits: Limits): string[] {
+  const isTooLong = (lines: string[]): boolean => Buffer.byteLength(lines.join('\n')) > limits.bytes;
+  const last = all.slice(-limits.lines);
+  while (isTooLong(last)) last.shift();
+  const at = reasonIndex(all.map(plainText));
+  if (at < 0 || at >= all.length - last.length) return last;
+  const first = [...all.slice(at, at + limits.lines - 1), '…'];
+  while (isTooLong(first)) first.splice(-2, 1);
+  return first;
 }

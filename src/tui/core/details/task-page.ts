@@ -1,10 +1,10 @@
 /** The page of one task: its state, its result, and why. */
 
+import { plainText } from '../../../base/core/log-text.ts';
 import type { Task } from '../../../model/task.ts';
 import { forwardKeys } from '../forwards/forward-pages.ts';
 import type { LogRequest } from '../log-request.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
-import { plainText } from '../logs/log-colours.ts';
 import type { Effect, Page } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { Subject, Target } from '../subject.ts';

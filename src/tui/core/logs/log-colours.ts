@@ -1,5 +1,6 @@
 /** Turns the colours in the lines of a workload (SGR) into attributes of cells. */
 
+import { withoutModes } from '../../../base/core/log-text.ts';
 import { type ColourDepth, ownColour, paletteColour, trueColour } from '../consoles/panes-terminal.ts';
 import { type Attr, attrOf, plainAttr } from '../screen/frame.ts';
 
@@ -11,11 +12,9 @@ export interface ColouredText {
   readonly attr: Attr;
 }
 
-/** The text without its colours. Searches look at this. Other control characters stay. */
-export const plainText = (text: string): string => (text.includes(escape) ? text.replace(sgr, '') : text);
-
 /** @param base the attribute for text that has no colour of its own */
-export function coloured(text: string, base: Attr, depth: ColourDepth): readonly ColouredText[] {
+export function coloured(line: string, base: Attr, depth: ColourDepth): readonly ColouredText[] {
+  const text = withoutModes(line);
   if (!text.includes(escape)) return [{ text, attr: base }];
   const parts: ColouredText[] = [];
   let pen = resetPen;

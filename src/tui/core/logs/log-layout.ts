@@ -3,10 +3,11 @@
  * are laid out.
  */
 
+import { plainText } from '../../../base/core/log-text.ts';
 import type { ColourDepth } from '../consoles/panes-terminal.ts';
 import type { Attr, Canvas } from '../screen/frame.ts';
 import { type Glyph, glyphsOf, isPlain } from '../screen/text.ts';
-import { coloured, plainText } from './log-colours.ts';
+import { coloured } from './log-colours.ts';
 import type { LogPattern } from './log-selection.ts';
 
 /** More of a line is not shown. A saved log has the whole line. */

@@ -5,9 +5,9 @@
 
 import type { LogSearch } from '../../../api/logs/log-search.ts';
 import { type CompileLinear, expressionOf } from '../../../base/core/expression.ts';
+import { plainText } from '../../../base/core/log-text.ts';
 import type { LogLine } from './log-buffer.ts';
 import { chunkIndex, firstLine, type LogBuffer, type LogChunk } from './log-buffer.ts';
-import { plainText } from './log-colours.ts';
 
 /** Only this much of a line is searched. A line of megabytes must not block the screen. */
 const searchMaxLength = 16_384;

@@ -1,6 +1,7 @@
 /** The page with the output of instances. You can follow or pause it without losing lines, and filter or search it. */
 
 import type { CompileLinear } from '../../../base/core/expression.ts';
+import { plainText } from '../../../base/core/log-text.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
 import { type ActionId, scrolling } from '../actions.ts';
 import type { LogRequest } from '../log-request.ts';
@@ -9,7 +10,6 @@ import type { Data, Effect, Page, PageContext, PageEvent, Turn, Want } from '../
 import type { Size } from '../screen/key.ts';
 import type { LogLine } from './log-buffer.ts';
 import { appendLines, emptyLogBuffer, lineAt, linesOf } from './log-buffer.ts';
-import { plainText } from './log-colours.ts';
 import { patternOf } from './log-selection.ts';
 import { keptPlace, type LogPlace, movedDown, movedUp, placeOfEnd, placeOfStart } from './log-window.ts';
 import { drawLogs, timeText } from './logs-draw.ts';
