@@ -133,6 +133,39 @@ test.each([
   expect((await up('--yes', { RELEASE })).err).toContain(`called: ${called}`);
 });
 
+/** With a Docker that succeeds, except in the build of web. Returns its calls. */
+async function rehearsalCalls(more = ''): Promise<string> {
+  const script = `#!/bin/sh\necho "$*" >>${top}/calls\ncase "$*" in *web | "image inspect"* ${more}) exit 1 ;; esac`;
+  fs.writeFileSync(join(top, 'docker'), script);
+  const words = ['up', '--rehearse', '--yes', '-f', at('compose.yml'), 'shop', 'web'];
+  const { err } = await fixture.skep(words, { env: { PATH: top } });
+  return fs.readFileSync(join(top, 'calls'), 'utf8') + err;
+}
+
+test('a rehearsal moves no tag of the file, and builds on its own base', async () => {
+  write(compose('tags: [shopweb:live], additional_contexts: {lib: "service:base"}', 'image: shopweb'));
+  const calls = await rehearsalCalls();
+  const tags = calls.match(/(?<=--tag=)\S+/g) ?? [];
+  expect(tags.map((tag) => tag.replace(/-\w+$/, ''))).toEqual([
+    'base:skep-rehearsal',
+    'shopweb:skep-rehearsal',
+  ]);
+  expect(calls.match(/(?<=--build-context=)\S+/g)?.sort()).toEqual(
+    ['base', 'lib'].map((name) => `${name}=docker-image://${tags[0]}`),
+  );
+});
+
+test('a rehearsal that cannot keep its base apart says what it needs', async () => {
+  expect(await rehearsalCalls('| buildx*')).toContain('apt-get install docker-buildx');
+});
+
+test('the build command of a rehearsal moves no tag either', async () => {
+  write(withBuilder('[docker, pack, "{image}"]'));
+  expect((await rehearsalCalls()).match(/^image tag.*/gm)).toEqual([
+    expect.stringMatching(/ shop-web:skep-rehearsal-\w+$/),
+  ]);
+});
+
 test('a build that needs the missing buildx says how to get it', async () => {
   const { err } = await up('--yes', { RELEASE: '26', SAID: 'the --chmod option requires BuildKit' });
   expect(err).toContain('apt-get install docker-buildx');

@@ -22,12 +22,14 @@ import { allPages, ifAllowed } from '../lookup.ts';
 import { commandWarning, runBuildCommand } from './build-command.ts';
 import { madeHere, runBuild } from './build-docker.ts';
 import { type BuildEnvironment, type Inputs, inputsOf } from './build-inputs.ts';
+import { forRehearsal, rehearsalTag, tagIfRehearsed } from './build-rehearsal.ts';
 import type { Loaded } from './load.ts';
 
 interface BuildFlags {
   /** Nothing is built or sent. */
   readonly plan?: boolean;
   readonly pull?: boolean;
+  readonly rehearse?: boolean;
 }
 
 interface Site extends BuildEnvironment, BuildFlags {
@@ -159,10 +161,11 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
       // If a file has changed meanwhile, nobody knows which version is in the image. No later sources get this name.
       const after = await inputsOf(site, build);
       if (after.hash !== inputs.hash) name = nameOf(inputs.hash, after.hash);
-      await send(cli, image, name);
+      await send(cli, site.rehearse ? rehearsalTag(build) : image, name);
       pushed = await pushedAs(cli, name);
     }
-  }
+  } else if (!site.plan && !site.rehearse && pushed.id !== undefined)
+    await tagIfRehearsed(cli, build, pushed.id);
   const isBuiltBefore = before?.startsWith(`${repository}:built-`) === true;
   if (before === undefined || before === name || !isBuiltBefore) return name;
   // Other sources may give the same image, as when a file has changed that the Dockerfile does not copy.
@@ -180,9 +183,15 @@ async function make(site: Site, build: Build, inputs: Inputs, platform: string |
   for (const one of [...inputs.bases, build]) {
     const last = site.made.get(fullImageName(one.image));
     if (last?.build === one && last.platform === platform) continue;
+    const { bases, hasLocalBase } = one === build ? inputs : await inputsOf(site, one);
     // Docker would ask a registry for that base too, and fail.
-    const pull = site.pull === true && !(one === build ? inputs : await inputsOf(site, one)).hasLocalBase;
-    await (one.command ? runBuildCommand : runBuild)(site.cli, one, { folder: site.folder, platform, pull });
+    const pull = site.pull === true && !hasLocalBase;
+    const named = site.rehearse ? await forRehearsal(site.cli, one, bases) : one;
+    await (one.command ? runBuildCommand : runBuild)(site.cli, named, {
+      folder: site.folder,
+      platform,
+      pull,
+    });
     site.made.set(fullImageName(one.image), { build: one, platform });
   }
 }

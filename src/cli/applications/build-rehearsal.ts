@@ -1,0 +1,46 @@
+/** A rehearsal builds under tags of its own. This machine may be a cell, where real jobs run the tags of the file. */
+import { hash } from 'node:crypto';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Build } from '../../compose/translate/builds.ts';
+import { fullImageName, splitImage } from '../../model/image-name.ts';
+import type { Cli } from '../cli.ts';
+import { ask } from './build-docker.ts';
+
+/** The same for each rehearsal, so that old images do not pile up. */
+export const rehearsalTag = ({ image }: Build): string =>
+  `${splitImage(image).name}:skep-rehearsal-${hash('sha256', fullImageName(image)).slice(0, 8)}`;
+
+/** @param bases the other builds of the file that it starts from. It gets their images of the rehearsal */
+export async function forRehearsal(cli: Cli, build: Build, bases: readonly Build[]): Promise<Build> {
+  const [base] = bases;
+  if (base !== undefined && (await ask(cli, ['buildx', 'version'])) === undefined)
+    throw new SkepError(
+      'InvalidRequest',
+      `${build.service} is built on ${base.image}, and a rehearsal needs buildx to leave that tag alone`,
+      {
+        hint: 'use Docker 23 or later, and: apt-get install docker-buildx (from docker.com: docker-buildx-plugin)',
+      },
+    );
+  const replaced = bases.flatMap((one) =>
+    one.tags.map((tag) => [tag, `docker-image://${rehearsalTag(one)}`] as const),
+  );
+  const named = Object.entries(build.sources.contexts).map(([name, place]) => {
+    const [, image] = /^docker-image:\/\/(.+)/.exec(place) ?? [];
+    const own = replaced.find(([tag]) => image !== undefined && fullImageName(tag) === fullImageName(image));
+    return [name, own?.[1] ?? place] as const;
+  });
+  const tag = rehearsalTag(build);
+  const args = [
+    `--tag=${tag}`,
+    ...[...new Map([...replaced, ...named])].map(([name, place]) => `--build-context=${name}=${place}`),
+    ...build.args.filter((word) => !/^--(tag|build-context)=/.test(word)),
+  ];
+  return { ...build, image: tag, tags: [tag], args };
+}
+
+/** `skep up` does not build again what was rehearsed. So it moves the tags of the file to that image. */
+export async function tagIfRehearsed(cli: Cli, build: Build, id: string): Promise<void> {
+  const rehearsed = await ask(cli, ['image', 'inspect', '--format={{.Id}}', '--', rehearsalTag(build)]);
+  if (rehearsed?.trim() !== id) return;
+  for (const tag of build.tags) await ask(cli, ['image', 'tag', '--', id, tag]);
+}
