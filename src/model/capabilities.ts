@@ -140,6 +140,12 @@ export const capabilities = {
     format: 1,
     fields: { certificate: ['limit', 'roles=deployer', 'roles=observer'], user: ['application'] },
   },
+  // Without the fields, grants reach as far as they do in an older release.
+  resolvedGrants: {
+    what: 'the owners of secrets, and grants that were taken back',
+    format: 1,
+    fields: { secret: ['owner'], grants: ['revokedFolders'] },
+  },
   // An older cell sends no lines.
   sinks: {
     servers: 'sinks',

@@ -57,6 +57,8 @@ export const grantsSchema = z.object({
   v: z.literal(1),
   application: applicationNameSchema,
   ...grantsShape,
+  /** Directories that were taken back. What mounts them runs on, and a link must still not lead out of them. */
+  revokedFolders: z.array(folder).optional(),
   at: z.number(),
   by: z.string(),
 });

@@ -79,3 +79,12 @@ export function boundDirectory({ driver }: Pick<Volume, 'driver'>): HostPath | u
     return undefined;
   return { source: driver.options['device'] ?? '', readOnly: flags.includes('ro') };
 }
+
+/** A granted directory ends with `:ro` if it is only for reading. */
+export const grantedPath = (grant: string): HostPath => ({
+  source: grant.replace(/:ro$/, ''),
+  readOnly: grant.endsWith(':ro'),
+});
+
+export const coversPath = (granted: HostPath, { source, readOnly }: HostPath): boolean =>
+  isWithin(source, granted.source) && (readOnly === true || granted.readOnly !== true);

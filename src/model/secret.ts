@@ -109,6 +109,8 @@ export const secretSchema = z.object({
   v: z.literal(1),
   kind: secretKindSchema,
   name: secretNameSchema,
+  /** The first application that has used it. The record of an application lists those that it has stored. */
+  owner: z.string().optional(),
   /** The newest first. */
   versions: z.tuple([versionSchema], versionSchema),
 });

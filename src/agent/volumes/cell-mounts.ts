@@ -10,6 +10,7 @@ import type { Assigned } from '../core/assignments.ts';
 import type { ContainerIdentity, ContainerMount, ContainerSpec, MountedSet } from '../core/container.ts';
 import { driverOf, inTheWay } from './core/mounts.ts';
 import { fill, undoFill } from './fill.ts';
+import { requireGranted } from './granted-folders.ts';
 import type { HostPaths, ResolvedPath } from './host-paths.ts';
 import type { ImageFiles } from './image-files.ts';
 import type { ImageMounting, MountingCell, Starting } from './image-mounts.ts';
@@ -122,7 +123,7 @@ export class CellMounts {
     const prepared: Prepared = { mounts: [], sets: [], joined: [], watched: [] };
     // What the cell refuses comes first, before any volume is touched.
     for (const mount of starting.work.mounts ?? [])
-      if (mount.kind === 'host') await this.#addHostPath(prepared, mount, mount);
+      if (mount.kind === 'host') await this.#addHostPath(prepared, starting.work.domain, mount, mount);
     for (const { record, mount } of uses) {
       const { volumeId, data: setId, epoch } = record;
       const now = this.#recordOf({ ...record, mount });
@@ -234,7 +235,9 @@ export class CellMounts {
     if (bound !== undefined) {
       const source = mount.subpath === undefined ? bound.source : `${bound.source}/${mount.subpath}`;
       const readOnly = bound.readOnly === true || mount.readOnly === true;
-      return await this.#addHostPath(prepared, { source, readOnly }, mount);
+      const path = await this.#addHostPath(prepared, record.domain, { source, readOnly }, mount);
+      if (isWithin(path, (await onDisk(() => this.#paths.resolve(bound.source))).path)) return;
+      throw new SkepError('InvalidRequest', `${mount.subpath} leads out of volume ${volumeText(record)}`);
     }
     if (mount.subpath !== undefined)
       throw new SkepError(
@@ -246,11 +249,13 @@ export class CellMounts {
     prepared.mounts.push({ kind: 'driver', ...driver, ...place, isFilled: mount.noCopy !== true });
   }
 
+  /** Returns the path without links. */
   async #addHostPath(
     prepared: Prepared,
+    domain: string,
     { source, readOnly = false }: HostPath,
     mount: Mount,
-  ): Promise<void> {
+  ): Promise<string> {
     const { cellId } = this.#options.cell().config;
     if (!source.startsWith('/'))
       throw new SkepError(
@@ -259,7 +264,9 @@ export class CellMounts {
       );
     const allowed = await this.#paths.allowed();
     const isMade = mount.kind === 'host' && mount.create === true;
-    const path = await this.#resolve(prepared, source, isMade, (real, isMissing) => {
+    const grants = this.#told.folderGrants?.find((one) => one.domain === domain);
+    const path = await this.#resolve(prepared, source, isMade, async (real, isMissing) => {
+      await requireGranted(this.#paths, grants, { source, readOnly }, real);
       // To make a directory is to write.
       const refusal = hostMountRefusal(
         { source: real, readOnly: readOnly && !(isMade && isMissing) },
@@ -273,6 +280,7 @@ export class CellMounts {
     });
     const isAlone = !allowed.writable.some((folder) => isWithin(path, folder));
     prepared.mounts.push({ kind: 'folder', source: path, target: mount.path, isReadOnly: readOnly, isAlone });
+    return path;
   }
 
   /**
@@ -283,10 +291,10 @@ export class CellMounts {
     prepared: Prepared,
     path: string,
     isMade: boolean,
-    check: (real: string, isMissing: boolean) => void,
+    check: (real: string, isMissing: boolean) => void | Promise<void>,
   ): Promise<string> {
     const found = await onDisk(() => this.#paths.resolve(path));
-    check(found.path, found.inode === undefined);
+    await check(found.path, found.inode === undefined);
     if (found.inode !== undefined) {
       prepared.watched.push(found);
       return found.path;

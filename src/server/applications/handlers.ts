@@ -15,6 +15,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { followView } from '../follow/core/view.ts';
 import { followKey, followWarnings, pausePuts } from '../follow/records.ts';
+import { claimSecrets } from '../limits/claim-secrets.ts';
 import { prepareFor } from '../limits/prepare-for.ts';
 import { routeViewer } from '../routes/view.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
@@ -134,6 +135,12 @@ export async function applyCommit(
   refuseUnfilled(prepared);
   const lrps = [...target.services.map(({ lrp }) => lrp), ...services.flatMap(({ before }) => before ?? [])];
   await storeSecrets(context, call, name, secrets, lrps);
+  await claimSecrets(
+    context,
+    call,
+    name,
+    secrets.filter(({ isGiven }) => !isGiven),
+  );
   await adoptVolumes(context, call, name, prepared.adoptions);
   await noteEmptied(context, call, prepared.emptied);
   await settleVolumes(context, call, withoutKeptVolumes(target, prepared.kept));

@@ -6,14 +6,15 @@
 import { SkepError } from '../../base/core/errors.ts';
 import { type User, userSchema } from '../../model/auth.ts';
 import { capabilities } from '../../model/capabilities.ts';
+import { grantsSchema } from '../../model/grants.ts';
 import { limitedRoles, type Role } from '../../model/identity.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
-import { caSetKey, revokedKey, userPrefix } from '../../store/core/keys.ts';
+import { caSetKey, keyOf, revokedKey, userPrefix } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { currentState, type Handler, type HandlerInput } from '../context.ts';
 import { outerServers } from '../mesh/outer-addresses.ts';
-import { putEvent, write } from '../write.ts';
+import { put, putEvent, write } from '../write.ts';
 import { byOf, issueCertificate, makerOf, personal } from './issue.ts';
 import {
   allCertificates,
@@ -70,7 +71,11 @@ const addUser: Handler<'addUser'> = async (context, { body }, call) => {
   };
   const old = await allCertificates(context, call.signal);
   const message = `added user ${name}: ${roles.join('+')}${application === undefined ? '' : ` of ${application}`}, certificate ${record.serial}`;
-  await write(context, call, [userKey(name), caSetKey], ([found, current]) => {
+  // With a record of grants the application is known, so no shorter name takes its secrets.
+  const grantsKeys = application === undefined ? [] : [keyOf('grants', { application })];
+  const noGrants = (key: string) =>
+    put(key, grantsSchema.parse({ v: 1, application, at: now, by: call.actor }));
+  await write(context, call, [userKey(name), caSetKey, ...grantsKeys], ([found, current, grants]) => {
     assertUnchanged(current, authorities);
     const known = parseUser(found);
     if (known !== undefined && known.expiresAt > now) {
@@ -81,7 +86,12 @@ const addUser: Handler<'addUser'> = async (context, { body }, call) => {
     }
     const line = putEvent(context, call, { type: 'auth.user', subject: name, message });
     return {
-      puts: [putJson(userKey(name), user), putJson(certificateKey(record.serial), record), line],
+      puts: [
+        putJson(userKey(name), user),
+        putJson(certificateKey(record.serial), record),
+        line,
+        ...(grants ? [] : grantsKeys.map(noGrants)),
+      ],
       deletes: expiredKeys(old, now),
       result: undefined,
     };

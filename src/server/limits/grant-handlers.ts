@@ -11,6 +11,8 @@ import { currentState, type Handler } from '../context.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { refuseUnknownRights } from './core/rights.ts';
 
+const revokedMax = 256;
+
 const listsOf = (record: GrantLists | undefined): GrantLists =>
   grantListsSchema.parse(Object.fromEntries(grantKinds.map((kind) => [kind, record?.[kind]])));
 
@@ -30,7 +32,8 @@ const changeGrants: Handler<'changeGrants'> = async (
   refuseOlderHosts(await currentState(context, call.signal), capabilities.applicationUsers);
   const key = keyOf('grants', { application: name });
   const { result } = await write(context, call, [key], ([record]) => {
-    const before = listsOf(decodeRecord('grants', record));
+    const stored = decodeRecord('grants', record);
+    const before = listsOf(stored);
     const [missing] = textsOf(remove).filter((text) => !textsOf(before).includes(text));
     if (missing !== undefined)
       throw new SkepError('ResourceNotFound', `${name} has no grant for ${missing}`, {
@@ -46,7 +49,17 @@ const changeGrants: Handler<'changeGrants'> = async (
       ...textsOf(remove).map((text) => `took back ${text}`),
     ];
     const message = clipReason(`for the users of ${name}: ${changes.join(', ') || 'no change'}`);
-    const next = { v: 1, application: name, ...grants, at: context.clock.now(), by: call.actor } as const;
+    const revokedFolders = [...new Set([...(stored?.revokedFolders ?? []), ...remove.hostFolders])].slice(
+      -revokedMax,
+    );
+    const next = {
+      v: 1,
+      application: name,
+      ...grants,
+      revokedFolders,
+      at: context.clock.now(),
+      by: call.actor,
+    } as const;
     return {
       puts: [put(key, next), putEvent(context, call, { type: 'auth.user', subject: name, message })],
       result: grants,

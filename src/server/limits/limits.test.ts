@@ -1,18 +1,20 @@
 /** A user for `shop` tries every route, every WebSocket and every key of a Compose file against other applications. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sampleOf } from '../../../test/attack/samples.ts';
-import { knowingCell } from '../../../test/kit/applications/application-world.ts';
+import { buildService, buildShop, knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { translated } from '../../../test/kit/applications/compose-apps.ts';
 import { attempts, ownKeys } from '../../../test/kit/applications/foreign-keys.ts';
 import { type Neighbours, neighbours, pushedId } from '../../../test/kit/applications/neighbours.ts';
+import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import { streamRights } from '../../api/access.ts';
 import { type RouteName, routes } from '../../api/endpoints.ts';
 import { limitOf, socketPaths } from '../../api/paths.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { keyTable } from '../../compose/translate/keys.ts';
 import type { CellId } from '../../model/ids.ts';
+import { scheduleSchema } from '../../model/schedule.ts';
 import { encode } from '../../store/core/codec.ts';
-import { keyOf, presenceKey } from '../../store/core/keys.ts';
+import { keyOf, presenceKey, volumeKey } from '../../store/core/keys.ts';
 
 let world: Neighbours;
 beforeAll(async () => {
@@ -161,6 +163,7 @@ describe('grants', () => {
     expect((await back()).code).toBe('ok');
     await expect(world.up('ci', file('volumes: ["/srv/shop-db:/a"]'))).rejects.toThrow('no grant for');
     await grant({ remove: all });
+    expect(world.state.grants.get('shop')?.value.revokedFolders).toEqual(['/srv/shop']);
     expect((await back()).code).toBe('Unauthorized');
   });
 
@@ -196,6 +199,63 @@ describe('grants', () => {
     expect(await digestOf('shop')).toEqual({ shop_app: pushedId('mine:1') });
     expect(await digestOf('yak')).toEqual({});
     await world.up('ci', 'services: {app: {image: "mine:1", command: again}}');
+  });
+});
+
+describe('a secret that a person has set', () => {
+  const set = (name: string) =>
+    world.must('root', 'setSecret', { params: { name }, body: { base64: 'YQ==' } });
+  const using = (name: string) =>
+    `services: {web: {image: "app:1", secrets: [a]}}\nsecrets: {a: {external: true, name: ${name}}}`;
+  const schedule = (name: string) => {
+    const task = { domain: 'ops', image: 'app:1', action: { kind: 'run', args: ['x'] }, secrets: [{ name }] };
+    const value = scheduleSchema.parse({ ...anySchedule, name, job: { kind: 'image', task } });
+    return world.put(keyOf('schedule', value), encode('schedule', value));
+  };
+  const anySchedule = sampleOf(scheduleSchema, seededRng(1), {}) as object;
+
+  it.each([
+    ['shop_offsite', 'a schedule of another application uses it', schedule],
+    [
+      'shop_idle',
+      'an application has used it that does not run',
+      (name: string) => world.up('root', using(name), 'idle'),
+    ],
+    ['shop_eu_PW', 'a longer name has a user', () => world.addUser('eu', 'shop_eu')],
+  ])('%s is not its own when %s', async (name, _why, claim) => {
+    await set(name);
+    await claim(name);
+    await expect(world.up('ci', using(name))).rejects.toThrow(`no grant for the secret or file ${name}`);
+  });
+
+  it('stays with the application that has used it first, also with a new value', async () => {
+    await set('shop_first');
+    await world.up('ci', using('shop_first'));
+    await world.must('root', 'setSecret', { params: { name: 'shop_first' }, body: { base64: 'Yg==' } });
+    await schedule('shop_first');
+    await expect(world.up('ci', using('shop_first'))).resolves.toBeDefined();
+  });
+});
+
+describe('an import', () => {
+  const refusalOf = async (name: string) =>
+    (await world.open('ci', `${socketPaths.volumeImport}?domain=shop&name=${name}&cell=none`)).text;
+  const withData = (text: string) => {
+    const volume = buildVolume(text, 'gone');
+    return world.put(volumeKey(volume), encode('volume', volume));
+  };
+
+  it('fills a new volume or that of a directory, and replaces no other data', async () => {
+    await withData('shop/orders');
+    await withData('shop/conf');
+    const spec = buildShop([buildService('web')], {
+      volumes: [{ name: 'conf', fill: { folder: 'conf', digest: 'a'.repeat(64) } }],
+    });
+    const params = { name: 'shop' };
+    const { basis } = await world.must('root', 'planApplication', { params, body: { spec } });
+    await world.must('root', 'applyApplication', { params, body: { spec, basis } });
+    expect(await refusalOf('orders')).toContain('may not replace the data of volume shop/orders');
+    for (const name of ['fresh', 'conf']) expect(await refusalOf(name)).toMatch(/cell.*none/);
   });
 });
 

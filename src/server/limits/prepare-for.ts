@@ -109,7 +109,7 @@ function needsIn(state: ClusterState, spec: ApplicationSpec): Need[] {
   );
   const needs = needsOfSpec(spec, new Set(volumes)).flatMap(resolve);
   // A grant lets it read a secret. To store a value would make it the owner.
-  const foreign = spec.secrets.find((one) => !one.external && !isOwnSecret(one));
+  const foreign = spec.secrets.find((one) => one.base64 !== undefined && !isOwnSecret(one));
   if (foreign !== undefined && isGranted(grants, { kind: 'secrets', name: foreign.name }))
     throw refusal(`store ${foreign.kind} ${foreign.name}: declare it as external`);
   if (needs.every((need) => isGranted(grants, need))) refuseTakenRoutes(state, spec);

@@ -1,7 +1,13 @@
 /** The WebSockets that a user for one application may open. All others are closed. */
 import { authorizeLimited, type Caller, closedTo } from '../../api/access.ts';
 import { socketPaths } from '../../api/paths.ts';
+import { validate } from '../../api/validation.ts';
+import { importQuerySchema } from '../../api/volumes/backup-routes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
 import { type ApiContext, currentState } from '../context.ts';
+import { entryReader } from '../volumes/docker-names.ts';
 import { isOwnLrp } from './core/owners.ts';
 import { withoutOthers } from './core/unnamed.ts';
 import { narrowed } from './narrow.ts';
@@ -50,5 +56,23 @@ export async function limitedSocket<C extends ApiContext>(
   if (path !== socketPaths.push && !(path === socketPaths.volumeImport && query['domain'] === application))
     throw closedTo(caller);
   authorizeLimited(caller, 'change');
-  return { context, query };
+  if (path === socketPaths.push) return { context, query };
+  return { context, query: await limitedImport(context, query, signal) };
+}
+
+/** Only what `skep up` does: it fills a new volume, and with `--refill` the volume of a directory. */
+async function limitedImport(context: ApiContext, query: Query, signal: AbortSignal): Promise<Query> {
+  const id = validate(importQuerySchema, query, 'query');
+  const state = await currentState(context, signal);
+  const volume = volumeOf(state, id);
+  if (id.ifNew || volume === undefined || volume.isNew === true) return { ...query, ifNew: 'true' };
+  const filled = new Map(Object.entries(state.applications.get(id.domain)?.value.filled ?? {}));
+  if (filled.get(id.name) || (await entryReader(context, signal)(id))?.fill) return query;
+  throw new SkepError(
+    'Unauthorized',
+    `a user for ${id.domain} may not replace the data of volume ${volumeText(id)}`,
+    {
+      hint: 'ask an operator of the cluster, or fill a new volume',
+    },
+  );
 }

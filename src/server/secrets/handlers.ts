@@ -93,7 +93,8 @@ export async function storeSecret(
   const number = newest === undefined ? firstVersion(state, id) : newest + 1;
   const stored = await putValue(context, id, number, value, call.signal);
   const { revision } = await write(context, call, [key], ([record]) => {
-    const before: readonly SecretVersion[] = decodeRecord('secret', record)?.versions ?? [];
+    const secret = decodeRecord('secret', record);
+    const before: readonly SecretVersion[] = secret?.versions ?? [];
     if (before[0]?.number !== newest) throw setMeanwhile(id);
     const needs = needsOfOne(state, id);
     const version: SecretVersion = {
@@ -111,7 +112,7 @@ export async function storeSecret(
     const origin = from === undefined ? '' : `, with the value of version ${from}`;
     return {
       puts: [
-        put(key, { v: 1, ...id, versions: [version, ...kept] }),
+        put(key, { ...secret, v: 1, ...id, versions: [version, ...kept] }),
         stored,
         putEvent(context, call, {
           type: `${id.kind}.set`,

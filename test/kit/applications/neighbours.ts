@@ -49,31 +49,24 @@ async function withUsers() {
   // biome-ignore lint/suspicious/noExplicitAny: the input and the answer are of any route
   const must = (user: User, name: RouteName, input: object): Promise<any> =>
     server.client(holders[user]).call(name, input as never, { signal });
-  const certify = async (user: User, by: User, name: RouteName, body: object): Promise<void> => {
+  const certify = async (user: string, by: User, name: RouteName, body: object): Promise<void> => {
     const { key, request } = await x509Maker.request(user);
     const { ca, certificate } = await must(by, name, { body: { ...body, request } });
     holders[user] = { current: () => ({ ca, certificate, key }) };
   };
-  for (const [name, role] of [
-    ['ci', 'operator'],
-    ['eye', 'viewer'],
-  ] as const)
-    await certify(name, 'root', 'addUser', {
-      name,
-      role,
-      application: 'shop',
-      console: false,
-      ttlMs: 3_600_000,
-    });
+  const addUser = (name: string, application: string, role = 'operator') =>
+    certify(name, 'root', 'addUser', { name, role, application, console: false, ttlMs: 3_600_000 });
+  await addUser('ci', 'shop');
+  await addUser('eye', 'shop', 'viewer');
   const put = async (key: string, value: string): Promise<void> => {
     const [done] = await server.bbs.commit([{ compare: [], puts: [{ key, value }] }], { signal });
     if (done?.committed) await server.replica.waitFor(done.revision, 5_000, signal);
   };
-  return { server, holders, must, put, renew: (user: User) => certify(user, user, 'renewUser', {}) };
+  return { server, holders, must, put, addUser, renew: (user: User) => certify(user, user, 'renewUser', {}) };
 }
 
 export async function neighbours() {
-  const { server, holders, must, put, renew } = await withUsers();
+  const { server, holders, must, put, addUser, renew } = await withUsers();
   const up = async (user: User, file: string, name = 'shop') => {
     const spec = specOf(translated(file, { folderName: name, shell: { KEY: 'a long password' } }));
     const { basis } = await must(user, 'planApplication', { params: { name }, body: { spec } });
@@ -119,6 +112,8 @@ export async function neighbours() {
     up,
     push,
     renew,
+    addUser,
+    state: server.replica.state,
     leaks,
     ask: (user: User, name: RouteName, input: object) => outcome(must(user, name, input)),
     /** The first message of a WebSocket, or its refusal. */

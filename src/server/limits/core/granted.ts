@@ -3,7 +3,7 @@ import { grantFlags } from '../../../api/auth/grant-flags.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import type { GrantKind, GrantLists } from '../../../model/grants.ts';
-import { isWithin } from '../../../model/host-mounts.ts';
+import { coversPath, grantedPath, isWithin } from '../../../model/host-mounts.ts';
 import { fullImageName, repositoryOf } from '../../../model/image-name.ts';
 
 export interface Need {
@@ -14,8 +14,6 @@ export interface Need {
 const fitsPattern = (name: string, grant: string): boolean =>
   grant.endsWith('*') ? name.startsWith(grant.slice(0, -1)) : name === grant;
 
-const bare = (folder: string): string => folder.replace(/:ro$/, '');
-
 const special: { readonly [K in GrantKind]?: (name: string, grant: string) => boolean } = {
   hosts: (name, grant) => name === grant || (grant.startsWith('*.') && name.endsWith(grant.slice(1))),
   ports(name, grant) {
@@ -24,9 +22,7 @@ const special: { readonly [K in GrantKind]?: (name: string, grant: string) => bo
   },
   // The options of a volume driver may hold any text as a path.
   hostFolders: (name, grant) =>
-    !bare(name).split('/').includes('..') &&
-    isWithin(bare(name), bare(grant)) &&
-    (name.endsWith(':ro') || !grant.endsWith(':ro')),
+    !grantedPath(name).source.split('/').includes('..') && coversPath(grantedPath(grant), grantedPath(name)),
   images: (name, grant) =>
     fitsPattern(name, grant) ||
     fullImageName(name) === fullImageName(grant) ||

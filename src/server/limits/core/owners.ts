@@ -2,30 +2,60 @@
 import type { ClusterEvent } from '../../../model/event.ts';
 import type { ProcessGuid, TaskGuid } from '../../../model/ids.ts';
 import type { RouteSpec } from '../../../model/route.ts';
-import { type SecretId, secretText, usesOf } from '../../../model/secret-use.ts';
+import { ownUsesOf } from '../../../model/schedule.ts';
+import { type SecretId, type SecretUser, secretText, usesOf } from '../../../model/secret-use.ts';
+import { secretOf } from '../../../store/core/secrets.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
-/** Its own are those that it has stored, and those named `APPLICATION_…` to which nobody else has a claim. */
+/** Its own are those that it has stored, and those named `APPLICATION_…` that it owns or that nobody else claims. */
 export function ownSecrets(state: ClusterState, application: string): (id: SecretId) => boolean {
-  const stored = new Map<string, string>();
+  const storedBy = storingApplications(state);
+  const isFree = freeSecrets(state, application);
+  return (id) => {
+    const storing = storedBy.get(secretText(id));
+    if (storing !== undefined) return storing === application;
+    return (
+      id.name.startsWith(`${application}_`) && (secretOf(state, id)?.owner === application || isFree(id))
+    );
+  };
+}
+
+function storingApplications({ rehearsals, applications }: ClusterState): Map<string, string> {
+  const storedBy = new Map<string, string>();
   // The copy of `shop_db` stores new values as `shop_db-rehearsal-…`, before any of its LRPs uses them.
-  for (const { value } of [...state.rehearsals.values(), ...state.applications.values()])
-    for (const secret of value.secrets) stored.set(secretText(secret), value.name);
-  const work = [...state.desired.values(), ...state.tasks.values()].map(({ value }) => value);
-  const others = work.filter(({ domain }) => domain !== application);
+  for (const { value } of [...rehearsals.values(), ...applications.values()])
+    for (const secret of value.secrets) storedBy.set(secretText(secret), value.name);
+  return storedBy;
+}
+
+/** Those without an owner that no other application uses, and whose name fits no longer name than this one. */
+export function freeSecrets(state: ClusterState, application: string): (id: SecretId) => boolean {
+  const others = workOf(state).filter(
+    ({ domain = '' }) => (state.rehearsals.get(domain)?.value.application ?? domain) !== application,
+  );
   const used = new Set(others.flatMap((one) => usesOf(one).map(secretText)));
   const known = new Set([
-    ...state.applications.keys(),
-    ...state.grants.keys(),
-    ...others.map(({ domain }) => domain),
+    ...[state.applications, state.grants, state.follows].flatMap((byName) => [...byName.keys()]),
+    ...others.flatMap(({ domain }) => domain ?? []),
   ]);
   const longer = [...known].filter((name) => name.startsWith(`${application}_`));
-  return (id) => {
-    const owner = stored.get(secretText(id));
-    if (owner !== undefined) return owner === application;
-    if (used.has(secretText(id)) || longer.some((name) => id.name.startsWith(`${name}_`))) return false;
-    return id.name.startsWith(`${application}_`);
-  };
+  return (id) =>
+    secretOf(state, id)?.owner === undefined &&
+    !used.has(secretText(id)) &&
+    !longer.some((name) => id.name.startsWith(`${name}_`));
+}
+
+/** All that gets secrets. The schedule of a service that is gone has no domain. */
+function workOf({
+  desired,
+  tasks,
+  schedules,
+}: ClusterState): (SecretUser & { domain: string | undefined })[] {
+  const jobs = [...schedules.values()].map(({ value: { job } }) => ({
+    ...ownUsesOf(job),
+    domain: job.kind === 'image' ? job.task.domain : desired.get(job.service)?.value.domain,
+  }));
+  return [...[...desired.values(), ...tasks.values()].map(({ value }) => value), ...jobs];
 }
 
 export function isOwnLrp(state: ClusterState, application: string, guid: string): boolean {

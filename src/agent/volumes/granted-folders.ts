@@ -1,0 +1,50 @@
+/** Servers compare a mount with the grants of its application as text. The cell compares both without links. */
+import { dirname } from 'node:path';
+import type { FolderGrants } from '../../api/volumes/volume-protocol.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { shellWord } from '../../base/core/text.ts';
+import { coversPath, grantedPath, type HostPath, isWithin, timeFiles } from '../../model/host-mounts.ts';
+import type { HostPaths } from './host-paths.ts';
+
+/** Throws when the mount names a granted directory, and its real path is in none. */
+export async function requireGranted(
+  paths: HostPaths,
+  grants: FolderGrants | undefined,
+  mount: HostPath,
+  real: string,
+): Promise<void> {
+  const { source, readOnly } = mount;
+  if (grants === undefined || real === source || (readOnly && timeFiles.includes(source))) return;
+  const [granted, revoked] = [grants.granted.map(grantedPath), grants.revoked.map(grantedPath)];
+  const bounds = [...granted, ...revoked.filter((one) => coversPath(one, mount))];
+  // Only an operator can have named another path.
+  if (!bounds.some((one) => coversPath(one, mount))) return;
+  const writable = await Promise.all(
+    [...granted, ...revoked].filter((one) => !one.readOnly).map((one) => realPath(paths, one.source)),
+  );
+  for (const bound of bounds) {
+    const root = await rootOf(paths, bound.source, writable);
+    if (coversPath({ ...bound, source: root }, { source: real, readOnly })) return;
+  }
+  const grant = `skep user grant ${grants.application} --host-dir ${shellWord(readOnly ? `${real}:ro` : real)}`;
+  throw new SkepError(
+    'InvalidRequest',
+    `${source} resolves to ${real}, which is not granted; remove the link, or ask an admin for: ${grant}`,
+  );
+}
+
+/** A grant that cannot be resolved on this host must not stop the mounts of another. */
+const realPath = (paths: HostPaths, path: string): Promise<string> =>
+  paths.resolve(path).then(
+    (found) => found.path,
+    () => path,
+  );
+
+/** A granted directory may itself be a link, unless the application could have made that link. */
+async function rootOf(paths: HostPaths, folder: string, writable: readonly string[]): Promise<string> {
+  for (let above = dirname(folder); above !== '/'; above = dirname(above)) {
+    const real = await realPath(paths, above);
+    if (writable.some((one) => isWithin(real, one))) return folder;
+  }
+  return await realPath(paths, folder);
+}

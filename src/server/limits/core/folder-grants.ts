@@ -1,0 +1,19 @@
+/** Only a cell sees where a link leads. So it gets the granted directories with its work. */
+import type { FolderGrants } from '../../../api/volumes/volume-protocol.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import type { AssignmentItem } from '../../dispatcher/core/assignments.ts';
+
+export function folderGrantsFor(
+  state: ClusterState,
+  work: Iterable<AssignmentItem>,
+): FolderGrants[] | undefined {
+  if (state.grants.size === 0) return undefined;
+  const domains = new Set(Array.from(work, (item) => ('lrp' in item ? item.lrp.desired : item.task).domain));
+  const all = [...domains].flatMap((domain) => {
+    const application = state.rehearsals.get(domain)?.value.application ?? domain;
+    const { hostFolders: granted = [], revokedFolders: revoked = [] } =
+      state.grants.get(application)?.value ?? {};
+    return granted.length + revoked.length === 0 ? [] : { domain, application, granted, revoked };
+  });
+  return all.length === 0 ? undefined : all;
+}
