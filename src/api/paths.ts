@@ -128,6 +128,7 @@ export const paths = {
   createVolume: { method: 'PUT', path: '/v1/volumes/:domain/:name', right: 'change' },
   removeVolume: { method: 'DELETE', path: '/v1/volumes/:domain/:name', right: 'change' },
   renameVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/rename', right: 'change' },
+  listDataBeside: { method: 'GET', path: '/v1/volumes/:domain/:name/beside', right: 'read' },
   moveVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/move', right: 'change' },
   cancelVolumeJob: { method: 'DELETE', path: '/v1/volumes/:domain/:name/job', right: 'change' },
   setStandby: { method: 'PATCH', path: '/v1/volumes/:domain/:name/standby', right: 'change' },

@@ -243,6 +243,14 @@ export const capabilities = {
     format: 1,
     fields: { actual: ['imageData'], presence: ['keptData'] },
   },
+  // Without the field an older leader guards the directory as one of the main container.
+  sidecarData: {
+    what: 'the VOLUMEs of sidecars',
+    format: 1,
+    fields: { actual: ['imageData.folders.sidecar'] },
+  },
+  // Without the field the old name gets an empty volume, as it does under that release.
+  earlierNames: { what: 'the earlier names of volumes', format: 1, fields: { volume: ['earlierNames'] } },
   schedules: {
     servers: 'schedules',
     what: 'schedules',

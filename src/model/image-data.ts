@@ -15,6 +15,8 @@ export const imageDirectoriesMax = 16;
 export const imageDirectoriesSchema = z
   .array(
     z.object({
+      /** Absent: the main container. */
+      sidecar: z.string().max(63).optional(),
       /** Where the container finds it. */
       path: z.string().max(4_096),
       /** `container`: it is in no volume. `volume`: it lies in the volume above it. `joining`: it will when the container ends. */
@@ -38,8 +40,13 @@ interface Holder {
   readonly imageData?: ImageData | undefined;
 }
 
+/** `/data`, or `db:/data` in the sidecar `db`. */
+export const pathIn = ({ sidecar, path }: Pick<ImageDirectories[number], 'sidecar' | 'path'>): string =>
+  sidecar === undefined ? path : `${sidecar}:${path}`;
+
+/** Those of all its containers. */
 export const directoriesAt = ({ imageData }: Holder, place: ImageDirectories[number]['place']): string[] =>
-  (imageData?.folders ?? []).filter((folder) => folder.place === place).map(({ path }) => path);
+  (imageData?.folders ?? []).filter((folder) => folder.place === place).map(pathIn);
 
 /** The cell on which an instance has data that no volume holds. */
 export const cellWithData = ({ imageData }: Holder): ImageData['cellId'] | undefined =>

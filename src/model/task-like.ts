@@ -47,6 +47,8 @@ export type UnnamedTask = Omit<TaskSpec, 'guid'>;
 export interface LikePlace extends Place {
   /** Instances have their devices to themselves, so a task beside one gets none. */
   readonly isRunning: boolean;
+  /** It writes to a directory of its host, perhaps through a volume with `o=bind`. */
+  readonly hasLocalData?: boolean;
 }
 
 /** What the service runs, without its ports, checks and terminal. */
@@ -109,9 +111,12 @@ function mountAt(lrp: DesiredLrp, mount: Mount, place: Place): Mount {
 }
 
 /** A volume brings the task to its cell by itself. A directory of a host does not. */
-function placementAt({ placement, mounts = [] }: DesiredLrp, { cellId }: Place): PlacementRules {
+function placementAt(
+  { placement, mounts = [] }: DesiredLrp,
+  { cellId, hasLocalData = false }: LikePlace,
+): PlacementRules {
   const { maxPerCell: _max, spreadBy: _spread, ...rules } = placement;
-  const isLocal = placement.sticky || mounts.some(({ kind }) => kind === 'host');
+  const isLocal = placement.sticky || hasLocalData || mounts.some(({ kind }) => kind === 'host');
   const here = isLocal && cellId !== undefined && [...(rules.constraints ?? []), `node.id == ${cellId}`];
   return { ...rules, sticky: false, ...(here && { constraints: here }) };
 }

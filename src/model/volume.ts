@@ -122,6 +122,8 @@ export const volumeSchema = z.object({
     .optional(),
   /** The name under which the repository keeps its backups, if that is an earlier one. */
   backedUpAs: z.object({ domain: domainNameSchema, name: volumeNameSchema }).optional(),
+  /** Its last names before renames, as people type them. A new volume of such a name does not start empty unasked. */
+  earlierNames: z.array(z.string()).optional(),
   restored: restoredDataSchema.optional(),
   /** One of its sets is a Docker volume. That stays where it is, also when the set is removed. */
   adopted: z.object({ name: z.string(), cellId: cellIdSchema, set: drawnIdSchema }).optional(),

@@ -8,13 +8,14 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
+import { type DesiredLrp } from '../../model/desired-lrp.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import { type ImageDirectories, imageDirectoriesMax, volumeAbove } from '../../model/image-data.ts';
 import { isSameVolume, unmounted, volumesOf } from '../../model/volume-use.ts';
 import type { CellOptions, CellParts } from '../cell-parts.ts';
 import type { Assigned } from '../core/assignments.ts';
 import type { Container } from '../core/container.ts';
-import { lrpOfPart } from '../core/sidecars.ts';
+import { containersIn, lrpOfPart, type Parts } from '../core/sidecars.ts';
 import {
   dueForDeletion,
   isSoleUser,
@@ -97,25 +98,29 @@ export class ImageVolumes {
     if ([...this.notes].some(({ fate }) => fate === 'taken')) this.#loop?.wake();
   }
 
-  /** For the record of an instance. Undefined: its image has no `VOLUME` without a mount. */
-  foldersOf({
-    container,
-    desired,
-  }: {
-    readonly container?: Container | undefined;
-    readonly desired?: Parameters<typeof unmounted>[1] | undefined;
-  }) {
-    const own = (container?.imageVolumes ?? []).filter(
-      ({ target }) => unmounted([target], desired ?? {}).length > 0,
-    );
-    const folders: ImageDirectories = [
+  /** For the record of an instance. Undefined: none of its images has a `VOLUME` without a mount. */
+  foldersOf(instance: Parts & { readonly desired?: DesiredLrp | undefined }): ImageDirectories | undefined {
+    const all = containersIn(instance).flatMap((one) => this.#directoriesIn(one, instance.desired));
+    // The record may lack room for all, so what is safe in a volume comes last.
+    all.sort((a, b) => Number(a.place === 'volume') - Number(b.place === 'volume'));
+    return all.length === 0 ? undefined : all.slice(0, imageDirectoriesMax);
+  }
+
+  #directoriesIn({ identity, imageVolumes = [] }: Container, lrp: DesiredLrp | undefined): ImageDirectories {
+    const { sidecar, joined = [] } = identity;
+    const definition = lrp?.sidecars?.find(({ name }) => name === sidecar);
+    // Nothing reads what a one-shot sidecar leaves there.
+    if (definition?.completes === 'must') return [];
+    const owner = sidecar === undefined ? {} : { sidecar };
+    const own = imageVolumes.filter(({ target }) => unmounted([target], definition ?? lrp ?? {}).length > 0);
+    return [
       ...own.map(({ name, target: path }) => ({
+        ...owner,
         path,
         place: this.#notes.get(name)?.joins ? ('joining' as const) : ('container' as const),
       })),
-      ...(container?.identity.joined ?? []).map((path) => ({ path, place: 'volume' as const })),
+      ...joined.map((path) => ({ ...owner, path, place: 'volume' as const })),
     ];
-    return folders.length === 0 ? undefined : folders.slice(0, imageDirectoriesMax);
   }
 
   /**

@@ -104,6 +104,10 @@ const servicePlanSchema = z.object({
   deletes: z.array(z.string()),
   /** `VOLUME`s of the image whose data stays where the new instances do not look. The client then asks for the name. */
   startsWithout: z.array(z.string()).optional(),
+  /** One sentence for each other place whose data it would no longer have. */
+  leavesData: z.array(z.string()).optional(),
+  /** Its sidecars that the file no longer has. */
+  removesSidecars: z.array(z.string()).optional(),
   /** Files that its cells rewrite while the instances stay, and the signal that those then get. */
   reloads: z.array(z.object({ path: z.string(), signal: z.string() })).optional(),
   /** Its ports that other services dial. */

@@ -50,6 +50,8 @@ const removalPlanSchema = z.object({
   isTrusted: z.boolean(),
   /** Why the host must stay. */
   obstacles: z.array(obstacleSchema),
+  /** Data that only this host has, and that does not move. A person must give it up. */
+  leavesData: z.array(obstacleSchema).optional(),
   /** How many instances move to other hosts. */
   moves: z.number().int(),
   tasks: z.number().int(),

@@ -121,6 +121,8 @@ export const rolloutRoutes = {
     response: z.object({
       revision: z.number(),
       restarts: z.array(z.object({ guid: z.string(), id: z.string() })),
+      /** Data that a new instance may not find. */
+      notes: z.array(z.string()).optional(),
     }),
   },
   /** Ends the restart of an LRP. What has not been replaced stays as it is. */

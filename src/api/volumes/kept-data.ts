@@ -23,6 +23,15 @@ export const keptOnCellSchema = z.object({
   leftAt: z.number(),
   /** When the cell deletes it, in ms since 1970. */
   until: z.number(),
+  /** The container that gets it back, if that starts on this cell with this definition. */
+  heir: z
+    .object({
+      guid: z.string(),
+      index: z.number().int(),
+      sidecar: z.string().optional(),
+      definition: z.string(),
+    })
+    .optional(),
 });
 export type KeptOnCell = z.infer<typeof keptOnCellSchema>;
 
@@ -40,6 +49,15 @@ const keptText = `The cell keeps that data for ${keptDays} days: skep volume kep
 
 export const leavesText = (name: string, folders: readonly string[]): string =>
   `${name} leaves its data in ${folders.join(', ')} behind. ${keptText}`;
+
+/** For a row of `listDataBeside`. */
+export const besideText = ({
+  text,
+  expires,
+}: {
+  readonly text: string;
+  readonly expires: boolean;
+}): string => (expires ? `${text}. ${keptText}` : text);
 
 export const savingText = (name: string): string =>
   `The cell keeps it for ${keptDays} days. To bring it into a volume instead: skep stop ${name}, then skep volume kept ID --to VOLUME, and mount that volume.`;

@@ -30,6 +30,15 @@ export const volumeCopyRoutes = {
     body: z.strictObject({ cell: cellIdSchema }),
     response: z.object({ job: z.string(), from: cellIdSchema, volumes }),
   },
+  /** The host directories and `VOLUME`s that its users leave on its home when it gets another one. `expires`: the cell deletes that data after some days. */
+  listDataBeside: {
+    ...paths.listDataBeside,
+    params: volumeParams,
+    response: z.object({
+      home: cellIdSchema.optional(),
+      rows: z.array(z.object({ text: z.string(), expires: z.boolean() })),
+    }),
+  },
   /** Asks the leader to give up the job of a volume. `text` says what it is, such as `move`. */
   cancelVolumeJob: {
     ...paths.cancelVolumeJob,

@@ -34,7 +34,7 @@ from the servers, revokes its certificates, and uninstalls Skep with your own ss
 when the remaining servers are well. After Ctrl-C or an error, type the same command again.
 
 It deletes no data: settings, logs and the old copies of volumes stay on the host. It stops
-while the host has the only copy of a volume that cannot move, or of an image in use.
+while the host has the only copy of data that cannot move, or of an image in use.
 
 HOST is a name in the cluster, or a login such as root@10.0.0.3. For a name, ssh uses the
 login of 'skep host add', or else the name.
@@ -47,6 +47,7 @@ Examples:
 interface Flags {
   readonly plan?: boolean;
   readonly force?: boolean;
+  readonly leaveData?: boolean;
   readonly uninstall: boolean;
 }
 
@@ -60,6 +61,7 @@ export function hostRmCommand(host: Host): Command {
       '--force',
       'accept that the cluster survives fewer losses, and leave volumes of every-cell LRPs behind',
     )
+    .option('--leave-data', 'give up the host directories, VOLUMEs and backups that only this host has')
     .option('--no-uninstall', 'use no ssh: for a host that is dead or out of reach')
     .addOption(timeoutOption())
     .addHelpText('after', manual)
@@ -92,6 +94,7 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
     for (const line of planLines(plan, reached)) say(escapeText(line));
     if (flags.plan === true && isData(cli)) await printData(cli, plan);
     refuseObstacles(plan);
+    if (flags.leaveData !== true) refuseLeftData(plan);
     const others = await viaOthers(cli, status, host);
     if (flags.plan === true) return;
     await confirm(cli, `Remove ${escapeText(host)}?`);
@@ -101,6 +104,14 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
   } finally {
     reached?.remote.close();
   }
+}
+
+function refuseLeftData(plan: RemovalPlan): void {
+  const obstacles = (plan.leavesData ?? []).map(({ text, hint }) => ({
+    text,
+    hint: `${hint}. To give it up instead, add --leave-data`,
+  }));
+  refuseObstacles({ ...plan, obstacles });
 }
 
 async function hostNames(

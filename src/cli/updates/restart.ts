@@ -148,7 +148,9 @@ function requireIndex(desired: DesiredLrp, index: number | undefined): void {
 async function begin(cli: Cli, body: RouteInput<'restart'>['body']) {
   const { client, signal } = cli;
   try {
-    return (await client.call('restart', { body }, { signal })).restarts;
+    const { restarts, notes = [] } = await client.call('restart', { body }, { signal });
+    for (const note of notes) cli.warn(escapeText(`Warning: ${note}`));
+    return restarts;
   } catch (error) {
     const isUnknown = error instanceof SkepError && error.code === 'ResourceNotFound';
     if (!isUnknown || (await client.call('status', {}, { signal })).changes !== undefined) throw error;

@@ -127,3 +127,16 @@ test('a volume does not move to an older cell, which would hide what has joined 
     `older release, so db/0 would not find its data in ${path}`,
   );
 });
+
+test('a move asks before it leaves a VOLUME behind', async () => {
+  const imageData = { cellId: 'a' as CellId, folders: [{ path: '/db', place: 'container' as const }] };
+  await fixture.seed({
+    raw: volumeTexts(buildVolume('data', 'a')),
+    desired: [buildDesired({ guid: 'db', mounts: [mountOf('data')] })],
+    actual: [buildActual({ guid: 'db', cellId: 'a', state: 'RUNNING', imageData })],
+  });
+  const { code, err } = await skep('volume move data b -dy');
+  expect(err).toContain('db starts without its data in VOLUME /db, which stays on a');
+  expect(code).toBe(2);
+  expect((await skep('volume move data b -dy --delete-data')).code).toBe(0);
+});

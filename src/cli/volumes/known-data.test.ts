@@ -159,7 +159,13 @@ describe('a rename', () => {
     const backedUpAs = volumeIdOf('blog/pg');
     expect([volume('blog/pg'), volume('shop/db')]).toEqual([
       undefined,
-      { ...before, ...volumeIdOf('shop/db'), backedUpAs, backup: { ...backup, runIn: 'shop_db' } },
+      {
+        ...before,
+        ...volumeIdOf('shop/db'),
+        backedUpAs,
+        earlierNames: ['blog/pg'],
+        backup: { ...backup, runIn: 'shop_db' },
+      },
     ]);
     const opened = ['blog/pg', 'shop/db'].map((text) => openSealed(keeping(), keyOf(text), signal));
     expect(await Promise.all(opened)).toEqual([undefined, repository]);
@@ -169,7 +175,7 @@ describe('a rename', () => {
     await done('volume rename shop/db shop/third');
     expect(volume('shop/third')?.backedUpAs).toEqual(backedUpAs);
     await done('volume rename shop/third blog/pg');
-    expect(volume('blog/pg')).toEqual(before);
+    expect(volume('blog/pg')).toEqual({ ...before, earlierNames: ['shop/db', 'shop/third'] });
   });
 
   test('takes the place of a volume that holds nothing, and of no other', async () => {
@@ -193,6 +199,8 @@ describe('a rename', () => {
     await seedFound({ volumeId: 'id-data' });
     await done('volume rename data orders');
     expect((await skep('volume use orders')).out).toContain('/v/old/data');
+    await refused('run db img:1 -d -v data:/d', 'volume orders had that name before');
+    await done('volume create data --empty');
     await done('run db img:1 -d -v data:/d');
   });
 

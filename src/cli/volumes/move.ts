@@ -1,4 +1,5 @@
 /** `skep volume move`. */
+
 import { Command } from 'commander';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
@@ -6,6 +7,8 @@ import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { confirm, confirmName, mayAsk } from '../prompt.ts';
+import { warnOfDataBeside } from './beside.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { followJob } from './follow-job.ts';
 
@@ -20,6 +23,11 @@ The move continues after Ctrl-C; 'skep volume cancel' ends it.
 Example:
   $ skep volume move data host-b`;
 
+interface Flags {
+  readonly detach?: boolean;
+  readonly deleteData?: boolean;
+}
+
 export function volumeMoveCommand(host: Host): Command {
   const command: Command = new Command('move')
     .summary('move a volume and its instances to another cell')
@@ -27,11 +35,25 @@ export function volumeMoveCommand(host: Host): Command {
     .argument(...volumeArgument)
     .argument('<cell>', 'its new home')
     .option('-d, --detach', 'return at once instead of waiting')
+    .option('--delete-data', 'agree that its instances lose the data in a VOLUME of their image')
     .addHelpText('after', manual)
-    .action((text: string, cell: string, { detach }: { detach?: boolean }) =>
-      runCli(host, command, (cli) => moveVolume(cli, parseVolume(text), cell, detach)),
+    .action((text: string, cell: string, flags: Flags) =>
+      runCli(host, command, async (cli) => {
+        const params = parseVolume(text);
+        await askAboutDataBeside(cli, params, cell, flags);
+        return await moveVolume(cli, params, cell, flags.detach);
+      }),
     );
   return withGlobals(command);
+}
+
+async function askAboutDataBeside(cli: Cli, params: VolumeId, cell: string, flags: Flags): Promise<void> {
+  const left = await warnOfDataBeside(cli, params, cell);
+  if (left.length === 0 || flags.deleteData === true) return;
+  if (left.some(({ expires }) => expires))
+    return await confirmName(cli, volumeText(params), { flag: '--delete-data' });
+  // A host directory may be a share that all cells have, so a script gets only the warning.
+  if (mayAsk(cli)) await confirm(cli, `Move ${volumeText(params)} anyway?`);
 }
 
 /** Returns the exit status. */

@@ -1,4 +1,5 @@
 /** `skep volume restore`. */
+
 import { Command } from 'commander';
 import { chosenBackup, imageWarnings, oldCopyText, refuseOlderCell } from '../../api/volumes/backup-text.ts';
 import { withoutJob } from '../../api/volumes/volume-jobs.ts';
@@ -19,6 +20,7 @@ import {
   targetHelp,
   withSourceFlags,
 } from './backup-flags.ts';
+import { warnOfDataBeside } from './beside.ts';
 import { parseVolume, volumeArgument } from './find.ts';
 import { allowMissingOption, isDone, timeText, volumeIfAny, watchUsers, withLocalTimes } from './new-data.ts';
 
@@ -80,6 +82,7 @@ async function restore(
   );
   cli.warn(withLocalTimes(cli, oldCopyText(volume, backup)));
   for (const warning of imageWarnings(backup, writers)) cli.warn(escapeText(`Warning: ${warning}`));
+  await warnOfDataBeside(cli, params, cell);
   await confirm(cli, `Restore it into ${volumeText(params)} on ${escapeText(cell)}?`);
   const body = { ...source, cell, backup: backup.id, allowMissing: flags.allowMissing };
   const { jobId } = await whileAnswering(cli, 'Reading the repository', ({ signal }) =>

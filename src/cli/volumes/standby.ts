@@ -15,6 +15,7 @@ import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
+import { warnOfDataBeside } from './beside.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { followJob } from './follow-job.ts';
 
@@ -168,6 +169,7 @@ async function takeOver(cli: Cli, params: VolumeId): Promise<undefined> {
     formatTime(at, new Date(at).getTimezoneOffset()).slice(0, 19).replace('T', ' ');
   const names = plan.copies.map(({ volume }) => volume).join(', ');
   for (const line of takeoverLines(plan, io.clock.now(), timeOf)) cli.warn(escapeText(line));
+  await warnOfDataBeside(cli, params, plan.to);
   await confirm(cli, `Continue with the copy of ${names} on ${plan.to}?`);
   const done = await client.call(
     'takeOverVolume',

@@ -1,4 +1,5 @@
 /** `skep volume use`: lists the sets of a volume's data, and makes another one count. */
+
 import { Command } from 'commander';
 import type { SetRow } from '../../api/volumes/undo-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -8,6 +9,7 @@ import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
+import { warnOfDataBeside } from './beside.ts';
 import { parseVolume, volumeArgument } from './find.ts';
 import { followJob } from './follow-job.ts';
 import { volumeIfAny } from './new-data.ts';
@@ -60,6 +62,7 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
   // Where no data counts yet, nothing stops and nothing is set aside.
   const volume = await volumeIfAny(cli, params);
   const isFirst = volume === undefined || (volume.isNew === true && users.length === 0);
+  await warnOfDataBeside(cli, params, set.cellId);
   // The server refuses the others, and says why.
   if (set.kind !== 'current' && set.kind !== 'standby' && !isFirst)
     await confirm(cli, `${sentences.filter(Boolean).join('\n')} Continue?`);

@@ -48,7 +48,7 @@ describe('mounts', () => {
     const { out, err } = await skep('update db -dy --volume-each own:/data --volume-rm /etc/localtime');
     expect(mounts()).toEqual([{ kind: 'volume', volume: 'own', each: true, path: '/data' }]);
     expect(out + err).toContain('volume own.* is new: what the old instances have in /data is not copied');
-    expect(out + err).toContain('db no longer mounts volume data. Its data stays');
+    expect(out + err).toContain('db no longer mounts volume data at /data. That data stays on its cell');
     expect((await skep('diff db')).out).toMatch(/mount \/data +volume data .*volume own for each instance/);
     await skep('update db -dy --take-over --volume-rm own');
     expect(mounts()).toBeUndefined();

@@ -10,7 +10,7 @@ import type { Revision } from '../../model/application-record.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { type CellId } from '../../model/ids.ts';
-import { plainDirectory, volumeAbove, writesAlone } from '../../model/image-data.ts';
+import { pathIn, plainDirectory, volumeAbove, writesAlone } from '../../model/image-data.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { mountsSchema } from '../../model/mount.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
@@ -169,7 +169,7 @@ function staysBelow(
   };
   // It may have joined before others came to share the volume. A new volume would hide that data.
   const first = state.actual.get(lrp.guid)?.get(0)?.ordinary?.value;
-  if (first?.imageData?.folders.some((one) => one.path === path && one.place !== 'container')) return true;
+  if (first?.imageData?.folders.some((one) => pathIn(one) === path && one.place !== 'container')) return true;
   if (first === undefined && isAlone(current?.services ?? [])) return true;
   return isAlone(target.services) && !hasOlderHost(state, capabilities.imageData);
 }

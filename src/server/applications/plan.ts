@@ -12,10 +12,12 @@ import { imageOutlook } from '../images/images.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { sortedRoutes } from '../routes/list.ts';
 import { endedJobWarnings } from '../schedules/inside.ts';
+import { leftDataWarning } from '../volumes/data-places.ts';
 import { directoriesAtStake, leavingNotes } from '../volumes/image-data.ts';
 import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import type { ServiceChange } from './compare-services.ts';
 import { unkept } from './image-volumes.ts';
+import { leftDataOf } from './left-data.ts';
 import { play } from './play.ts';
 import type { Prepared } from './prepare.ts';
 
@@ -30,6 +32,7 @@ export async function planAnswer(
     play(context, prepared.state, services, call),
     Promise.all(services.map((service) => outlookOf(context, service, call))),
   ]);
+  const leftData = services.map((service) => leftDataOf(prepared.state, prepared.current, service));
   const of = <T extends { readonly guid: string }>(all: readonly T[] = [], { guid }: ServiceChange): T[] =>
     all.filter((one) => one.guid === guid);
   return {
@@ -46,6 +49,8 @@ export async function planAnswer(
         unplaced: of(played?.unplaced, service),
         stopFirst: of(played?.stopFirst, service),
         deletes: [...(outlooks[place]?.deletes ?? [])],
+        leavesData: leftData[place],
+        removesSidecars: removedSidecars(service),
         reloads: reloadsOf(service, prepared),
       };
     }),
@@ -57,6 +62,7 @@ export async function planAnswer(
     differences,
     warnings: [
       ...new Set([
+        ...leftData.flat().map(leftDataWarning),
         ...prepared.warnings,
         ...portWarnings(context, prepared),
         ...ownerWarnings(prepared),
@@ -85,9 +91,14 @@ async function outlookOf(
       ...awayEdgeWarnings(context.replica.state, before.guid),
       ...endedJobWarnings(context.replica.state, before.guid),
     ],
-    deletes: unkept(directoriesAtStake(context.replica.state, before, deletes), before),
+    deletes: unkept(await directoriesAtStake(context, before, deletes, signal), before),
   };
 }
+
+const removedSidecars = ({ before, next }: ServiceChange): string[] =>
+  (before?.sidecars ?? []).flatMap(({ name }) =>
+    next?.sidecars?.some((one) => one.name === name) ? [] : name,
+  );
 
 function ownerWarnings({ state, services }: Prepared): string[] {
   const names = services

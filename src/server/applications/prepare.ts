@@ -56,6 +56,8 @@ export interface Prepared {
   /** With the volumes that the apply creates. */
   readonly state: ClusterState;
   readonly application: Application | undefined;
+  /** The revision that should run now. */
+  readonly current: Revision | undefined;
   /** The revision that the apply would store. */
   readonly target: Revision;
   readonly kept: Kept;
@@ -145,7 +147,7 @@ export async function prepare(
   if (!hasChanges) warnings.push(...idleWarnings(state, services, request.only));
   const basis = `${seen}-${plannedBasis(services, adoptions, schedules)}`;
   const changes = { services, routes, schedules, secrets, volumes, adoptions, emptied, differences };
-  return { state: withVolumes, application, target, kept, ...changes, warnings, hasChanges, basis };
+  return { state: withVolumes, application, current, target, kept, ...changes, warnings, hasChanges, basis };
 }
 
 const compareSparing: typeof compareKeepingData = async (context, comparing, adoptions, signal) => {

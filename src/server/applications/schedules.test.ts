@@ -56,7 +56,9 @@ describe('in an application', () => {
     const mounts = [{ kind: 'volume', volume: 'data', path: '/data' }];
     const plan = (schedule: object, lrp: object = {}) =>
       world.plan({ ...shop(schedule, { mounts, ...lrp }), volumes: [{ name: 'data' }] });
-    await expect(plan({ command: undefined })).rejects.toThrow(/shop_web_night has no command.*volume data/);
+    await expect(plan({ command: undefined })).rejects.toThrow(
+      /shop_web_night has no command.*volume shop\/data/,
+    );
     expect((await plan({})).hasChanges).toBe(true);
     expect((await plan({ command: undefined }, { completes: 'must' })).hasChanges).toBe(true);
   });

@@ -12,8 +12,10 @@ import {
   schedulesOf,
   serviceScheduleOf,
 } from '../../model/application-schedule.ts';
+import { placeText, writtenByBoth } from '../../model/data-places.ts';
 import { type Schedule, type ScheduleSpec, serviceOf, specOfSchedule } from '../../model/schedule.ts';
-import { volumeMounts } from '../../model/volume-use.ts';
+import { withoutSidecars } from '../../model/sidecar-use.ts';
+
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { refuseBypass } from '../lrps/without-sidecars.ts';
@@ -70,11 +72,11 @@ function refuseForeign(application: string, before: Schedule | undefined): void 
 /** Each run would be refused for this. A service that must end may be meant as the job. */
 function refuseSecondWriter({ lrp, schedules = [] }: Service): void {
   const bare = schedules.find(({ command }) => command === undefined);
-  const written = volumeMounts(lrp).find(({ readOnly }) => readOnly !== true);
+  const written = writtenByBoth(lrp, withoutSidecars(lrp));
   if (bare === undefined || written === undefined || lrp.completes === 'must') return;
   throw new SkepError(
     'InvalidRequest',
-    `schedule ${scheduleNameOf(lrp.guid, bare.name)} has no command, and a second copy of the program of ${lrp.guid} could damage volume ${written.volume}`,
+    `schedule ${scheduleNameOf(lrp.guid, bare.name)} has no command, and a second copy of the program of ${lrp.guid} could damage ${placeText(written)}`,
     { hint: 'give the schedule a command in the Compose file' },
   );
 }

@@ -28,7 +28,7 @@ test('a commit that leaves a volume still waits after the application was down',
   await world.until(() => world.lrp('web') === undefined);
   expect(await steer('resume')).toMatchObject({
     state: 'waiting',
-    text: 'it no longer mounts the volume data',
+    text: expect.stringContaining('no longer mounts volume shop/data'),
   });
 });
 

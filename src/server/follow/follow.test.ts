@@ -67,7 +67,7 @@ test('a commit waits if it leaves a volume, or comes from a forced push', async 
   const { world, push } = await begin(withData('web:1'));
   expect(await push(shop(1))).toMatchObject({
     state: 'waiting',
-    text: 'it no longer mounts the volume data',
+    text: expect.stringContaining('no longer mounts volume shop/data'),
   });
   world.git.commits.length = 0;
   expect(await push(withData('web:2'))).toMatchObject({

@@ -1,14 +1,13 @@
 /** What it takes to remove a host, and its drain. The client does the other steps through their own routes. */
+
 import type { Obstacle, RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
-
 import { type CellId, instanceName } from '../../model/ids.ts';
 import { imagesToRun } from '../../model/image-name.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
-
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumesOn } from '../../store/core/volumes.ts';
 import { hostKey } from '../auth/records.ts';
@@ -16,10 +15,10 @@ import { isKnown } from '../cells/cells.ts';
 import type { ApiContext, Call, Handler } from '../context.ts';
 import { removableServer } from '../quorum/servers.ts';
 import { refuseLastHolder } from '../secrets/keyring.ts';
-import { leavingNotes } from '../volumes/image-data.ts';
 import { everyCellUser } from '../volumes/targets.ts';
 import { edgeRisks } from './core/survival.ts';
 import { clientWaits, edgeFactsOf, heldOn, upkeepState, workWaits } from './on-host.ts';
+import { dataOnlyOn } from './only-data.ts';
 import { imagesOnlyOn } from './only-images.ts';
 import { drainFor } from './reboot.ts';
 
@@ -41,7 +40,7 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
   const stuck = held.filter(
     ({ record, staysFor }) => staysFor && !helped.has(instanceName(record.guid, record.index)),
   );
-  const records = held.map(({ record }) => record);
+  const leavesData = await dataOnlyOn(context, id, call.signal);
   const edge = edgeOf(state, id);
   const bound = boundVolumes(state, id);
   return {
@@ -61,12 +60,13 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
       ...(cell === 'present' ? await imageObstacles(context, id, held, call) : []),
       ...edge.obstacles,
     ],
+    leavesData,
     moves: held.length,
     tasks: state.tasksByCell.get(id)?.size ?? 0,
     volumes,
     edgeHosts: edge.hosts,
     notes: [
-      ...leavingNotes(state, records),
+      ...leavesData.map(({ text }) => `${text}. That stays on the host, where the cluster cannot reach it`),
       ...(query.force ? bound.map(({ note }) => note) : []),
       ...edge.notes,
       ...copyNotes(state, id),

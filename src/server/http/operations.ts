@@ -51,6 +51,7 @@ import { steerHandlers } from '../updates/steer-update.ts';
 import { updateHandlers } from '../updates/updates.ts';
 import { viewHandlers } from '../views/handlers.ts';
 import { volumeBackupHandlers } from '../volumes/backups/handlers.ts';
+import { besideHandlers } from '../volumes/beside.ts';
 import { copyHandlers } from '../volumes/copy-handlers.ts';
 import { volumeHandlers } from '../volumes/handlers.ts';
 import { keptDataHandlers } from '../volumes/kept-data.ts';
@@ -111,6 +112,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...copyHandlers,
   ...volumeHandlers,
   ...keptDataHandlers,
+  ...besideHandlers,
   ...renameHandlers,
   ...takeoverHandlers,
   ...undoHandlers,

@@ -4,16 +4,19 @@ import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
 import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { type DataPlace, placeText, writtenByBoth } from '../../model/data-places.ts';
 import { cellOfIndex, type DesiredLrp, isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { directoriesAt } from '../../model/image-data.ts';
+import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { type TaskSpec, taskSpecSchema } from '../../model/task.ts';
 import { changedTask, type LikeChange, taskOfService, type UnnamedTask } from '../../model/task-like.ts';
-import { unmounted, volumesOf, volumeText } from '../../model/volume-use.ts';
+import { unmounted } from '../../model/volume-use.ts';
 import { claimant } from '../../store/core/claims.ts';
 import { lrpOf, lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { noSuchInstance, noSuchLrp, sidecarService } from '../lookup.ts';
+import { lastCellOf, localPlaces, onlyCell } from '../volumes/data-places.ts';
 import { refuseBypass, sidecarsLeftOut } from './without-sidecars.ts';
 
 export interface Like {
@@ -38,7 +41,7 @@ export interface LikeSpec {
 
 /**
  * During an update the task gets the definition that the instance runs, because that one fits the data. Throws
- * `ResourceNotFound` for an unknown service, and `ResourceConflict` for a second copy of a program that writes a volume
+ * `ResourceNotFound` for an unknown service, and `ResourceConflict` for a second copy of a program that writes data,
  * or a task that would bypass a VPN.
  */
 export function specLike(state: ClusterState, like: Like): LikeSpec {
@@ -60,12 +63,13 @@ export function specLike(state: ClusterState, like: Like): LikeSpec {
   const cellId = instance && claimant(instance);
   const isRunning = instance !== undefined && cellId !== undefined;
   const lrp = (isRunning && lrpOf(state, instance)) || lrpToStart(state, desired, index, instance);
-  const lastCell = cellId ?? cellOfIndex(desired, index) ?? instance?.completed?.cellId;
+  const lastCell = cellId ?? cellOfIndex(desired, index) ?? (instance && lastCellOf(instance));
   const hint = `run it inside an instance: skep exec ${service}, or a schedule with --in ${service}`;
   // During an update that adds a VPN, the instance may not have it yet.
   if (like.allowBypass !== true)
     for (const one of [lrp, desired]) refuseBypass('the task', one, { hint, field: 'allowBypass' });
-  const own = taskOfService(lrp, { index, cellId: lastCell, isRunning });
+  const hasLocalData = localPlaces(state, withoutSidecars(lrp)).length > 0;
+  const own = taskOfService(lrp, { index, cellId: lastCell, isRunning, hasLocalData });
   const task = changedTask(own, change);
   // A stopped service may start at any time, and nothing makes it wait for the task.
   if (isRunning || lrp.completes !== 'must') {
@@ -73,6 +77,7 @@ export function specLike(state: ClusterState, like: Like): LikeSpec {
     if (!isTyped || (like.allowSecondCopy !== true && isServer(own, change)))
       refuseSecondWriter(service, own, task, isTyped);
   }
+  const ofCell = checkCellOfData(state, lrp, task);
   const lacksDevices = (lrp.gpus ?? lrp.devices) !== undefined && (task.gpus ?? task.devices) === undefined;
   const folders = (['container', 'joining'] as const).flatMap((place) =>
     directoriesAt(instance ?? {}, place),
@@ -83,11 +88,26 @@ export function specLike(state: ClusterState, like: Like): LikeSpec {
     // JSON drops the fields that are undefined.
     spec: validate(taskSpecSchema, JSON.parse(JSON.stringify({ ...task, guid })), 'body'),
     notes: [
+      ...ofCell,
       ...(lacksDevices ? [`the task gets no GPU or device, because ${service} uses them`] : []),
       ...(empty === '' ? [] : [noData]),
       ...sidecarsLeftOut('the task', lrp),
     ],
   };
+}
+
+/**
+ * A stopped service has no cell, so the task may get the directory of another host. Throws when the service says that
+ * its cell matters. Otherwise the directory may be a share, and the result is a note.
+ */
+function checkCellOfData(state: ClusterState, lrp: DesiredLrp, task: UnnamedTask): string[] {
+  const isMounted = ({ source }: DataPlace) => localPlaces(state, task).some((one) => one.source === source);
+  const place = localPlaces(state, lrp).find(isMounted);
+  if (place === undefined || onlyCell(state, task) !== undefined) return [];
+  const message = `${lrp.guid} does not run, so Skep does not know which cell has its data in ${placeText(place)}`;
+  const hint = "name the cell: --constraint 'node.id == CELL'";
+  if (lrp.placement.sticky) throw new SkepError('InvalidStateTransition', message, { hint });
+  return [`${message}. If that matters, ${hint}`];
 }
 
 function unknownService(state: ClusterState, name: string): SkepError {
@@ -130,12 +150,11 @@ function refuseSecondWriter(
   task: UnnamedTask,
   isTyped: boolean,
 ): void {
-  const written = (work: UnnamedTask) => volumesOf(work).filter(({ mount }) => mount.readOnly !== true);
-  const shared = written(task).find(({ name }) => written(own).some((use) => use.name === name));
+  const shared = writtenByBoth(own, task);
   if (shared === undefined) return;
   throw new SkepError(
     'ResourceConflict',
-    `${service} runs or may start, and a second copy of its program could damage volume ${volumeText(shared)}`,
+    `${service} runs or may start, and a second copy of its program could damage ${placeText(shared)}`,
     { hint: 'give the job a command of its own', ...(isTyped && { field: 'allowSecondCopy' }) },
   );
 }

@@ -149,7 +149,10 @@ test('no update deletes data, or begins while nobody knows whether it would', as
   await expect(pass(null)).rejects.toThrow('no cell said');
   await pass(['/var/lib/db']);
   await pass();
-  expect(await user()).toMatchObject({ state: 'behind', why: 'an update deletes its data in /var/lib/db' });
+  expect(await user()).toMatchObject({
+    state: 'behind',
+    why: expect.stringContaining('without the data in /var/lib/db'),
+  });
 });
 
 test('a volume at the VOLUME of the image lets the update begin', async () => {

@@ -15,7 +15,7 @@ import { dueSecrets, whySkipped } from '../../store/core/secrets.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop } from '../leader-loop.ts';
 import { startUpdate } from '../updates/updates.ts';
-import { directoriesWithData } from '../volumes/image-data.ts';
+import { whyDataNeedsPerson } from '../volumes/image-data.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 
 export const secretUpdater = leaderLoop({
@@ -58,10 +58,8 @@ async function begin(
   due: readonly Secret[],
   call: Call,
 ): Promise<void> {
-  const folders = await directoriesWithData(context, lrp, call.signal);
-  if (folders.length > 0) {
-    return await skip(context, lrp, due, `an update deletes its data in ${folders.join(', ')}`, call);
-  }
+  const dataRisk = await whyDataNeedsPerson(context, lrp, call.signal);
+  if (dataRisk !== undefined) return await skip(context, lrp, due, dataRisk, call);
   // All become the newest, because a certificate works only together with its key.
   const { secrets = [], files = [], sidecars } = withoutVersions(lrp);
   const body = rolloutRoutes.startUpdate.body.parse({

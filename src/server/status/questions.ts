@@ -32,6 +32,7 @@ import { admitService } from '../services/admit-service.ts';
 import { requestedUpdate } from '../updates/update-request.ts';
 import { leftOutBefore, taskBefore, taskName, unfinishedTask } from '../updates/update-task.ts';
 import { withRestores } from '../volumes/backups/why.ts';
+import { leftDataWarning, mountedDataLeft } from '../volumes/data-places.ts';
 import { directoriesAtStake, imageDirectories, leavingNotes } from '../volumes/image-data.ts';
 import { admitNewVolumes } from '../volumes/known.ts';
 import { movedMounts } from '../volumes/moved-mounts.ts';
@@ -144,12 +145,13 @@ async function planUpdate(
     planOf(context, state, question, call),
     imageOutlook(context, state, desired, next, call.signal),
   ]);
-  const deletes = directoriesAtStake(state, desired, declared);
+  const deletes = await directoriesAtStake(context, desired, declared, call.signal);
   const { snapshots, warnings: ofData } = snapshotOutlook(state, desired, next);
   const missed = movedMounts(guid, desired, next, imageDirectories(context, desired));
   const warnings = [
     ...missed.map(({ warning }) => warning),
     ...notes,
+    ...mountedDataLeft(state, desired, next).map(leftDataWarning),
     ...ofData,
     ...historyWarnings(state, next, running),
     ...ofImages,

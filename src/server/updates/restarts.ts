@@ -13,6 +13,7 @@ import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler, type HandlerInput } from '../context.ts';
 import { livingLrp } from '../lrps/lrps.ts';
+import { leftDataWarning, mountedDataLeft } from '../volumes/data-places.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { goesOn, openRollout } from './update-request.ts';
 
@@ -48,7 +49,13 @@ const restart: Handler<'restart'> = async (context, { body }, call) => {
     }
     return { puts: [...restarts.map((one) => put(rolloutKey(one.guid), one)), ...lines], result: restarts };
   });
-  return { revision, restarts: result.map(({ guid, id }) => ({ guid, id })) };
+  const restarted = lrps.flatMap(({ guid }) => state.desired.get(guid)?.value ?? []);
+  const notes = restarted.flatMap((lrp) => mountedDataLeft(state, lrp, lrp)).map(leftDataWarning);
+  return {
+    revision,
+    restarts: result.map(({ guid, id }) => ({ guid, id })),
+    ...(notes.length > 0 && { notes }),
+  };
 };
 
 function describe({ indexes }: Wish, desired: DesiredLrp, atOnce: number): string {

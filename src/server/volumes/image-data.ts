@@ -7,9 +7,18 @@ import { andMore } from '../../base/core/text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
+import { containerOf, placeText } from '../../model/data-places.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
-import { directoriesAt, keptDays, plainDirectory, volumeAbove, writesAlone } from '../../model/image-data.ts';
+import {
+  directoriesAt,
+  type ImageDirectories,
+  keptDays,
+  pathIn,
+  plainDirectory,
+  volumeAbove,
+  writesAlone,
+} from '../../model/image-data.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isSameVolume, unmounted, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
@@ -18,6 +27,8 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
 import { CellImageLookup, runningImages } from '../images/images.ts';
+import { localPlaces, mountedDataLeft, placesOnCells } from './data-places.ts';
+import { keptPlaces } from './kept-places.ts';
 
 const shownMax = 5;
 
@@ -33,11 +44,13 @@ const instancesOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =
  *
  * @param declared the `VOLUME`s of the images that run
  */
-export function directoriesAtStake(
-  state: ClusterState,
+export async function directoriesAtStake(
+  context: ApiContext,
   lrp: DesiredLrp,
   declared: readonly string[],
-): string[] {
+  signal: AbortSignal,
+): Promise<string[]> {
+  const { state } = context.replica;
   // A migration often uses the image of its database. Nothing reads what it leaves there.
   if (lrp.completes === 'must') return [];
   const all = instancesOf(state, lrp.guid);
@@ -47,7 +60,8 @@ export function directoriesAtStake(
     running.every((one) =>
       [...directoriesAt(one, 'volume'), ...directoriesAt(one, 'joining')].includes(path),
     );
-  const recorded = all.flatMap((one) => directoriesAt(one, 'container'));
+  const places = [...placesOnCells(state, lrp), ...(await keptPlaces(context, lrp, signal))];
+  const recorded = places.filter(({ kind }) => kind === 'image').map(pathIn);
   const folders = unmounted(declared.map(plainDirectory), lrp).filter((path) => !isSafe(path));
   return [...new Set([...folders, ...recorded])].sort();
 }
@@ -56,7 +70,7 @@ export function directoriesAtStake(
 export function imageDirectories({ images, replica: { state } }: ApiContext, lrp: DesiredLrp): string[] {
   const declared = runningImages(state, lrp).flatMap(([, image]) => images?.volumesOf(image) ?? []);
   const recorded = instancesOf(state, lrp.guid).flatMap(({ imageData }) => imageData?.folders ?? []);
-  return [...declared.map(plainDirectory), ...recorded.map(({ path }) => path)];
+  return [...declared.map(plainDirectory), ...recorded.map(pathIn)];
 }
 
 /** Asks the cells. Only an operator may decide that an instance starts without this data. */
@@ -72,11 +86,21 @@ export async function directoriesWithData(
   if (running.length > 0 && images.length === 0) {
     throw new SkepError('Unavailable', 'no cell said whether its containers hold data');
   }
-  return directoriesAtStake(
-    context.replica.state,
-    lrp,
-    images.flatMap(({ volumes }) => volumes),
-  );
+  const declared = images.flatMap(({ volumes }) => volumes);
+  return await directoriesAtStake(context, lrp, declared, signal);
+}
+
+/** Why Skep must not update the LRP by itself. Undefined: every path keeps its data. */
+export async function whyDataNeedsPerson(
+  context: ApiContext,
+  lrp: DesiredLrp,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const directories = await directoriesWithData(context, lrp, signal);
+  if (directories.length > 0)
+    return `the new container would start without the data in ${directories.join(', ')}, a VOLUME of the image`;
+  const [left] = mountedDataLeft(context.replica.state, lrp, lrp);
+  return left && `${left}. To keep it on its cell: skep update ${lrp.guid} --sticky`;
 }
 
 /**
@@ -103,17 +127,24 @@ export function newImageNotes(
 /** For instances that a plan stops, or starts on another cell. */
 export function leavingNotes(
   state: ClusterState,
-  leaving: readonly { readonly guid: string; readonly index: number }[],
+  leaving: readonly { readonly guid: string; readonly index: number; readonly to?: string }[],
 ): string[] {
-  const notes = leaving.flatMap(({ guid, index }) => {
+  const notes = leaving.flatMap(({ guid, index, to }) => {
     const record = state.actual.get(guid as ProcessGuid)?.get(index)?.ordinary?.value;
-    const folders = record?.state === 'RUNNING' ? directoriesAt(record, 'container') : [];
-    return folders.length === 0 ? [] : leavesText(guid, folders);
+    const lrp = record?.state === 'RUNNING' ? lrpOf(state, record) : undefined;
+    const places = lrp === undefined ? [] : localPlaces(state, lrp, record);
+    const { image, host = [] } = Object.groupBy(places, ({ kind }) => kind);
+    return [
+      ...(image === undefined ? [] : [leavesText(guid, image.map(pathIn))]),
+      ...host
+        .filter(({ cellId }) => to !== undefined && to !== cellId)
+        .map((place) => `${guid} leaves its data in ${placeText(place)} behind on ${place.cellId}`),
+    ];
   });
   return [...new Set(notes)];
 }
 
-const withImageData = (state: ClusterState): ActualLrp[] =>
+export const withImageData = (state: ClusterState): ActualLrp[] =>
   [...state.counts.withImageData].flatMap((key) => {
     const name = parseKey(key);
     return (name?.kind === 'actual' && state.actual.get(name.guid)?.get(name.index)?.ordinary?.value) || [];
@@ -155,12 +186,12 @@ function foldersBelow(state: ClusterState, volume: Volume) {
       const lrp = actual.imageData && lrpOf(state, actual);
       if (lrp === undefined) return [];
       const uses = volumesOf(lrp, actual).filter((use) => isSameVolume(use, volume));
+      const mountAbove = ({ sidecar, path }: ImageDirectories[number]) =>
+        volumeAbove(containerOf(lrp, sidecar), path);
       return (actual.imageData?.folders ?? [])
-        .filter(({ path }) =>
-          uses.some(({ mount }) => mount.readOnly !== true && mount === volumeAbove(lrp, path)),
-        )
+        .filter((folder) => uses.some(({ mount }) => mount.readOnly !== true && mount === mountAbove(folder)))
         .map((folder) => {
-          const { path = '', subpath } = volumeAbove(lrp, folder.path) ?? {};
+          const { path = '', subpath } = mountAbove(folder) ?? {};
           const below = plainDirectory(
             `${subpath ?? ''}/${folder.path.slice(plainDirectory(path).length)}`,
           ).slice(1);

@@ -15,18 +15,21 @@ export interface KnownDataMatch {
   readonly data: Volume | Found;
   /** The name that both have in Docker. Absent: they have one name in Skep, or lie below such a volume. */
   readonly dockerName?: string | undefined;
+  /** `data` had the wanted name before. */
+  readonly wasRenamed?: boolean;
 }
 
 const shownMax = 20;
 
 export const isFound = (data: KnownDataMatch['data']): data is Found => 'volumeId' in data;
 
-export function knownText({ wanted, data, dockerName }: KnownDataMatch): string {
+export function knownText({ wanted, data, dockerName, wasRenamed }: KnownDataMatch): string {
   const start = `volume ${volumeText(wanted)} would start empty, but`;
   const alike = `has the same name in Docker, ${dockerName},`;
   if (!isFound(data)) {
     const amount = data.bytes === undefined ? 'data' : `${sizeText(data.bytes)} of data`;
-    const why = dockerName === undefined ? 'belongs to the same mount' : alike;
+    const kinship = wasRenamed === true ? 'had that name before,' : 'belongs to the same mount';
+    const why = dockerName === undefined ? kinship : alike;
     return `${start} volume ${volumeText(data)} ${why} and holds ${amount} on ${data.home}`;
   }
   const place = `has ${foundLabel(data)} of it from an earlier cluster, in ${data.folder}`;

@@ -1,10 +1,12 @@
 /**
  * Nothing starts on an empty volume while its data is known. That is data of the same name on a cell, from an earlier
- * cluster, or a volume of another application that has the same name in Docker. The volumes of a rehearsal have none.
+ * cluster, a volume that had the name before, or a volume of another application that has the same name in Docker.
+ * The volumes of a rehearsal have none.
  */
 
 import { clusterLimits, refusePastLimit } from '../../api/status/cluster-limits.ts';
 import type { ApplicationVolume } from '../../model/application.ts';
+import { type Volume } from '../../model/volume.ts';
 import { type Mounting, type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
@@ -71,6 +73,15 @@ function holdersOf(
   return holders;
 }
 
+/** Of several volumes that had one name, the newest counts. */
+function byEarlierName(state: ClusterState): Map<string, Volume> {
+  const renamed = [...state.volumes.all.values()]
+    .map(({ value }) => value)
+    .filter(({ isNew, earlierNames }) => isNew !== true && earlierNames !== undefined)
+    .sort((a, b) => a.createdAt - b.createdAt);
+  return new Map(renamed.flatMap((volume) => (volume.earlierNames ?? []).map((name) => [name, volume])));
+}
+
 const adoptedName = (data: KnownDataMatch['data']): string[] =>
   isFound(data) || data.adopted === undefined ? [] : [data.adopted.name];
 
@@ -104,11 +115,14 @@ export async function knownData(
     }
     return undefined;
   };
+  const renamed = byEarlierName(state);
   const all: KnownDataMatch[] = [];
   for (const wanted of ids) {
     const data = latestSet(found.get(volumeText(wanted)) ?? []);
     const known = data === undefined ? await inOtherApplication(wanted) : { wanted, data };
+    const heir = renamed.get(volumeText(wanted));
     if (known !== undefined) all.push(known);
+    else if (heir !== undefined) all.push({ wanted, data: heir, wasRenamed: true });
   }
   return all;
 }

@@ -48,24 +48,18 @@ function driverNotes(state: ClusterState, lrp: DesiredLrp): string[] {
 }
 
 function changeNotes(state: ClusterState, before: DesiredLrp, next: DesiredLrp): string[] {
-  const only = (one: DesiredLrp, other: DesiredLrp): VolumeMount[] =>
-    volumeMounts(one).filter(
-      (a) => !volumeMounts(other).some((b) => a.volume === b.volume && a.each === b.each),
-    );
+  const added = volumeMounts(next).filter(
+    (a) => !volumeMounts(before).some((b) => a.volume === b.volume && a.each === b.each),
+  );
   const first = (mount: VolumeMount) =>
     volumesOf({ ...next, mounts: [mount], sidecars: [] }, { index: 0, cellId: next.cells?.[0] ?? undefined });
   const text = ({ volume, each }: VolumeMount): string =>
     volumeText({ domain: next.domain, name: each === true ? `${volume}.*` : volume });
-  const empty = only(next, before).filter((mount) =>
+  const empty = added.filter((mount) =>
     first(mount).some((use) => volumeOf(state, use)?.isNew ?? !volumeOf(state, use)),
   );
-  return [
-    ...empty.map(
-      (mount) =>
-        `volume ${text(mount)} is new: what the old instances have in ${mount.path} is not copied into it`,
-    ),
-    ...only(before, next).map(
-      (mount) => `${next.guid} no longer mounts volume ${text(mount)}. Its data stays`,
-    ),
-  ];
+  return empty.map(
+    (mount) =>
+      `volume ${text(mount)} is new: what the old instances have in ${mount.path} is not copied into it`,
+  );
 }

@@ -10,6 +10,8 @@ import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import { isApplying } from '../applications/records.ts';
 import { stopCommands } from './known-text.ts';
 
+const earlierNamesMax = 8;
+
 const conflict = (message: string, hint: string) => new SkepError('ResourceConflict', message, { hint });
 
 function refuseBusy(volume: Volume): void {
@@ -83,6 +85,9 @@ export function renamed(volume: Volume, to: VolumeId, taken: Volume | undefined)
     ...volume,
     ...to,
     startsEmpty: undefined,
+    earlierNames: [...(volume.earlierNames ?? []), volumeText(volume)]
+      .filter((text) => text !== volumeText(to))
+      .slice(-earlierNamesMax),
     standby: volume.standby ?? taken?.standby,
     backup: backup && { ...backup, runIn },
     backedUpAs: first && volumeText(first) !== volumeText(to) ? first : undefined,

@@ -162,6 +162,31 @@ test('data in a VOLUME without a mount survives a crash and a restart, and is ke
   expect(await kept()).toEqual([]);
 }, 600_000);
 
+test('the VOLUME of a sidecar survives a restart, and an update asks for it, also after a stop', async () => {
+  const action = (script: string) => ({ kind: 'run' as const, args: ['/bin/sh', '-c', script] });
+  const sidecars = [{ name: 'db', image: volumeImage, action: action(appends), stopGraceMs: 0 }];
+  const body = {
+    guid: 'pair',
+    image: testImage,
+    action: action('exec sleep 3600'),
+    stopGraceMs: 0,
+    sidecars,
+  };
+  await cluster.client().call('desireLrp', { body }, { signal: AbortSignal.timeout(60_000) });
+  await soon('status says it', async () =>
+    expect(await skep('status')).toContain(`pair has data in db:${imageData}`),
+  );
+  await skep('restart pair');
+  expect(await skep('exec pair/0:db', `cat ${imageData}/log`)).toBe('start\nstart\n');
+
+  const question = `This deletes the data of pair in db:${imageData}`;
+  expect(await skep('update pair -e A=1 -y', '', 2)).toContain(question);
+  await skep('stop pair');
+  expect(await skep('update pair -e A=1 -y', '', 2)).toContain(question);
+  await skep(`volume kept ${(await skep('volume kept -o name')).match(/\w+/)?.[0]} --rm -y`);
+  await skep('update pair -e A=1 -y');
+}, 600_000);
+
 test('a VOLUME below a volume lies in that volume, and stays with its instance when others share it', async () => {
   await skep(`run below ${volumeImage} --stop-grace 0s --user app -v above:/var/lib/db`, appends);
   await skep('update below -e A=1 -y --healthy-for 0s --watch-for 0s');

@@ -11,13 +11,16 @@ import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
 import { packFrame } from '../../../src/api/cells/stream-frames.ts';
 import { type RouteInput, type RouteName, type RouteOutput, routes } from '../../../src/api/endpoints.ts';
 import type { HeldImage, ImageNews } from '../../../src/api/images/image-shapes.ts';
+import { type KeptData } from '../../../src/api/volumes/kept-data.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
 import type { ApplicationInput } from '../../../src/model/application.ts';
 import { wordsOf } from '../../../src/model/capabilities.ts';
+import { type CellPresence } from '../../../src/model/cell.ts';
 import type { DesiredLrp } from '../../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
+import { type ImageDirectories } from '../../../src/model/image-data.ts';
 import { createBrain } from '../../../src/scheduler/brain.ts';
 import { createPlanner } from '../../../src/scheduler/planner.ts';
 import { applier } from '../../../src/server/applications/applier.ts';
@@ -90,6 +93,10 @@ export class ApplicationWorld {
   readonly stopped: string[] = [];
   /** The `VOLUME`s of images. Undefined: no cell has it. The cells have all other images, and those declare none. */
   readonly imageVolumes = new Map<string, string[] | undefined>();
+  /** What each instance reports of its `VOLUME`s. */
+  imageFolders: ImageDirectories | undefined;
+  /** What the cells keep of containers that have ended. */
+  readonly keptData: KeptData[] = [];
   /** The TCP ports that images name. */
   readonly imagePorts = new Map<string, number[]>();
   /** What a registry says about an image. All other images are only on the hosts. */
@@ -128,7 +135,12 @@ export class ApplicationWorld {
               ? { owner: this.joined.get(request.ask.below) }
               : { taken: [], hostname: cellId, volumes: cellId === 'a' ? this.dockerVolumes : [] };
         await right.send(
-          packFrame('stdout', Buffer.from(JSON.stringify(this.#fromRegistry(request) ?? answer))),
+          packFrame(
+            'stdout',
+            Buffer.from(
+              JSON.stringify(this.#fromRegistry(request) ?? this.#keptOn(cellId, request) ?? answer),
+            ),
+          ),
         );
         return left;
       },
@@ -156,6 +168,11 @@ export class ApplicationWorld {
     if (request.kind !== 'imageNews') return undefined;
     this.newsQuestions.push(request.image);
     return this.registry.get(request.image) ?? { failure: 'manifest unknown' };
+  }
+
+  #keptOn(cellId: CellId, request: StreamRequest): KeptData[] | undefined {
+    const isAsked = request.kind === 'volume' && request.ask.action === 'kept';
+    return isAsked ? this.keptData.filter((one) => one.cellId === cellId) : undefined;
   }
 
   #held(image: string): HeldImage | undefined {
@@ -193,10 +210,10 @@ export class ApplicationWorld {
     return this.state.actual.get(`shop_${service}` as ProcessGuid)?.get(0)?.[slot]?.value;
   }
 
-  async setCell(cellId: string, isPresent: boolean): Promise<void> {
+  async setCell(cellId: string, isPresent: boolean, more: Partial<CellPresence> = {}): Promise<void> {
     const key = presenceKey(cellId as CellId);
     const change = isPresent
-      ? { puts: [{ key, value: encode('presence', knowingCell(cellId)) }] }
+      ? { puts: [{ key, value: encode('presence', { ...knowingCell(cellId), ...more }) }] }
       : { puts: [], deletes: [key] };
     await this.server.bbs.commit([{ compare: [], ...change }], { signal: this.server.life.signal });
     await this.server.clock.settle();
@@ -323,6 +340,7 @@ export class ApplicationWorld {
           ...ref,
           netInfo: { ...netInfo, exposed },
           containerId: 'c',
+          imageFolders: this.imageFolders,
           routable: true,
         }),
       );

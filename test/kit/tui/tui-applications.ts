@@ -283,6 +283,7 @@ export const applicationAnswers: Readonly<Partial<Record<RouteName, unknown>>> =
     warnings: [],
   },
   listVolumeBackups: { cell: 'host-a', rows: backups, writers: [{ ...writers[0], image: 'postgres:16' }] },
+  listDataBeside: { rows: [] },
   listCells: {
     rows: ['host-a', 'host-b', 'host-d'].map((cellId, at) => ({
       presence: { cellId, volumeDisk: { freeMb: 10_240 * (at + 1) } },

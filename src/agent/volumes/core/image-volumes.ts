@@ -123,12 +123,27 @@ export function isSoleUser({ lrps }: Assigned, user: User, use: VolumeUse, cellI
   );
 }
 
+function heirOf(note: User & Pick<NotedVolume, 'definition' | 'joins'>): Pick<KeptOnCell, 'heir'> {
+  const { kind, guid, index, sidecar, definition, joins } = note;
+  const isInherited = kind === 'lrp' && definition !== undefined && joins === undefined;
+  return isInherited ? { heir: { guid, index, sidecar, definition } } : {};
+}
+
 export const keptOf = (all: Iterable<NotedVolume>): KeptOnCell[] =>
   [...all]
     .flatMap(({ name: id, target: path, source: folder, bytes, leftAt, fate, ...user }) =>
       leftAt === undefined || fate === 'joined' || bytes === 0
         ? []
-        : { id, of: userText(user), path, folder, bytes, leftAt, until: leftAt + keptMs },
+        : {
+            id,
+            of: userText(user),
+            path,
+            folder,
+            bytes,
+            leftAt,
+            until: leftAt + keptMs,
+            ...(fate === undefined && heirOf(user)),
+          },
     )
     .sort((a, b) => b.leftAt - a.leftAt);
 

@@ -4,9 +4,11 @@ import { someOf } from '../../../base/core/text.ts';
 import type { Application } from '../../../model/application-record.ts';
 import type { Follow, Head } from '../../../model/follow.ts';
 
-const volumeReasons: Partial<Record<ApplicationPlan['volumes'][number]['action'], string>> = {
+const volumeReasons: Record<ApplicationPlan['volumes'][number]['action'], string | undefined> = {
+  create: undefined,
+  fill: undefined,
   adopt: 'adopts a Docker volume as the volume',
-  leave: 'no longer mounts the volume',
+  leave: 'leaves no user for the volume',
   outdated: 'changes the directory that has filled the volume',
   refill: 'replaces the data of the volume',
   update: 'changes the standby copy of the volume',
@@ -15,15 +17,19 @@ const volumeReasons: Partial<Record<ApplicationPlan['volumes'][number]['action']
 /** Why a person must see the plan first. */
 function reasonsToWait({ services, volumes }: ApplicationPlan): string[] {
   return [
-    ...services.flatMap(({ name, action, deletes, startsWithout, differences }) => [
-      ...(action === 'remove' ? [`it removes the service ${name}`] : []),
-      ...(deletes.length > 0 ? [`it deletes data of ${name}`] : []),
-      // Its last run may have done a part of its work.
-      ...(differences.some(({ before, after }) => after === 'runs again' && before !== 'crashed')
-        ? [`it runs ${name} again, whose last run has not completed`]
-        : []),
-      ...(startsWithout === undefined ? [] : [`it starts ${name} without its data`]),
-    ]),
+    ...services.flatMap(
+      ({ name, action, deletes, startsWithout, differences, leavesData = [], removesSidecars = [] }) => [
+        ...(action === 'remove' ? [`it removes the service ${name}`] : []),
+        ...removesSidecars.map((sidecar) => `it removes the service ${sidecar}`),
+        ...leavesData,
+        ...(deletes.length > 0 ? [`it deletes the data of ${name} in ${deletes.join(', ')}`] : []),
+        // Its last run may have done a part of its work.
+        ...(differences.some(({ before, after }) => after === 'runs again' && before !== 'crashed')
+          ? [`it runs ${name} again, whose last run has not completed`]
+          : []),
+        ...(startsWithout === undefined ? [] : [`it starts ${name} without its data`]),
+      ],
+    ),
     ...volumes.flatMap(({ name, action }) =>
       volumeReasons[action] ? `it ${volumeReasons[action]} ${name}` : [],
     ),

@@ -19,7 +19,7 @@ import { demandRehearsal } from '../../rehearsals/demand.ts';
 import { newImageSubject } from '../../rehearsals/subjects.ts';
 import { jobInside } from '../../schedules/inside.ts';
 import { beginUpdate } from '../../updates/updates.ts';
-import { directoriesWithData } from '../../volumes/image-data.ts';
+import { whyDataNeedsPerson } from '../../volumes/image-data.ts';
 import { isAbout, whyNoUpdate } from './findings.ts';
 import { changeWatch, type Watched, watchedIn } from './records.ts';
 
@@ -81,11 +81,8 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
     await change((old) => ({ ...old, newer: { ...newer, refusal } }));
     return false;
   };
-  const folders = await directoriesWithData(context, lrp, call.signal);
-  if (folders.length > 0)
-    return await refuse(
-      `the new container would start without the data in ${folders.join(', ')}, a VOLUME of the image`,
-    );
+  const dataRisk = await whyDataNeedsPerson(context, lrp, call.signal);
+  if (dataRisk !== undefined) return await refuse(dataRisk);
   if (lrp.watchImage?.rehearse === true) {
     const { state, name, text } = await demandRehearsal(context, call, {
       application: lrp.domain,

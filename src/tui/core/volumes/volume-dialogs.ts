@@ -2,6 +2,7 @@
 
 import type { CellView, RouteInput, RouteOutput } from '../../../api/endpoints.ts';
 import { chosenBackup, imageWarnings, oldCopyText } from '../../../api/volumes/backup-text.ts';
+import { besideText } from '../../../api/volumes/kept-data.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import { takeoverLines } from '../../../api/volumes/takeover-text.ts';
 import { undoLines } from '../../../api/volumes/undo-text.ts';
@@ -17,7 +18,7 @@ import { formatTime } from '../columns-format.ts';
 import { timeText, withLocalTimes } from '../details/lines.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import type { ActionSpec, Field } from '../dialogs/action-spec.ts';
-import { askFirst, refusalPage } from '../dialogs/ask-first.ts';
+import { type Asking, askFirst, askNow, refusalPage } from '../dialogs/ask-first.ts';
 import { deadlineOf } from '../dialogs/drain-dialog.ts';
 import { type Line, say } from '../dialogs/plan-lines.ts';
 import { question } from '../dialogs/question.ts';
@@ -34,9 +35,9 @@ function withCell(
   title: string,
   volume: VolumeView,
   specOf: (field: Field, choice: readonly Line[]) => Omit<ActionSpec, 'title'>,
-): Page {
+): Asking<'listCells'> {
   const freeOf = ({ presence }: CellView): number => presence.volumeDisk?.freeMb ?? 0;
-  return askFirst({
+  return {
     title,
     route: 'listCells',
     input: { query: {} },
@@ -54,17 +55,34 @@ function withCell(
       const choice = best ? say(`cells: ${names.join(', ')}`) : warnings(['no other cell takes new work']);
       return { page: actionDialog({ title, ...specOf(field, choice) }) };
     },
-  });
+  };
 }
 
 export function moveDialog(volume: VolumeView): Page {
+  const title = `Move ${volume.text}`;
+  return askFirst({
+    title,
+    route: 'listDataBeside',
+    input: { params: idOf(volume) },
+    answered: ({ rows }) => askNow(moveQuestion(title, volume, rows)),
+    // An older server lacks the route.
+    failed: (error) =>
+      error.code === 'ResourceNotFound'
+        ? askNow(moveQuestion(title, volume, []))
+        : { page: refusalPage(title, problemText(error)) },
+  });
+}
+
+function moveQuestion(title: string, volume: VolumeView, left: RouteOutput<'listDataBeside'>['rows']) {
   const { text, home, epoch, mountedBy } = volume;
-  return withCell(`Move ${text}`, volume, (field, choice) => ({
+  return withCell(title, volume, (field, choice) => ({
     verb: 'Move',
-    danger: false,
+    danger: left.length > 0,
+    typed: () => (left.some(({ expires }) => expires) ? text : undefined),
     fields: [field],
     parts: () => ({
       changes: [
+        ...warnings(left.map(besideText)),
         ...choice,
         ...say(
           'Skep copies the volume while it is in use. Volumes that something mounts together move together',
@@ -224,23 +242,25 @@ export function restoreDialog(volume: VolumeView, backupId?: string): Page {
       },
     });
   if (volume.homeState !== 'away') return from({});
-  return withCell(title, volume, (field, choice) => ({
-    verb: 'Read the backups',
-    danger: false,
-    fields: [field],
-    parts: () => ({
-      changes: [
-        ...choice,
-        ...say(
-          `Its home ${volume.home} is away, so this cell gets the data. Skep asks again before anything changes`,
-        ),
-      ],
-    }),
-    act: () => [],
-    command: ({ cell }) => `skep volume restore ${volume.text} --cell ${cell || 'CELL'}`,
-    done: () => '',
-    after: ({ cell = '' }) => [{ do: 'dialog', dialog: from({ cell }) }],
-  }));
+  return askFirst(
+    withCell(title, volume, (field, choice) => ({
+      verb: 'Read the backups',
+      danger: false,
+      fields: [field],
+      parts: () => ({
+        changes: [
+          ...choice,
+          ...say(
+            `Its home ${volume.home} is away, so this cell gets the data. Skep asks again before anything changes`,
+          ),
+        ],
+      }),
+      act: () => [],
+      command: ({ cell }) => `skep volume restore ${volume.text} --cell ${cell || 'CELL'}`,
+      done: () => '',
+      after: ({ cell = '' }) => [{ do: 'dialog', dialog: from({ cell }) }],
+    })),
+  );
 }
 
 function restoreQuestion(

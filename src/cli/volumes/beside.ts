@@ -1,0 +1,23 @@
+/** Names the data that stays behind when a volume gets another home. */
+import type { RouteOutput } from '../../api/endpoints.ts';
+import { besideText } from '../../api/volumes/kept-data.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { VolumeId } from '../../model/volume-use.ts';
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+
+type Beside = RouteOutput<'listDataBeside'>;
+
+/** Returns what it has warned of. */
+export async function warnOfDataBeside(cli: Cli, params: VolumeId, to: string): Promise<Beside['rows']> {
+  const { home, rows } = await cli.client
+    .call('listDataBeside', { params }, { signal: cli.signal })
+    .catch((error: unknown): Beside => {
+      // The volume is new, or the server has an older release.
+      if (error instanceof SkepError && error.code === 'ResourceNotFound') return { rows: [] };
+      throw error;
+    });
+  if (home === to) return [];
+  for (const row of rows) cli.warn(escapeText(`Warning: ${besideText(row)}`));
+  return rows;
+}

@@ -1,0 +1,29 @@
+/** Compares where each service has its data before and after an apply. */
+
+import type { Revision } from '../../model/application-record.ts';
+import { placeText } from '../../model/data-places.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { mountedDataLeft, placesOnCells } from '../volumes/data-places.ts';
+import type { ServiceChange } from './compare-services.ts';
+
+/** @param current the last revision. After `skep down` nothing runs, but its data is still there */
+export function leftDataOf(
+  state: ClusterState,
+  current: Revision | undefined,
+  { guid, action, before, next, update }: ServiceChange,
+): string[] {
+  const ran = before ?? current?.services.find(({ lrp }) => lrp.guid === guid)?.lrp;
+  if (ran === undefined || next === undefined) return [];
+  const startsAnew = action === 'create' || update !== undefined;
+  return startsAnew ? mountedDataLeft(state, ran, next) : leftByScaling(state, next);
+}
+
+/** Mounted data waits for its instance to return. The cell deletes that of a `VOLUME` after some days. */
+function leftByScaling(state: ClusterState, next: DesiredLrp): string[] {
+  if (next.everyCell === true) return [];
+  const sentences = placesOnCells(state, next)
+    .filter(({ kind, index }) => kind === 'image' && index >= next.instances)
+    .map((place) => `${next.guid} stops an instance that has data in ${placeText(place)}`);
+  return [...new Set(sentences)];
+}

@@ -1,0 +1,79 @@
+/** The data that only one host has, and that is in no volume. A removal moves none of it. */
+
+import type { Obstacle } from '../../api/hosts/upkeep-routes.ts';
+import { andMore } from '../../base/core/text.ts';
+import { placeText } from '../../model/data-places.ts';
+import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
+import type { CellId } from '../../model/ids.ts';
+import { hasMounts, volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { readRevision } from '../applications/records.ts';
+import type { ApiContext } from '../context.ts';
+import { placesOnCells, possibleCells } from '../volumes/data-places.ts';
+import { withImageData } from '../volumes/image-data.ts';
+
+export async function dataOnlyOn(
+  context: ApiContext,
+  host: CellId,
+  signal: AbortSignal,
+): Promise<Obstacle[]> {
+  const { state } = context.replica;
+  const lrps = [...lrpsWithData(state), ...(await servicesThatAreDown(context, signal))];
+  const all = [
+    ...lrps.flatMap((lrp) => dataOfLrp(state, host, lrp)),
+    ...keptData(state, host),
+    ...backups(state, host),
+  ];
+  return [...new Map(all.map((one) => [one.text, one])).values()];
+}
+
+/** Most LRPs have no data, and their instances need no walk. */
+function lrpsWithData(state: ClusterState): DesiredLrpSpec[] {
+  const withVolumes = new Set(withImageData(state).map(({ guid }) => guid));
+  return [...state.desired.values()]
+    .map(({ value }) => value)
+    .filter((lrp) => hasMounts(lrp) || withVolumes.has(lrp.guid));
+}
+
+/** They have no LRP, but the next `skep up` looks for their data. */
+async function servicesThatAreDown(context: ApiContext, signal: AbortSignal): Promise<DesiredLrpSpec[]> {
+  const lrps: DesiredLrpSpec[] = [];
+  for (const { value: application } of context.replica.state.applications.values()) {
+    if (application.apply.kind !== 'down') continue;
+    const { services } = await readRevision(context, application, application.history[0].number, signal);
+    lrps.push(...services.map(({ lrp }) => lrp));
+  }
+  return lrps;
+}
+
+function dataOfLrp(state: ClusterState, host: CellId, lrp: DesiredLrpSpec): Obstacle[] {
+  return placesOnCells(state, lrp).flatMap((place) => {
+    const isHere = place.cellId === host;
+    const mayBeHere = place.cellId === undefined && possibleCells(state, lrp).includes(host);
+    if (!isHere && !mayBeHere) return [];
+    return {
+      text: `it ${isHere ? 'has' : 'may have'} the data of ${lrp.guid} in ${placeText(place)}`,
+      hint:
+        place.kind === 'host'
+          ? `stop ${lrp.guid}, copy the directory to another host, and name that host in a constraint`
+          : `to make a volume of it: skep stop ${lrp.guid}, then skep volume kept`,
+    };
+  });
+}
+
+function keptData(state: ClusterState, host: CellId): Obstacle[] {
+  const kept = state.cells.get(host)?.value.keptData;
+  if (kept === undefined) return [];
+  const text = `it keeps data of earlier containers: ${kept.newest}${andMore(kept.count - 1)}`;
+  return [{ text, hint: 'make a volume of it, or delete it: skep volume kept' }];
+}
+
+const backups = (state: ClusterState, host: CellId): Obstacle[] =>
+  [...state.volumes.all.values()].flatMap(({ value: volume }) => {
+    const { backup } = volume;
+    if (backup?.localTo !== host || backup.isNew === true) return [];
+    return {
+      text: `it has the only backups of volume ${volumeText(volume)}, in ${backup.target}`,
+      hint: `back the volume up elsewhere: skep volume backup ${volumeText(volume)} --to TARGET`,
+    };
+  });

@@ -1,0 +1,35 @@
+/** The data that the users of a volume have beside it on its home. It stays there when the volume gets another home. */
+
+import { placeText } from '../../model/data-places.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import { isSameVolume, volumesOf } from '../../model/volume-use.ts';
+import { usersOf } from '../../store/core/volumes.ts';
+import { currentState, type Handler } from '../context.ts';
+import { placesOnCells } from './data-places.ts';
+import { keptPlaces } from './kept-places.ts';
+import { existingVolume } from './lookup.ts';
+import { togetherWith } from './targets.ts';
+
+const listDataBeside: Handler<'listDataBeside'> = async (context, { params }, { signal }) => {
+  const state = await currentState(context, signal);
+  const volumes = togetherWith(state, existingVolume(state, params));
+  const [{ home }] = volumes;
+  if (home === undefined) return { rows: [] };
+
+  const users = volumes.flatMap((volume) => usersOf(state, volume)).filter(({ kind }) => kind === 'lrp');
+  const lrps = new Set(users.flatMap(({ guid }) => state.desired.get(guid as ProcessGuid)?.value ?? []));
+  const ofLrps = [...lrps].map(async (lrp) => {
+    const follows = (index: number): boolean =>
+      volumesOf(lrp, { index, cellId: home }).some((use) => volumes.some((one) => isSameVolume(one, use)));
+    return [...placesOnCells(state, lrp), ...(await keptPlaces(context, lrp, signal))]
+      .filter(({ cellId, index }) => cellId === home && follows(index))
+      .map((place) => ({
+        text: `${lrp.guid} starts without its data in ${placeText(place)}, which stays on ${home}`,
+        expires: place.kind === 'image',
+      }));
+  });
+  const rows = (await Promise.all(ofLrps)).flat();
+  return { home, rows: [...new Map(rows.map((row) => [row.text, row])).values()] };
+};
+
+export const besideHandlers = { listDataBeside };
