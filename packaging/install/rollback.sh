@@ -38,10 +38,15 @@ rollback_skep() {
 
 # Only servers read records. One that does not answer may be the reason for the rollback, so that is no refusal.
 refuse_newer_records() {
-  case $RELEASE in 0.1.*) ;; *) return 0 ;; esac
+  case "$now $RELEASE" in
+    *' 0.1.'*) set -- ;;
+    0.2.*) return 0 ;;
+    *' 0.2.'*) set -- --before 0.3.0 ;;
+    *) return 0 ;;
+  esac
   # A cell may have become a server since it was installed.
   case $ROLE in cli | cell) has_api || return 0 ;; esac
-  if ! skep debug newer >"$WORK/step.log" 2>/dev/null </dev/null; then
+  if ! skep debug newer "$@" >"$WORK/step.log" 2>/dev/null </dev/null; then
     note "could not ask the server which records $RELEASE cannot read. Afterwards, see: skep status, skep routes"
   elif [ -s "$WORK/step.log" ]; then
     while IFS= read -r line; do note "$line"; done <"$WORK/step.log"

@@ -236,6 +236,7 @@ export const paths = {
   removeBackup: { method: 'DELETE', path: '/v1/backups/:name', right: 'admin' },
   joinServer: { method: 'POST', path: '/v1/servers', right: 'server' },
   listNewerRecords: { method: 'GET', path: '/v1/debug/newer', right: 'read' },
+  listRecordsAfter: { method: 'GET', path: '/v1/debug/newer-than', right: 'read' },
   listServers: { method: 'GET', path: '/v1/servers', right: 'read' },
   addServer: { method: 'POST', path: '/v1/servers/:server/add', right: 'admin' },
   removeServer: { method: 'POST', path: '/v1/servers/:server/remove', right: 'admin' },

@@ -16,8 +16,11 @@ import { volumeRecords } from './volume.ts';
 
 /** This release reads all formats up to this one. The first row with a format after a release raises it. */
 export const newestFormat = 4;
-/** The first release that reads it. packaging/install/rollback.sh names the releases before it. */
-export const newestFormatSince = '0.2.0';
+/** The releases that brought a format, with the newest one before it. packaging/install/rollback.sh names them too. */
+export const formatBefore: ReadonlyMap<string, number> = new Map([
+  ['0.2.0', 2],
+  ['0.3.0', 3],
+]);
 
 export interface Capability {
   /** The word that each server must know. Absent: servers need none. */

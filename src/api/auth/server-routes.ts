@@ -1,5 +1,7 @@
 /** The routes about servers. */
+
 import { z } from 'zod';
+import { newestFormat } from '../../model/capabilities.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { quorumChangeSchema } from '../../model/quorum.ts';
 import { paths } from '../paths.ts';
@@ -41,8 +43,20 @@ export const serverRoutes = {
     body: autoServersSchema,
     response: z.object({ revision: z.number(), auto: serversSchema.shape.auto }),
   },
-  /** The names of what a release of the previous stored format cannot read. */
+  /** The names of what a release before 0.2.0 cannot read. */
   listNewerRecords: { ...paths.listNewerRecords, response: newerRecordsSchema },
+  /** The names of what a release cannot read whose newest stored format is `format`. */
+  listRecordsAfter: {
+    ...paths.listRecordsAfter,
+    query: z.object({
+      format: z.coerce
+        .number()
+        .int()
+        .min(2)
+        .default(newestFormat - 1),
+    }),
+    response: newerRecordsSchema,
+  },
   /** A new server asks to join the store. It may ask again. */
   joinServer: {
     ...paths.joinServer,

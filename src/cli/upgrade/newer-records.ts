@@ -1,10 +1,10 @@
 /** What a rollback would break: the records that only this release can read. */
 
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { NewerRecords } from '../../api/auth/server-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
-import { newestFormatSince } from '../../model/capabilities.ts';
+import { formatBefore } from '../../model/capabilities.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
@@ -50,10 +50,16 @@ const linesOf = (records: NewerRecords): string[] =>
       : [`${title}: ${escapeText(records[kind].join(', '))}`, ...text.map((line) => `  ${line}`)],
   );
 
+/** A server of 0.2.0 has only the route without a format. */
+const recordsSince = (cli: Cli, version: string): Promise<NewerRecords> =>
+  version === '0.2.0'
+    ? cli.client.call('listNewerRecords', {}, cli)
+    : cli.client.call('listRecordsAfter', { query: { format: formatBefore.get(version) } }, cli);
+
 /** @throws InvalidStateTransition when the release before `version` cannot read all records, unless it is forced */
 export async function refuseNewerRecords(cli: Cli, version: string, isForced: boolean): Promise<void> {
-  if (version !== newestFormatSince) return;
-  const records = await cli.client.call('listNewerRecords', {}, cli).catch((error: unknown) => {
+  if (!formatBefore.has(version)) return;
+  const records = await recordsSince(cli, version).catch((error: unknown) => {
     // This server has gone back already.
     if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
     throw error;
@@ -72,20 +78,25 @@ export async function refuseNewerRecords(cli: Cli, version: string, isForced: bo
 }
 
 const manual = `
-Lists the records that a release before ${newestFormatSince} cannot read, and what a rollback would do
+Lists the records that an older release cannot read, and what a rollback would do
 to them. It prints nothing if there are none. The command changes nothing.
 
 Example:
-  $ skep debug newer`;
+  $ skep debug newer --before 0.3.0`;
 
 export function debugNewerCommand(host: Host): Command {
   const command = new Command('newer')
     .summary('list what an older release cannot read')
     .description('Lists the records that an older release cannot read.')
+    .addOption(
+      new Option('--before <release>', 'ask for the releases before this one')
+        .choices([...formatBefore.keys()])
+        .default('0.2.0'),
+    )
     .addHelpText('after', manual)
-    .action(() =>
+    .action(({ before }: { before: string }) =>
       runCli(host, command, async (cli) => {
-        const records = await cli.client.call('listNewerRecords', {}, cli);
+        const records = await recordsSince(cli, before);
         if (isData(cli)) await printData(cli, records);
         else for (const line of linesOf(records)) cli.print(line);
         return 0;

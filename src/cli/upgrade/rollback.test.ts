@@ -65,6 +65,7 @@ test('goes on with --force, without such records, and from a later release', asy
   await seedNewer();
   expect(await rollBack('0.2.0', '--force')).toMatch(new RegExp(`a\\.test/admin.*${goesOn}`, 's'));
   expect(await rollBack('0.2.1')).toContain(goesOn);
+  expect(await rollBack('0.3.0')).toContain(goesOn);
 });
 
 test('skep debug newer prints nothing unless there are such records', async () => {

@@ -1,7 +1,6 @@
 /** The records that a rollback would take from the cluster, because only this release reads their format. */
 
 import { type NewerRecords, newerRecordsSchema } from '../../api/auth/server-shapes.ts';
-import { newestFormat } from '../../model/capabilities.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { Kind } from '../../store/core/kinds.ts';
@@ -29,8 +28,8 @@ function nameOf({ kind, key, name = key, value }: NewerRecord): string {
   return kind in lists ? name : key;
 }
 
-const listNewerRecords: Handler<'listNewerRecords'> = async (context, _input, call) => {
-  const records = findNewerRecords(await currentState(context, call.signal), newestFormat - 1);
+const listRecordsAfter: Handler<'listRecordsAfter'> = async (context, { query }, call) => {
+  const records = findNewerRecords(await currentState(context, call.signal), query.format);
   const namesIn = (list: string): string[] =>
     records
       .filter(({ kind }) => (lists[kind] ?? 'others') === list)
@@ -41,4 +40,7 @@ const listNewerRecords: Handler<'listNewerRecords'> = async (context, _input, ca
   ) as NewerRecords;
 };
 
-export const newerRecordHandlers = { listNewerRecords };
+const listNewerRecords: Handler<'listNewerRecords'> = (context, _input, call) =>
+  listRecordsAfter(context, { query: { format: 2 } }, call);
+
+export const newerRecordHandlers = { listRecordsAfter, listNewerRecords };

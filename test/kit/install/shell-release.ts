@@ -45,7 +45,7 @@ case "$*" in
     printf '{\\n  "leader": {\\n  "cells": {\\n    "present": 1\\n'
     ;;
   status) ! grep -q '^server: auto' "$root/etc/skep/agent.yaml" ;;
-  'debug newer') [ ! -e "$root/newer" ] || . "$root/newer" ;;
+  'debug newer'*) [ ! -e "$root/newer" ] || . "$root/newer" ;;
   'cells -o name') echo one ;;
 esac
 `;
