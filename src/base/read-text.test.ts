@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { refusal } from '../../test/kit/refusal.ts';
-import { decodeText } from './read-text.ts';
+import { decodeText, readText } from './read-text.ts';
 
 const text = 'A=café\nB=日本\n';
 
@@ -25,3 +25,6 @@ test.each([
     expect.stringContaining(`iconv -f ${encoding} -t UTF-8 f`),
   ]);
 });
+
+test('a file without an end is refused', () =>
+  expect(() => readText('/dev/zero')).toThrow('larger than 32 MiB'));

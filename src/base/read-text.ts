@@ -3,12 +3,29 @@
  * refused and never changed.
  */
 import { isUtf8 } from 'node:buffer';
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { SkepError } from './core/errors.ts';
+
+const maxMib = 32;
 
 /** Throws Node's error when the file cannot be read, and the errors of `decodeText`. */
 export function readText(path: string): string {
-  return decodeText(readFileSync(path), path);
+  const file = openSync(path, 'r');
+  try {
+    // A pipe has no size, so the bytes are counted as they come.
+    const [chunks, chunk]: [Buffer[], Buffer] = [[], Buffer.allocUnsafe(65_536)];
+    for (let total = 0; total <= maxMib * 2 ** 20; ) {
+      const count = readSync(file, chunk);
+      if (count === 0) return decodeText(Buffer.concat(chunks), path);
+      chunks.push(Buffer.from(chunk.subarray(0, count)));
+      total += count;
+    }
+    throw new SkepError('InvalidConfig', `${path} is larger than ${maxMib} MiB`, {
+      hint: 'check that it is the right file',
+    });
+  } finally {
+    closeSync(file);
+  }
 }
 
 /**

@@ -40,3 +40,7 @@ test('two spellings of one target have one key', () => {
   );
   expect(targetKey('sftp:bak@nas:/srv/db')).not.toBe(targetKey('sftp:bak@nas:srv/db'));
 });
+
+test.each(['sftp://u@nas:23/./backups', 'sftp:u@nas:./backups'])('%s is below the home directory', (text) => {
+  expect(parseTarget(backupTargetSchema.parse(text))).toMatchObject({ kind: 'sftp', path: 'backups' });
+});

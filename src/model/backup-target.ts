@@ -45,6 +45,8 @@ export const backupTargetSchema = z
   .string()
   .max(1_024)
   .overwrite((text) => text.replace(/(?<=.)\/$/, ''))
+  // `./backups` means the same as `backups`, which older cells read too.
+  .overwrite((text) => text.replace(/^(sftp:\/\/[^/]+\/|sftp:[^/]+:)\.\/(?!\/)/, '$1'))
   .refine(
     (text) => parseTarget(text) !== undefined,
     'must be /DIR, sftp:USER@HOST:/PATH, sftp://USER@HOST:PORT//PATH or s3:HOST/BUCKET/PATH, without ".." and without a password',

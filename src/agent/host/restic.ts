@@ -119,7 +119,8 @@ function sshFlags(
     folder.write(owner, name, Buffer.from(text));
     return folder.pathOf(owner, name);
   };
-  const key = write('key', `${ssh.key.trimEnd()}\n`);
+  // ssh cannot read a key that Windows has saved.
+  const key = write('key', `${ssh.key.replaceAll('\r', '').trimEnd()}\n`);
   const knownHosts = write('known_hosts', ssh.hostKeys.map((one) => `${sshAlias} ${one}\n`).join(''));
   const config = write('config', sshConfig(target, { key, knownHosts }));
   // restic often ends before it has passed on why ssh has failed.

@@ -2,11 +2,12 @@
 import { Command, Option } from 'commander';
 import { filterText } from '../../api/alerts/alert-text.ts';
 import { type ChannelKind, channelKinds, parseChannelUrl } from '../../api/alerts/channel-url.ts';
+import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { collect, inFlags, readFile } from '../lrps/spec-flags.ts';
+import { collect, inFlags } from '../lrps/spec-flags.ts';
 import { readSecretUrl } from '../secret-url.ts';
 import { sendTest, type TestResult } from './send-test.ts';
 
@@ -63,7 +64,7 @@ export function addCommand(host: Host): Command {
     )
     .option('--to <address>', 'recipient of mail; may be repeated (default: the login)', collect)
     .option('--from <address>', "sender of mail (default: the login, or skep@ the recipient's domain)")
-    .option('--ca <file>', 'trust the private CA in this PEM file, for this channel only')
+    .option('--ca <file>', 'trust the private CA in this file, for this channel only')
     .option('--replace', 'replace the channel that has this --name, with all its options')
     .option('--no-test', 'send no test message')
     .addHelpText('after', manual)
@@ -77,7 +78,7 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   const url = await readSecretUrl(cli, 'skep alert add', args, flags.fromFile, oneHint);
   const to = flags.to?.flatMap((list) => list.split(',').map((address) => address.trim()));
   const { kind } = parseChannelUrl(url, { kind: flags.heartbeat ? 'heartbeat' : flags.type, to, from });
-  const ca = flags.ca === undefined ? undefined : readFile(cli.io, flags.ca, '--ca');
+  const ca = await readCa(cli, flags.ca);
   const body = { name, url, kind, to, from, ca, applications, severity, replace };
   const { channel, signingKey, notes } = await inFlags(
     cli.client.call('addAlertChannel', { body }, { signal: cli.signal }),

@@ -1,6 +1,8 @@
 /** `skep alert` against a server that really sends, and the doctor's line. */
-import { createHmac } from 'node:crypto';
-import { expect, test, vi } from 'vitest';
+import { createHmac, X509Certificate } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { httpReceiver, privateTls, smtpReceiver } from '../../../test/kit/alerts/receivers.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import type { CliOptions } from '../../../test/kit/cli/cli-run.ts';
@@ -200,4 +202,14 @@ test.each([
 ])('the refusal at %s is shown with its reason', async (path, body, reason) => {
   const { host } = await httpReceiver((response) => response.writeHead(400).end(JSON.stringify(body)));
   expect((await skep(`alert add http://${host}${path}`)).err).toContain(`status 400: ${reason}`);
+});
+
+test('a private CA may be in DER', async () => {
+  const { ca, ...shown } = await privateTls();
+  const { host, mails } = await smtpReceiver(shown);
+  const directory = mkdtempSync(`${tmpdir()}/skep-ca-`);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  writeFileSync(`${directory}/ca.der`, new X509Certificate(ca).raw);
+  await skep(`alert add smtp://me:s3cret@${host} --to a@example.com --ca ${directory}/ca.der`);
+  expect(mails).toMatchObject([{ wasEncrypted: true }]);
 });

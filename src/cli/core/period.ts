@@ -15,7 +15,9 @@ export interface Period {
 }
 
 const dayMs = 86_400_000;
-const timeOfDay = /^([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d(\.\d{1,3})?)?$/;
+/** `Z`, `UTC`, `+02`, `-05:30`, `UTC+2`, and Go's `+0000 UTC`. Other names of zones have several meanings. */
+const zoneAtEnd = /\s*(?:Z|UTC|GMT|(?:UTC|GMT)?([+-])(0?\d|1[0-4])(?::?([0-5]\d))?(?: [A-Z]{3,5})?)$/i;
+const timeOfDay = /^(\d\d?):([0-5]\d)(?::([0-5]\d(?:\.\d{1,3})?)(?:(?<=\.\d{3})\d+)?)?$/;
 
 /**
  * `--since` and `--until`. A time of day in `--until` is the first one after `--since`, so `23:00` to `01:00` is two
@@ -35,7 +37,7 @@ export function parsePeriod(
 }
 
 /**
- * `15m` ago, the last `03:12`, an ISO date or time, or seconds since 1970, as milliseconds since 1970. A date or time
+ * `15m` ago, the last `03:12`, `yesterday`, an ISO date or time, or seconds since 1970, as milliseconds since 1970. A date or time
  * without a zone is local.
  */
 export function parseTime(what: string, text: string, clock: LocalClock): number {
@@ -43,12 +45,16 @@ export function parseTime(what: string, text: string, clock: LocalClock): number
   const last = timesAround(text, clock.now, clock).findLast((at) => at <= clock.now);
   if (last !== undefined) return last;
   if (/^\d{9,11}(\.\d+)?$/.test(text)) return Math.round(Number(text) * 1_000);
-  if (/^\d{4}-\d\d-\d\d/.test(text)) {
-    const at = parseDate(text, clock);
-    if (!Number.isNaN(at)) return at;
-  }
+  const at = parseDate(
+    text.replace(/^(today|yesterday)\b/, (word) => dayAt(clock.now, word === 'today' ? 0 : -1, clock)),
+    clock,
+  );
+  if (!Number.isNaN(at)) return at;
   try {
-    return clock.now - parseDurationMs(what, text);
+    const short = text
+      .replace(/ ago$/, '')
+      .replace(/ ?(second|minute|min|hour|day|week)s?\b ?/g, (unit) => unit.trim().charAt(0));
+    return clock.now - parseDurationMs(what, short);
   } catch (cause) {
     const expected =
       'a time such as 15m, 03:12, 2026-11-21, 2026-11-21T18:00 (local), 2026-11-21T18:00Z or 1795300000';
@@ -56,23 +62,32 @@ export function parseTime(what: string, text: string, clock: LocalClock): number
   }
 }
 
-/** A time of day on the local day of `at`, and on the days before and after. Empty for other text. */
+/** The date so many days after `at`. Empty when no calendar has it. */
+const dayAt = (at: number, days: number, { offsetMinutes }: LocalClock): string =>
+  new Date(at - offsetMinutes(at) * 60_000 + days * dayMs).toJSON()?.slice(0, 10) ?? '';
+
+/** A time of day on the days around `at`. Another zone may be a whole day apart. Empty for other text. */
 function timesAround(text: string, at: number, clock: LocalClock): number[] {
-  if (!timeOfDay.test(text)) return [];
-  const local = at - clock.offsetMinutes(at) * 60_000;
-  return [-dayMs, 0, dayMs].flatMap((shift) => {
-    const day = new Date(local + shift).toJSON()?.slice(0, 10);
-    return day === undefined ? [] : parseDate(`${day}T${text.replace(/^\d:/, '0$&')}`, clock);
-  });
+  if (!/^([01]?\d|2[0-3]):/.test(text)) return [];
+  return [-2, -1, 0, 1, 2]
+    .map((days) => parseDate(`${dayAt(at, days, clock)}T${text}`, clock))
+    .filter((time) => !Number.isNaN(time));
 }
 
+/** NaN unless it understands the whole text. `Date.parse` would skip a zone that it does not know. */
 function parseDate(text: string, { offsetMinutes }: LocalClock): number {
+  const [, date = '', rest = ''] = /^(\d{4}-\d\d-\d\d)(.*)$/.exec(text) ?? [];
+  const day = Date.parse(`${date}T00:00Z`);
   // Otherwise the 30th of February would be the 2nd of March.
-  const day = Date.parse(`${text.slice(0, 10)}T00:00Z`);
-  if (Number.isNaN(day) || !new Date(day).toISOString().startsWith(text.slice(0, 10))) return Number.NaN;
-  if (/(?:Z|UTC|GMT|[+-]\d\d:?\d\d)$/i.test(text)) return Date.parse(text);
-  const asUtc = Date.parse(text.length === 10 ? `${text}T00:00Z` : `${text}Z`);
-  if (Number.isNaN(asUtc)) return asUtc;
+  if (Number.isNaN(day) || !new Date(day).toISOString().startsWith(date)) return Number.NaN;
+  const [zone, sign, hoursAhead = 0, minutesAhead = 0] = zoneAtEnd.exec(rest) ?? [];
+  const time = rest.replace(zoneAtEnd, '') || (sign === undefined ? '0:00' : '');
+  const [, hour, minute, second = 0] = timeOfDay.exec(time.replace(/^(T| +)/i, '')) ?? [];
+  const ms = (Number(hour) * 60 + Number(minute)) * 60_000 + Math.round(Number(second) * 1_000);
+  if (Number.isNaN(ms) || ms > dayMs) return Number.NaN;
+  const asUtc = day + ms;
+  if (zone !== undefined)
+    return asUtc + (sign === '-' ? 1 : -1) * (Number(hoursAhead) * 60 + Number(minutesAhead)) * 60_000;
   // Uses the offset of that time, which is not today's if summer time began or ended between.
   const near = asUtc + offsetMinutes(asUtc) * 60_000;
   return asUtc + offsetMinutes(near) * 60_000;

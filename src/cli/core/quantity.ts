@@ -48,8 +48,9 @@ const durationUnitsMs: Readonly<Record<string, number>> = {
   m: 60_000,
   h: 3_600_000,
   d: 86_400_000,
+  w: 604_800_000,
 };
-const durationPart = /(\d+(?:\.\d{1,3})?)(ms|s|m|h|d)/g;
+const durationPart = /(\d+(?:\.\d{1,3})?)(ms|s|m|h|d|w)/g;
 
 /** `500ms`, `90s`, `1m30s`, `2h`, `1d` in milliseconds. Only 0 may stand without a unit. */
 export function parseDurationMs(what: string, text: string): number {

@@ -8,6 +8,7 @@ import { validate } from '../../api/validation.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { withFollowFlags } from '../applications/follow-flags.ts';
 import { textAt } from '../applications/project-files.ts';
+import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -165,7 +166,7 @@ async function setUp(
   const isSsh = parseGitUrl(url).kind === 'ssh';
   if (flags.user !== undefined && flags.tokenStdin !== true)
     throw new SkepError('InvalidRequest', '--user needs --token-stdin', { field: '--user' });
-  const [key, ca] = [fileText('--key', flags.key), fileText('--ca', flags.ca)];
+  const [key, ca] = [fileText('--key', flags.key), await readCa(cli, flags.ca)];
   const before = (await followsOf(cli)).find((one) => one.name === name);
   const isKnown = before !== undefined && isSameServer(before.url, url);
   const settings = {

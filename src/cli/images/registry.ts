@@ -4,13 +4,14 @@ import { registryText } from '../../api/images/registry-change.ts';
 import type { RegistryChange } from '../../api/images/registry-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { registryPlaceSchema } from '../../model/registry.ts';
+import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { collect, inFlags, readFile } from '../lrps/spec-flags.ts';
+import { collect, inFlags } from '../lrps/spec-flags.ts';
 import { askFor, readPassword } from '../prompt.ts';
 
 /** Two cells may try, one after the other. */
@@ -55,7 +56,7 @@ interface LoginFlags extends SettingFlags {
 function withSettings(command: Command): Command {
   command
     .argument('<host>', hostHelp, parseHost)
-    .option('--ca <file>', 'trust the private CA in this PEM file, for this registry only')
+    .option('--ca <file>', 'trust the private CA in this file, for this registry only')
     .option('--no-ca', 'trust only what the hosts trust')
     .option('--plain-http', 'talk to it without TLS; the network then sees the password')
     .option('--no-plain-http', 'use TLS again')
@@ -87,7 +88,7 @@ function loginCommand(host: Host): Command {
     .option('--password-stdin', 'read the password or token from standard input')
     .action((registry: string, flags: LoginFlags) =>
       runCli(host, command, async (cli) =>
-        save(cli, registry, { ...settingsOf(cli, flags), login: await loginOf(cli, flags) }),
+        save(cli, registry, { ...(await settingsOf(cli, flags)), login: await loginOf(cli, flags) }),
       ),
     );
   return withSettings(command);
@@ -107,17 +108,20 @@ function setCommand(host: Host): Command {
     .summary('set a private CA, plain HTTP or mirrors')
     .description('Changes how cells reach a registry. What you do not name stays.')
     .action((registry: string, flags: SettingFlags) =>
-      runCli(host, command, (cli) => {
+      runCli(host, command, async (cli) => {
         if ((flags.ca ?? flags.plainHttp ?? flags.mirror) !== undefined)
-          return save(cli, registry, settingsOf(cli, flags));
+          return save(cli, registry, await settingsOf(cli, flags));
         throw new SkepError('InvalidRequest', 'name what to set: --ca, --plain-http or --mirror');
       }),
     );
   return withSettings(command);
 }
 
-const settingsOf = ({ io }: Cli, { ca, plainHttp, mirror, test }: SettingFlags): RegistryChange => ({
-  ca: ca === false ? null : ca && readFile(io, ca, '--ca'),
+const settingsOf = async (
+  cli: Cli,
+  { ca, plainHttp, mirror, test }: SettingFlags,
+): Promise<RegistryChange> => ({
+  ca: ca === false ? null : await readCa(cli, ca),
   plainHttp,
   mirrors: mirror === false ? [] : mirror,
   test,

@@ -2,11 +2,12 @@
 import { Command } from 'commander';
 import { linesText } from '../../api/sinks/sink-text.ts';
 import { parseSinkUrl } from '../../api/sinks/sink-url.ts';
+import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { collect, inFlags, readFile } from '../lrps/spec-flags.ts';
+import { collect, inFlags } from '../lrps/spec-flags.ts';
 import { readSecretUrl } from '../secret-url.ts';
 import { hasPassed, sendTest } from './send-test.ts';
 
@@ -45,7 +46,7 @@ export function addCommand(host: Host): Command {
     .option('--from-file <file>', 'read the URL from this file')
     .option('--app <name>', 'send only the lines of this application; may be repeated', collect)
     .option('--tenant <id>', 'the tenant in Loki (X-Scope-OrgID)')
-    .option('--ca <file>', 'trust the private CA in this PEM file, for this sink only')
+    .option('--ca <file>', 'trust the private CA in this file, for this sink only')
     .option('--replace', 'replace the sink that has this --name, with all its options; waiting lines stay')
     .option('--no-test', 'send no test line')
     .addHelpText('after', manual)
@@ -56,7 +57,7 @@ export function addCommand(host: Host): Command {
 async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<number> {
   const { name, tenant, replace, app: applications } = flags;
   const url = await readSecretUrl(cli, 'skep sink add', args, flags.fromFile);
-  const ca = flags.ca === undefined ? undefined : readFile(cli.io, flags.ca, '--ca');
+  const ca = await readCa(cli, flags.ca);
   const { isTls, login } = parseSinkUrl(url, { tenant, ca });
   const body = { name, url, tenant, ca, applications, replace };
   const { sink, notes } = await inFlags(cli.client.call('addSink', { body }, { signal: cli.signal }));
