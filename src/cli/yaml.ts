@@ -12,7 +12,10 @@ export function parse(text: string): unknown {
     return parseYaml(text);
   } catch (error) {
     if (!(error instanceof YAMLParseError)) throw error;
-    const { line, text: reason } = pastedIn(text) ?? { line: error.linePos?.[0].line, text: reasonOf(error) };
+    const { line, text: reason } = pastedIn(text) ?? {
+      line: error.linePos?.[0].line,
+      text: reasonOf(error, text),
+    };
     throw Object.assign(new Error(reason), { line });
   }
 }

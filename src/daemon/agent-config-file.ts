@@ -40,7 +40,7 @@ export function readAgentConfig(path: string | undefined, flags: ConfigOverrides
   const broken = document.errors[0];
   if (broken !== undefined) {
     const { line, col } = lines.linePos(broken.pos[0]);
-    throw refusal(`${file}:${line}:${col}: not valid YAML: ${reasonOf(broken)}`);
+    throw refusal(`${file}:${line}:${col}: not valid YAML: ${reasonOf(broken, source)}`);
   }
   const content: unknown = document.toJS() ?? {};
   if (typeof content !== 'object' || Array.isArray(content)) {

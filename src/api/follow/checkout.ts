@@ -10,7 +10,11 @@ export interface CheckoutRequest {
   /** The variables for which the cluster has a secret. The reader gets no value. */
   readonly stored: readonly string[];
   /** What the cluster has of the application. */
-  readonly earlier: { readonly volumes: readonly string[]; readonly spec?: ApplicationSpec | undefined };
+  readonly earlier: {
+    readonly volumes: readonly string[];
+    readonly spec?: ApplicationSpec | undefined;
+    readonly mesh?: boolean;
+  };
 }
 
 export interface CheckoutJob extends CheckoutRequest {

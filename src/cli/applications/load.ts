@@ -115,7 +115,10 @@ async function translated(
     spec,
     findings: more,
     ...rest
-  } = translate(routing.reading, disk, await earlierOf(cli, reading, disk));
+  } = translate(routing.reading, disk, {
+    ...(await earlierOf(cli, reading, disk)),
+    mesh: await meshOf(cli, reading),
+  });
   const findings = inOrder([
     ...withoutStored(read, reading),
     ...routing.findings,
@@ -141,6 +144,14 @@ async function earlierOf(
   // After a restore of the store, cells may have data without a record.
   const all = [...(listed?.rows ?? []), ...(listed?.found ?? [])].filter(({ domain }) => domain === name);
   return { volumes: all.map((one) => one.name), spec: stored?.spec };
+}
+
+/** Only hosts of a mesh have an outer address. Every user may list the cells. */
+async function meshOf({ client, signal }: Surroundings, { project }: Reading): Promise<boolean | 'unasked'> {
+  const isNeeded = Object.values(project.networks ?? {}).some((one) => 'driver_opts' in one);
+  if (client === undefined || !isNeeded) return 'unasked';
+  const { rows } = await client.call('listCells', {}, { signal });
+  return rows.some(({ presence }) => presence.outerAddress !== undefined);
 }
 
 /** The middlewares and entry points of the other applications. */

@@ -131,9 +131,20 @@ test('it does not end well when somebody forgets the application meanwhile', asy
   ]);
 });
 
-test('it says that pull_policy always does not replace what runs', async () => {
-  const { err } = await up('--plan', 'services: { web: { image: web, pull_policy: always } }');
-  expect(err).toMatch(/warning: services.web.pull_policy: .*skep restart/);
+test('an encrypted network needs a mesh', async () => {
+  const text = 'services: {a: {image: a, networks: [n]}}\nnetworks: {n: {driver_opts: {encrypted: ""}}}';
+  expect(await up('--plan', text)).toMatchObject({ code: 2, err: expect.stringMatching(/refused.*--mesh/) });
+  expect((await up('--check', text)).err).toMatch(/warning.*mesh/);
+  await fixture.seed({ cells: [{ ...knowingCell('c-1'), outerAddress: '192.0.2.1' }] });
+  expect(await up('--plan', text)).toMatchObject({ code: 11, err: '' });
+});
+
+test.each([
+  ['x-a:\n  cron: */5 * * * *', /"\*" starts an alias.*in quotes/],
+  ['x-a:\n  cron: * * * * *', /"\*" starts an alias.*in quotes/],
+  ['volumes: {v: {x-skep: {standby: {everyMs: 5m}}}}', /standby.everyMs: It must be a number/],
+])('the refusal of %j names its cause', async (text, cause) => {
+  expect((await up('--check', `services: {a: {image: a, volumes: ["v:/v"]}}\n${text}`)).err).toMatch(cause);
 });
 
 test('a network that nobody has is refused with its line, and the hint is a way out', async () => {

@@ -44,7 +44,7 @@ export function readYaml(source: string, file: string, report: Report): Mapping[
   // After the first mistake the parser guesses, so only tabs are certain.
   for (const [index, error] of errors.entries()) {
     if (index === 0 || error.code === 'TAB_AS_INDENT')
-      report.refuse(placeOf(error.pos[0]), [], reasonOf(error));
+      report.refuse(placeOf(error.pos[0]), [], reasonOf(error, source));
   }
   if (errors.length > 0) return undefined;
   const found: Mapping[] = [];

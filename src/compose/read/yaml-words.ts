@@ -20,8 +20,15 @@ const reasons: Partial<Record<ErrorCode, string>> = {
   RESOURCE_EXHAUSTION: tooDeep,
 };
 
-export const reasonOf = ({ code }: Pick<YAMLError, 'code'>): string =>
-  reasons[code] ?? 'YAML does not expect this here. Check the indentation, the quotes and the brackets.';
+export function reasonOf({ code, pos: [at] }: Pick<YAMLError, 'code' | 'pos'>, source: string): string {
+  // The times of cron often begin with a star.
+  const line = source.slice(source.lastIndexOf('\n', at) + 1, at + 2);
+  if (code !== 'TAB_AS_INDENT' && /^[^'"#]*[:-] +\*[/ ,.]/.test(line))
+    return `"*" starts an alias in YAML. ${quoteIt}`;
+  return (
+    reasons[code] ?? 'YAML does not expect this here. Check the indentation, the quotes and the brackets.'
+  );
+}
 
 /** The first thing that a chat or a word processor has put into the text. The parser stumbles over it only later. */
 export function pastedIn(source: string): { readonly line: number; readonly text: string } | undefined {

@@ -1,7 +1,7 @@
 /** What one router asks for: a route for each host and path of its rule. */
 import { lrpNameOf } from '../../model/application-names.ts';
 import { whyReserved } from '../../model/reserved-ports.ts';
-import { anyHost, barePath, isGuarded, type RouteSpec, routeSpecSchema } from '../../model/route.ts';
+import { anyHost, applicationRouteSchema, barePath, isGuarded, type RouteSpec } from '../../model/route.ts';
 import type { Project } from '../read/project.ts';
 import { type Spot, some } from '../translate/spot.ts';
 import type { Definitions } from './definitions.ts';
@@ -77,7 +77,7 @@ export function claimsOf(router: Router, around: Surroundings): Claim[] {
           : httpFields(match, entrance, effects, spot);
       if (typeof own === 'string') return leaveOut(own);
       return own.flatMap(({ toHttps = false, ...fields }): Claim[] => {
-        const { data: route, error } = routeSpecSchema.safeParse(
+        const { data: route, error } = applicationRouteSchema.safeParse(
           defined({ ...shared, ...effects.fields, ...fields }),
         );
         if (route === undefined)

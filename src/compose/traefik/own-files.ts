@@ -16,6 +16,7 @@ export interface SortedFiles {
   readonly findings: readonly Finding[];
 }
 
+const tomlName = /\.toml$/i;
 const traefikKey = /^["']?(entrypoints|providers|certificatesresolvers|http|tcp|udp|tls)["']?:/im;
 const composeKey = /^["']?(services|include)["']?:/m;
 
@@ -27,7 +28,7 @@ export function sortFiles(names: readonly string[], read: ReadRequest['read']): 
   try {
     for (const file of names) {
       // The reader reports what is wrong with a file that may be a Compose file.
-      const isToml = file.endsWith('.toml');
+      const isToml = tomlName.test(file);
       const text = (isToml ? files : new Files(read, new Report())).text(givenFile(file)) ?? '';
       if (isToml || (traefikKey.test(text) && !composeKey.test(text))) {
         settings = [...settings, ...settingsIn(file, text, () => files.yaml(givenFile(file)), report)];
@@ -63,7 +64,7 @@ function settingsIn(
       ) ?? []
     );
   }
-  const settings = file.endsWith('.toml')
+  const settings = tomlName.test(file)
     ? fromToml(file, text, report)
     : (yaml() ?? []).flatMap((one) => flatten(plain(one)));
   for (const key of ['http.routers', 'tcp.routers', 'udp.routers', 'frontends', 'tls.certificates']) {

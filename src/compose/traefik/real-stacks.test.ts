@@ -119,10 +119,10 @@ describe.skipIf(because(noSharedCompose))('the stacks of ../shared/compose', () 
     });
     const actual = routes.flatMap((route) => described(route, project));
     if (expected.routes) expectRoutes(actual, expected);
-    // Routes have logins now. That router still stops the plan, because no label names its port.
-    for (const one of expected.file.startsWith('forward-auth/')
-      ? [{ lines: [16] }]
-      : (expected.refused ?? []))
+    // The answers are older than the logins of routes.
+    const hasLogin = expected.file.startsWith('forward-auth/');
+    if (hasLogin) expect(routes).toMatchObject([{ forwardAuth: { port: 4181 } }]);
+    for (const one of hasLogin ? [] : (expected.refused ?? []))
       expect(says(findings, 'refused', one), `${one.lines}`).toBe(true);
     for (const one of expected.named ?? []) expect(says(findings, 'warning', one), `${one.lines}`).toBe(true);
     expect(Object.keys(project.services).filter((name) => !reading.project.services[name])).toEqual(

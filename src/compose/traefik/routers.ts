@@ -1,4 +1,6 @@
 /** The routers in the labels of a service, in one form for all three versions of Traefik. */
+
+import { imagePort } from '../../model/route.ts';
 import type { Service } from '../read/project.ts';
 import { cut, distinct, type Spot } from '../translate/spot.ts';
 import { type Match, parseOldRule, parseRule } from './rule.ts';
@@ -204,11 +206,13 @@ export function reach({ owner, settings }: Backend): Reached | string {
     ...ports.filter(({ protocol }) => protocol === 'tcp').map(({ target }) => target),
   ]);
   const written = valueOf(settings, 'server.port');
-  if (written === undefined && (owner.isOfSwarm || exposed.length === 0)) {
+  // In the network of a host or of another service, the image does not show the port.
+  const isUnknown = exposed.length === 0 && (owner.service.network_mode ?? 'bridge') !== 'bridge';
+  if (written === undefined && (owner.isOfSwarm || isUnknown)) {
     return `no label names the port of ${owner.name}. Add traefik.http.services.${owner.name}.loadbalancer.server.port`;
   }
-  const port = written === undefined ? exposed.reduce((a, b) => Math.min(a, b)) : Number(written);
-  if (!Number.isInteger(port) || port < 1 || port > 65_535)
+  const port = written === undefined ? (exposed.toSorted((a, b) => a - b)[0] ?? imagePort) : Number(written);
+  if (written !== undefined && (!Number.isInteger(port) || port < 1 || port > 65_535))
     return `the port of ${owner.name} is no number from 1 to 65535`;
   const version = valueOf(settings, 'proxyprotocol.version') === '1' ? 'v1' : 'v2';
   const sticky = isOn(settings, 'sticky') && !isFalse(valueOf(settings, 'sticky.cookie'));

@@ -62,7 +62,7 @@ export function flatten(value: unknown, key = ''): Setting[] {
   if (Array.isArray(value)) return value.flatMap((item, at) => flatten(item, `${key}[${at}]`));
   if (!isObject(value)) return [setting(key, String((value as string | number | boolean | null) ?? ''))];
   const entries = Object.entries(value);
-  if (entries.length === 0) return [setting(key, 'true')];
+  if (entries.length === 0) return key === '' ? [] : [setting(key, 'true')];
   return entries.flatMap(([name, inner]) => flatten(inner, key === '' ? name : `${key}.${name}`));
 }
 

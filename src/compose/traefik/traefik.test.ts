@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { specOf, translated, whatRuns } from '../../../test/kit/applications/compose-apps.ts';
 import { hash, routing, rule, service, through, users, web } from '../../../test/kit/traefik-labels.ts';
-import { routeName } from '../../model/route.ts';
+import { imagePort, routeName } from '../../model/route.ts';
 import { exportApplication } from '../export/export.ts';
 import { translate } from '../translate/translate.ts';
 
@@ -149,6 +149,7 @@ describe('what other files define', () => {
     const found = { routes: [{ users }], said: '' };
     expect(routing(named).said).toMatch(/^7 refused No file defines the middleware safe@file/);
     expect(routing(named, { 'dynamic.toml': toml })).toMatchObject(found);
+    expect(routing(named, { 'dynamic.TOML': toml, 'empty.toml': '' })).toMatchObject({ ...found, said: '' });
     const first = routing(named, { 'dynamic.yml': yaml });
     expect(first).toMatchObject(found);
     expect(routing(named, {}, { proxy: first.middlewares })).toMatchObject(found);
@@ -278,7 +279,11 @@ test('the port is the lowest one, and no host name or port is made up', () => {
   expect(web(rule).routes).toMatchObject([{ targets: [{ port: 80 }] }]);
   expect(web(rule, 'enable=false').names).toEqual([]);
   expect(web('enable=true')).toMatchObject({ names: [], said: expect.stringMatching(/No router points/) });
-  expect(routing(service('web', [rule], 'tty: true'))).toMatchObject({
+  expect(
+    specOf(translated(`services: {web: {image: a, labels: ['traefik.http.routers.a.rule=Host("a.test")']}}`))
+      .routes,
+  ).toMatchObject([{ targets: [{ port: imagePort }] }]);
+  expect(routing(service('web', [rule], 'network_mode: host'))).toMatchObject({
     names: [],
     said: expect.stringMatching(/no label names the port/),
   });

@@ -1,7 +1,7 @@
 /** Turns Traefik's labels into routes, and leaves the file's own Traefik out. */
 
 import { applicationLimits, lrpNameOf } from '../../model/application-names.ts';
-import { type RouteSpec, routeName } from '../../model/route.ts';
+import { imagePort, type RouteSpec, routeName } from '../../model/route.ts';
 import type { Finding } from '../read/finding.ts';
 import type { Project, Service } from '../read/project.ts';
 import type { Reading } from '../read/reading.ts';
@@ -118,7 +118,8 @@ function withRoutes(project: Project, routes: readonly RouteSpec[], middlewares:
     const added = routes.flatMap((route) => {
       const { protocol: _protocol, host: _host, path: _path, listen: _listen, targets, ...settings } = route;
       const target = targets.find(({ guid }) => guid === lrpNameOf(project.name, name));
-      return target ? { name: routeName(route), port: target.port, ...settings } : [];
+      const port = target?.port === imagePort ? undefined : target?.port;
+      return target ? { name: routeName(route), port, ...settings } : [];
     });
     const extension = service['x-skep'] ?? {};
     const given: unknown = isObject(extension) ? (extension['routes'] ?? []) : undefined;

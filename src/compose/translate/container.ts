@@ -250,12 +250,6 @@ function swapOf(service: Service, spot: Spot): number | undefined {
 }
 
 function pullOf({ pull_policy: policy = 'missing', build }: Service, spot: Spot): Fields['pull'] {
-  if (policy === 'always')
-    spot
-      .at('pull_policy')
-      .warn(
-        'Each new instance pulls the image, but skep up replaces no instance for a newer one. Use skep restart, or remove this and use skep up --pull.',
-      );
   if (policy === 'always' || policy === 'never')
     return build === undefined || policy === 'always' ? policy : undefined;
   if (!['missing', 'if_not_present', 'build'].includes(policy))

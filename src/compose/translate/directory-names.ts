@@ -11,6 +11,8 @@ export interface Earlier {
   /** The names of its volumes. */
   readonly volumes: readonly string[];
   readonly spec?: ApplicationSpec | undefined;
+  /** Whether the cluster has a mesh. `unasked`: the files are only checked. */
+  readonly mesh?: boolean | 'unasked';
 }
 
 export interface Directory {

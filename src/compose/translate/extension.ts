@@ -172,6 +172,14 @@ export function extensionOf<T extends z.ZodType>(
 }
 
 export function refuseIssue(spot: Spot, issue: z.core.$ZodIssue): void {
+  // If only one of several forms has the right type, its mistakes are those to name.
+  const [meant, other] = (issue.code === 'invalid_union' ? issue.errors : []).filter((all) =>
+    all.every(({ path, code }) => path.length > 0 || code === 'unrecognized_keys'),
+  );
+  if (meant !== undefined && other === undefined) {
+    for (const inner of meant) refuseIssue(spot.at(...(inner.path as Path)), inner);
+    return;
+  }
   if (issue.code !== 'unrecognized_keys') return spot.refuse(`It ${issue.message}.`);
   for (const key of issue.keys)
     spot.at(key).refuse('Skep does not know this key here. docs/compose.md lists the keys of x-skep.');

@@ -212,8 +212,9 @@ cpu_shares: 2048
 storage_opt: {odd: 1}
 memswap_limit: 1g
 pid: container:other
-pull_policy: always
 pull_policy: daily
+labels: {ofelia.job-exec.dump.schedule: "@daily", ofelia.job-exec.dump.command: dump}
+deploy: {labels: [swarm.cronjob.schedule=@daily]}
 logging: {driver: none}
 logging: {driver: journald, options: {cache-disabled: "true"}}
 gpus: [{capabilities: [tpu]}]

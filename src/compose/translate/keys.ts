@@ -3,8 +3,9 @@
  * name, lists have no step of their own, and a row counts for everything below its key too.
  */
 import type { Finding } from '../read/finding.ts';
+import { type Earlier } from './directory-names.ts';
 import type { Job } from './job.ts';
-import { isObject, walk } from './spot.ts';
+import { isObject, type Spot, walk } from './spot.ts';
 
 /** `a.{b,c} d` gives `a.b`, `a.c` and `d`. */
 const spelled = (text: string): string[] =>
@@ -275,7 +276,7 @@ const hasExtension = /^((services|volumes|secrets|configs)\.\*\.)?x-skep$/;
 const holdsNames = /^(services|networks|volumes|secrets|configs|services\.\*\.(depends_on|networks))$/;
 
 /** Says what happens instead of each key that Skep does not honour. */
-export function reportKeys({ project, top }: Job): void {
+export function reportKeys({ project, top }: Job, { mesh }: Earlier): void {
   walk(project, [], (value, path) => {
     const key = path
       .filter((step) => typeof step === 'string')
@@ -295,13 +296,20 @@ export function reportKeys({ project, top }: Job): void {
     if (typeof verdict !== 'object') return verdict === undefined;
     const isEmpty =
       value === '' || ((Array.isArray(value) || isObject(value)) && Object.keys(value).length === 0);
-    if (key === 'networks.*.driver_opts' && isObject(value) && 'encrypted' in value)
-      top
-        .at(...path, 'encrypted')
-        .refuse(
-          'Skep does not encrypt the traffic between hosts. Connect them by a VPN such as WireGuard, and remove this.',
-        );
-    else if (!isEmpty && !verdict.fine?.includes(value)) top.at(...path).say(verdict.severity, verdict.text);
+    if (key === 'networks.*.driver_opts' && isObject(value) && 'encrypted' in value) {
+      reportEncrypted(top.at(...path, 'encrypted'), mesh);
+      if (Object.keys(value).length === 1) return false;
+    }
+    if (!isEmpty && !verdict.fine?.includes(value)) top.at(...path).say(verdict.severity, verdict.text);
     return false;
   });
+}
+
+function reportEncrypted(spot: Spot, mesh: Earlier['mesh']): void {
+  const rule = 'Only a cluster with a mesh encrypts the traffic between hosts.';
+  if (mesh === 'unasked') spot.warn(`${rule} To see whether yours has one, use skep up --plan.`);
+  else if (mesh !== true)
+    spot.refuse(
+      `${rule} Found one with skep host add --mesh. Or connect the hosts by a VPN, and remove this.`,
+    );
 }

@@ -10,8 +10,25 @@ import type { Job, Member } from './job.ts';
 import type { Passwords } from './passwords.ts';
 import type { Spot } from './spot.ts';
 
+const jobLabel =
+  /^((ofelia|chadburn)\.job-.*\.schedule|swarm\.cronjob\.schedule|deck-chores\..*\.(cron|interval))$/;
+
+function warnOfJobLabels({ service, spot }: Member): void {
+  for (const [labels, place] of [
+    [service.labels, spot.at('labels')],
+    [service.deploy?.labels, spot.at('deploy', 'labels')],
+  ] as const)
+    for (const key of Object.keys(labels ?? {}).filter((one) => jobLabel.test(one)))
+      place
+        .at(key)
+        .warn(
+          'This job may never run, because the program that reads the label sees only the containers of its own host. Use x-skep.schedules.',
+        );
+}
+
 export function schedulesOf(job: Job, member: Member, passwords: Passwords): ServiceSchedule[] {
   const { spot, extension, main } = member;
+  warnOfJobLabels(member);
   const guid = lrpNameOf(job.project.name, member.name);
   return Object.entries(extension.schedules).flatMap(([name, schedule]) => {
     const place = spot.at('x-skep', 'schedules', name);

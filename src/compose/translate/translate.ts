@@ -84,7 +84,7 @@ export function translate(
   const members = withMains(plain);
   const extension = extensionOf(projectExtensionSchema, project, top);
   const job: Job = { project, top, extension, disk, members, contents: new Contents(project.name) };
-  reportKeys(job);
+  reportKeys(job, earlier);
   const passwords = new Passwords(job);
   const volumes = new Volumes(job, earlier);
   const linesOf = mountLines(job);

@@ -53,6 +53,6 @@ export const withImagePorts = (state: ClusterState, route: RouteSpec): RouteSpec
     const why = only === undefined ? 'shows no TCP port' : `names the ports ${ports.join(', ')}`;
     throw new SkepError(
       'InvalidRequest',
-      `the image of ${guid} ${why}, so the route must name one: {name: ${routeName(route)}, port: ${only ?? 80}}`,
+      `the image of ${guid} ${why}, so the route must name one: {name: ${routeName(route)}, port: ${only ?? 80}}. With Traefik's labels, add expose: [${only ?? 80}]`,
     );
   });

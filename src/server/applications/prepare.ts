@@ -15,6 +15,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, currentState, type HandlerInput } from '../context.ts';
 import { pinImage } from '../images/images.ts';
 import { pushedId } from '../images/pushed.ts';
+import { asPinnedByUp } from '../images/sidecars.ts';
 import { admitRoute, refuseSameServerName } from '../routes/handlers.ts';
 import { refuseForeignLogins } from '../routes/logins.ts';
 import { applyPasswordWarnings } from '../secrets/database-password.ts';
@@ -226,8 +227,8 @@ async function digestsOf(
   const digestOf = async (lrp: DesiredLrpSpec): Promise<string | undefined> => {
     const before = last.get(lrp.guid);
     if (kept.lrps.has(lrp.guid)) return before?.imageDigest;
-    if (pull || before?.image !== lrp.image || before.pull !== lrp.pull)
-      return await pinImage(context, context.replica.state, before, lrp, signal);
+    if (pull || lrp.pull === 'always' || before?.image !== lrp.image || before.pull !== lrp.pull)
+      return await pinImage(context, context.replica.state, before, asPinnedByUp(lrp), signal);
     return (
       (isExact(lrp.image) ? undefined : await pushedId(context, lrp.image, signal, lrp.domain)) ??
       before.imageDigest

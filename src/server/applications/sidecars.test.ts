@@ -328,3 +328,14 @@ test('a request that takes a sidecar for an LRP learns its name', async () => {
     hint: expect.stringContaining('shop_web:vpn'),
   });
 });
+
+test('with pull_policy always, each apply takes the newest image of a service and of a sidecar', async () => {
+  const { world, sidecar } = await begin();
+  const always = { image: vpn.image, pull: 'always' } as const;
+  const spec = buildShop([buildService('web', { ...always, sidecars: [{ ...vpn, ...always }] })]);
+  await world.up(spec);
+  expect((await world.plan(spec)).hasChanges).toBe(false);
+  world.registry.set(vpn.image, { digest: digest('b') });
+  await world.up(spec);
+  expect([world.lrp('web')?.imageDigest, sidecar()?.imageDigest]).toEqual([digest('b'), digest('b')]);
+});

@@ -29,7 +29,7 @@ export async function withWholeSidecars(
     const { lrp } = service;
     if (kept.lrps.has(lrp.guid) || lrp.sidecars === undefined) return service;
     const before = last.get(lrp.guid);
-    const { sidecars = [] } = await pinSidecars(context, before, lrp, signal, !pull);
+    const { sidecars = [] } = await pinSidecars(context, before, lrp, signal, { pull });
     const whole = sidecars.map(async (sidecar) => {
       const image = imageToRun(sidecar);
       const declared = await declaredBy(context, image, askable(context, context.replica.state), signal);

@@ -56,6 +56,7 @@ export async function requestOf(
     .map(({ value }) => value.name.slice(name.length + 1))
     .filter((variable) => /^(?!COMPOSE_)[A-Za-z_]\w*$/.test(variable));
   const earlier = {
+    mesh: state.meshHosts.size > 0,
     volumes: volumesIn(state, name).map((one) => one.name),
     spec: revision && specOf(revision),
   };

@@ -17,18 +17,22 @@ interface Work extends OfApplication {
   readonly sidecars?: readonly Sidecar[] | null | undefined;
 }
 
+/** In a Compose file, `always` means that each `skep up` pins the newest image. Elsewhere it keeps the name. */
+export const asPinnedByUp = <T extends Pick<Sidecar, 'pull'>>(container: T): T =>
+  container.pull === 'always' ? { ...container, pull: undefined } : container;
+
 /**
  * The sidecars with their digests. Throws while a host does not know sidecars.
  *
  * @param before what should run so far
- * @param keeps for `skep up`: an image stays until the file names another one, or somebody pushes one
+ * @param up for `skep up`: an image stays until the file names another one, somebody pushes one, or it is pulled
  */
 export async function pinSidecars(
   context: ApiContext,
   before: Work | undefined,
   { sidecars, domain = before?.domain }: Work,
   signal: AbortSignal,
-  keeps = false,
+  up?: { readonly pull: boolean },
 ): Promise<{ sidecars?: Sidecar[] }> {
   if (!sidecars?.length) return {};
   const { state } = context.replica;
@@ -39,8 +43,9 @@ export async function pinSidecars(
     const { imageDigest } = sidecar;
     // Who edits a definition and names another image may leave the old digest in it.
     if (imageDigest !== undefined && (isSame || imageDigest !== old?.imageDigest)) return imageDigest;
-    if (keeps && isSame) return (await pushedId(context, sidecar.image, signal, domain)) ?? old.imageDigest;
-    return await pinImage(context, state, old, { ...sidecar, domain }, signal);
+    if (up?.pull === false && sidecar.pull !== 'always' && isSame)
+      return (await pushedId(context, sidecar.image, signal, domain)) ?? old.imageDigest;
+    return await pinImage(context, state, old, { ...(up ? asPinnedByUp(sidecar) : sidecar), domain }, signal);
   };
   const pinned = sidecars.map(async (sidecar) => {
     const { imageDigest: _sent, ...rest } = sidecar;
