@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Standby } from '../../model/volume-standby.ts';
-import { rankCells, refreshAt } from './standby.ts';
+import { rankCells, refreshAt, refreshed } from './standby.ts';
+import { takeoverLines } from './takeover-text.ts';
 
 const at = 1_000_000;
 const minute = 60_000;
@@ -46,4 +47,20 @@ test.each<[string, string | undefined, Partial<Standby>, string]>([
     freeMb,
   }));
   expect(rankCells(volume, 'near', cells)[0]).toBe(best);
+});
+
+test('only a first copy is refreshed in spite of its long pause, and at once when the volume outgrows it', () => {
+  const copy = { id: 'copy', cellId: cell('b'), epoch: 1, at, bytes: 4_096 };
+  const first = refreshed(buildVolume('data', 'a', { standby: setting }), copy, 3_000);
+  const dueAt = (volume: typeof first, bytes: number) =>
+    refreshAt({ ...volume, bytes }, volume.standby as Standby, true);
+  expect([dueAt(first, 8_192), dueAt(first, 38 * 2 ** 20)]).toEqual([at + 5 * minute, 0]);
+  expect(dueAt(refreshed(first, copy, 3_000), 38 * 2 ** 20)).toBe(at + 50 * minute);
+});
+
+test('a takeover shows both sizes', () => {
+  const copies = [{ volume: 'data', id: 'copy', at, epoch: 1, bytes: 4_096, homeBytes: 38 * 2 ** 20 }];
+  expect(takeoverLines({ from: cell('a'), to: cell('b'), copies, warnings: [] }, at, String)).toContain(
+    'It has 4K, and a last reported 38M. WARNING: the copy may lack most of the data.',
+  );
 });

@@ -30,21 +30,29 @@ export const secondsText = (ms: number): string =>
 const restFactor = 1_000;
 const retryFirstMs = 10_000;
 
+/** Whether a copy lacks most of its volume. Sizes below a MiB say little, because disks count in blocks. */
+export const isMuchSmaller = (copyBytes = Infinity, homeBytes = 0): boolean =>
+  homeBytes > 2 * copyBytes + 2 ** 20;
+
 /**
  * When the next refresh is due.
  *
  * @param isCopyInPlace the volume has a copy of its current data, on a cell that may keep it
  */
 export function refreshAt(
-  volume: Pick<Volume, 'sets' | 'ended'>,
+  volume: Pick<Volume, 'sets' | 'ended' | 'spares' | 'bytes'>,
   standby: Standby,
   isCopyInPlace: boolean,
 ): number {
   const { everyMs, pause, failed } = standby;
-  const due = isCopyInPlace ? (standbyCopyOf(volume)?.at ?? 0) + everyMs : 0;
+  const copy = standbyCopyOf(volume);
+  // A first copy may be from before a database has made its files. Each later one leaves a spare.
+  const isFirst = volume.spares?.length === 0 && failed === undefined;
+  const isOutgrown = isFirst && isMuchSmaller(copy?.bytes, volume.bytes);
+  const due = isCopyInPlace && !isOutgrown ? (copy?.at ?? 0) + everyMs : 0;
   // A volume without a copy does not wait for the rest, unless it is the pause that fails.
   const rested =
-    pause && (isCopyInPlace || (failed !== undefined && pause.ranOut === true))
+    pause && !isFirst && (isCopyInPlace || (failed !== undefined && pause.ranOut === true))
       ? pause.at + restFactor * pause.ms
       : 0;
   const waitMs = Math.min(everyMs, retryFirstMs * 2 ** ((failed?.count ?? 1) - 1));

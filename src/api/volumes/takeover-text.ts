@@ -2,7 +2,9 @@
 
 import { spanOf } from '../../base/core/words.ts';
 import type { Millis } from '../../model/ids.ts';
+import { isMuchSmaller } from './standby.ts';
 import type { Takeover } from './volume-copy-routes.ts';
+import { sizeText } from './volume-text.ts';
 
 /** @param timeOf writes a moment by the clock of the reader */
 export function takeoverLines(takeover: Takeover, now: Millis, timeOf: (at: Millis) => string): string[] {
@@ -17,9 +19,18 @@ export function takeoverLines(takeover: Takeover, now: Millis, timeOf: (at: Mill
           `${from} may only be cut off, and may still be writing. Those writes will be missing too. Turn it off if you can.`,
         ];
   return [
-    ...copies.map(({ volume, at }) => `The copy of ${volume} on ${to} is ${spanOf(now - at)} old.`),
+    ...copies.flatMap((copy) => [
+      `The copy of ${copy.volume} on ${to} is ${spanOf(now - copy.at)} old.`,
+      ...sizeLines(copy, from),
+    ]),
     ...loss,
     `If the data on ${from} returns, Skep keeps it as the old copy ${asides}. It merges nothing.`,
     ...warnings,
   ];
+}
+
+function sizeLines({ bytes, homeBytes }: Takeover['copies'][number], home: string): string[] {
+  if (bytes === undefined || homeBytes === undefined) return [];
+  const sizes = `It has ${sizeText(bytes)}, and ${home} last reported ${sizeText(homeBytes)}.`;
+  return [isMuchSmaller(bytes, homeBytes) ? `${sizes} WARNING: the copy may lack most of the data.` : sizes];
 }

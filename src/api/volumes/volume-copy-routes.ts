@@ -16,7 +16,18 @@ const takeoverSchema = z.object({
   /** When the cluster lost the home. Absent: it is there, but its disk has lost the data. */
   lostAt: z.number().optional(),
   /** `at`: the copy holds every write before this time. `epoch`: that of the old copy. */
-  copies: z.array(z.object({ volume: z.string(), id: z.string(), at: z.number(), epoch: z.number() })),
+  copies: z.array(
+    z.object({
+      volume: z.string(),
+      id: z.string(),
+      at: z.number(),
+      epoch: z.number(),
+      /** The size of the copy. */
+      bytes: z.number().optional(),
+      /** The size that the home has reported last. */
+      homeBytes: z.number().optional(),
+    }),
+  ),
   /** What else the operator should know before deciding. */
   warnings: z.array(z.string()),
 });

@@ -14,3 +14,23 @@ test('a standby copy that userns-remap prevents says so', () => {
     },
   ]);
 });
+
+test('a copy that a long pause delays is a problem, until the user accepts that interval', () => {
+  const cells = ['a', 'b'].map((id) => volumeCell(id, { volumeDisk: { folder: '/v', canSnapshot: false } }));
+  const hints = (everyMinutes: number, ageMinutes: number) => {
+    const standby = standbySchema.parse({
+      everyMs: everyMinutes * 60_000,
+      since: 0,
+      pause: { at: 0, ms: 3_500 },
+    });
+    const sets = [{ id: 'copy', kind: 'standby', cellId: volumeCell('b').cellId, epoch: 1, at: 0 } as const];
+    const volume = buildVolume('data', 'a', { standby, sets });
+    const state = buildState({ cells, raw: volumeTexts(volume) });
+    return standbyProblems(state, volume, ageMinutes * 60_000).map(({ hint }) => hint);
+  };
+  expect([hints(1, 1), hints(1, 3), hints(59, 58)]).toEqual([
+    [],
+    [expect.stringContaining('--every 59m')],
+    [],
+  ]);
+});

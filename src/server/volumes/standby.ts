@@ -12,7 +12,7 @@ import {
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { calmSpan } from '../../base/core/words.ts';
+import { calmSpan, spanOf } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { type Standby } from '../../model/volume-standby.ts';
@@ -204,8 +204,24 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
     );
   if (standby.failed !== undefined)
     return warn(`${stands}: ${ended?.['copy']?.text ?? 'the last try failed'}`, again);
-  const staleAt =
-    Math.max(refreshAt(volume, standby, copy !== undefined), standby.since) +
-    Math.max(standby.everyMs, 300_000);
-  return now > staleAt ? warn(stands, `see what it waits for: skep volume show ${volumeText(volume)}`) : [];
+  const late = lateness(volume, standby, now);
+  return late === undefined ? [] : warn(stands + late.why, late.hint);
+}
+
+/** A refresh gets some time to begin, and more to end. */
+const graceMs = { waiting: 60_000, begun: 300_000 };
+
+/** It counts from the interval that the user has asked for, also while Skep spares the service another pause. */
+function lateness(volume: Volume, standby: Standby, now: Millis) {
+  const { everyMs, since, pause } = standby;
+  const [copy, name] = [standbyCopyOf(volume), volumeText(volume)];
+  const nextAt = refreshAt(volume, standby, copy !== undefined);
+  const lateMs = now - Math.max(copy === undefined ? nextAt : copy.at + everyMs, since);
+  if (copy && pause && nextAt > now && lateMs > Math.min(everyMs, graceMs.waiting))
+    return {
+      why: `, but you asked for one every ${spanOf(everyMs)}. Skep waits longer, because the last pause took ${secondsText(pause.ms)}`,
+      hint: `refresh it: skep volume standby ${name} --now; or accept the interval: skep volume standby ${name} --every ${Math.ceil((nextAt - copy.at) / 60_000)}m`,
+    };
+  if (lateMs <= Math.max(everyMs, graceMs.begun)) return undefined;
+  return { why: '', hint: `see what it waits for: skep volume show ${name}` };
 }

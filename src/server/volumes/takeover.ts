@@ -65,6 +65,8 @@ function plan({ replica: { state }, explainer }: ApiContext, id: VolumeId) {
       id: copy.id,
       at: copy.at,
       epoch: one.epoch,
+      bytes: copy.bytes,
+      homeBytes: one.bytes,
     })),
     warnings: [
       ...pairs.flatMap(({ volume: one, copy }) => olderDataWarning(one, copy)),
