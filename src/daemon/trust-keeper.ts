@@ -16,7 +16,9 @@ import { certificateFacts } from '../base/node/x509-facts.ts';
 import { x509Maker } from '../base/node/x509-maker.ts';
 import type { Millis } from '../model/ids.ts';
 import { advanceRotation } from '../server/auth/rotation.ts';
+import { isRestartDue, revokedStoreSerials } from '../server/quorum/core/due-restarts.ts';
 import type { Bbs } from '../store/bbs.ts';
+import { encode } from '../store/core/codec.ts';
 import { trustConfirmationPrefix } from '../store/core/keys.ts';
 import type { Replica } from '../store/replica.ts';
 import { refusalsDue } from './core/etcd-trust.ts';
@@ -101,14 +103,26 @@ class TrustKeeper {
 
   /** The restart also ends all connections with revoked certificates. */
   async #updateEtcd(epoch: number, signal: AbortSignal): Promise<void> {
-    const { certificates, etcd, log } = this.#keeping;
+    const { certificates, etcd, log, replica } = this.#keeping;
     if (etcd === undefined) return;
+    const serials = revokedStoreSerials(replica.state);
     await this.#refuseRevoked();
-    if (etcd.isCurrent()) return;
-    await inTurn(this.#keeping, etcd.voters, signal, async () => {
-      log.info('trust.etcd_restarts', { epoch, refused: certificates.refusedSerials });
-      await etcd.restart(signal);
-    });
+    if (!etcd.isCurrent())
+      await inTurn(this.#keeping, etcd.voters, signal, async () => {
+        log.info('trust.etcd_restarts', { epoch, refused: certificates.refusedSerials });
+        await etcd.restart(signal);
+      });
+    if (this.#waitsSince === undefined) await this.#noteSettled(serials, signal);
+  }
+
+  /** `skep host rm` waits for this. After a conflict the next look tries again. */
+  async #noteSettled(settledSerials: string[], signal: AbortSignal): Promise<void> {
+    const { bbs, server, replica } = this.#keeping;
+    const record = replica.state.servers.get(server);
+    if (record === undefined || !isRestartDue(replica.state, server)) return;
+    const { key, revision, value } = record;
+    const puts = [{ key, value: encode('server', { ...value, settledSerials }) }];
+    await bbs.commit([{ compare: [{ key, revision }], puts }], { signal });
   }
 
   /** Writes a list of the certificates that etcd must refuse. If it has changed, etcd is not current any more. */

@@ -192,6 +192,13 @@ export const capabilities = {
     format: 3,
     fields: { event: ['type=cell.rebooting'] },
   },
+  // The server writes them again.
+  settledSerials: {
+    servers: 'settled-serials',
+    what: 'restarts after a revocation',
+    format: 1,
+    fields: { server: ['settledSerials'] },
+  },
   // Without the fields a drain is an ordinary one.
   reboots: {
     cells: 'reboots',

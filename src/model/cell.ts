@@ -176,5 +176,7 @@ export const serverSchema = z.object({
   knows: z.array(z.string()).optional(),
   /** Other servers wrap the keys of the secrets for it. */
   recipient: recipientSchema.optional(),
+  /** The revoked certificates of the store for which its etcd needs no further restart. */
+  settledSerials: z.array(z.string()).optional(),
 });
 export type ServerRecord = Readonly<z.infer<typeof serverSchema>>;

@@ -64,6 +64,8 @@ const serverRowSchema = z.object({
   /** `true`: it answers, but is cut off from the others, so its vote does not count. */
   isBehind: z.boolean().optional(),
   isLeader: z.boolean(),
+  /** `true`: its etcd has yet to restart, to learn of a revoked certificate. */
+  isRestartDue: z.boolean().optional(),
   /** Since when it is silent, as the leader sees it. */
   silentSince: z.number().optional(),
   raftTerm: z.number().optional(),

@@ -3,9 +3,10 @@ import { startApiServer } from '../../../test/kit/api-server.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { eventually } from '../../../test/kit/e2e-cluster.ts';
 import { fakeMembers } from '../../../test/kit/store/fake-members.ts';
+import { wordsOf } from '../../model/capabilities.ts';
 import { emptyQuorum, type Quorum } from '../../model/quorum.ts';
 import { encode } from '../../store/core/codec.ts';
-import { quorumKey } from '../../store/core/keys.ts';
+import { leaderKey, quorumKey, revokedKey, serverKey } from '../../store/core/keys.ts';
 
 /** The test plays the leader. */
 async function removing(...words: string[]) {
@@ -26,7 +27,7 @@ async function removing(...words: string[]) {
     });
   const store = (record: Partial<Quorum>) =>
     api.seed({ puts: [{ key: quorumKey, value: encode('quorum', { ...emptyQuorum, ...record }) }] });
-  return { run, request, store };
+  return { run, request, store, api, members };
 }
 
 test('host rm repeats a request that an older leader has dropped', async () => {
@@ -48,3 +49,28 @@ test.each(['host rm --no-uninstall', 'server remove'])(
     expect(run.err.text).toContain('host-c is still a server: it still says no');
   },
 );
+
+test('host rm ends only when each etcd has restarted for the revocation', async () => {
+  const { run, request, store, api, members } = await removing('host', 'rm', '--no-uninstall');
+  const put = (key: string, value: object) =>
+    api.seed({ puts: [{ key, value: JSON.stringify({ v: 1, ...value }) }] });
+  const server = {
+    server: 'host-a',
+    apiAddress: '',
+    memberId: 'id-host-a',
+    version: '',
+    startedAt: 1,
+    knows: wordsOf('servers'),
+  };
+  await request();
+  await put(leaderKey, { server: 'host-a', raftTerm: 1, since: 0 });
+  await put(serverKey('host-a'), server);
+  await put(revokedKey('0A'), { serial: '0A', storeSerial: '0B', name: 'host-c', at: 1, by: 'ann' });
+  await members.remove('host-c', api);
+  await store({});
+  await eventually('it waits', 30_000, async () =>
+    expect(run.err.text).toContain('the etcd of host-a restarts'),
+  );
+  await put(serverKey('host-a'), { ...server, settledSerials: ['0B'] });
+  expect(await run.code).toBe(0);
+});

@@ -1,4 +1,6 @@
 /** The steps of `skep host rm` in the cluster. Each one skips what is done already. */
+
+import { type ServerRow } from '../../api/auth/server-shapes.ts';
 import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -76,6 +78,13 @@ async function moveAway(
   );
 }
 
+const serversWait = (host: CellId) => ({
+  host,
+  late: 'still waits for the servers',
+  limitMs: serversLimitMs,
+  hint: 'see skep server ls',
+});
+
 /** Returns when the remaining servers are well, and a host that takes its place has its vote. */
 export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean): Promise<void> {
   const { client, signal } = cli;
@@ -84,12 +93,7 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
   if (isServer) cli.note(`${host}: leaving the servers`);
   let askedAt: number | undefined;
   let startedAt: number | undefined;
-  const wait = {
-    host,
-    late: 'still waits for the servers',
-    limitMs: serversLimitMs,
-    hint: 'see skep server ls',
-  };
+  const wait = serversWait(host);
   await untilNothingLeft(cli, wait, async () => {
     // An etcd of your own has no such list.
     const servers = await client.call('listServers', {}, { signal }).catch(unless('InvalidRequest'));
@@ -118,14 +122,31 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
     const heir = standby.find((one) => one.host !== host && one.canServe && one.reason === undefined);
     const isShort = auto.isOn && rows.length < auto.wanted && rows.length % 2 === 0;
     if (isShort && heir !== undefined) return [next?.text ?? 'another host becomes a server'];
-    // Otherwise nobody could remove one dead server of several.
-    const dead = rows.filter(
-      ({ silentSince }) => silentSince !== undefined && silentSince < (startedAt ?? 0),
+    return await serverLacks(cli, silentBefore(rows, startedAt));
+  });
+}
+
+/** Nothing waits for these. Otherwise nobody could remove one dead server of several. */
+const silentBefore = (rows: readonly ServerRow[], at: number): string[] =>
+  rows.flatMap(({ server, silentSince = at }) => (silentSince < at ? server : []));
+
+/** After the revocation of a server each etcd restarts in turn. */
+export async function awaitRestarts(cli: Cli, host: CellId): Promise<void> {
+  let startedAt: number | undefined;
+  await untilNothingLeft(cli, serversWait(host), async () => {
+    const servers = await cli.client
+      .call('listServers', {}, { signal: cli.signal })
+      .catch(unless('InvalidRequest'));
+    if (servers === undefined) return [];
+    startedAt ??= servers.now - deadAfterMs;
+    const dead = silentBefore(servers.rows, startedAt);
+    // No etcd restarts while the majority cannot spare it.
+    const mayRestart = dead.length === 0 || servers.survives > 0;
+    const due = servers.rows.filter(
+      ({ server, isRestartDue }) => mayRestart && isRestartDue && !dead.includes(server),
     );
-    return await serverLacks(
-      cli,
-      dead.map(({ server }) => server),
-    );
+    if (due.length > 0) return due.map(({ server }) => `the etcd of ${server} restarts`);
+    return await serverLacks(cli, dead);
   });
 }
 

@@ -17,6 +17,7 @@ import type { ExpectedHost } from './core/wrong-host.ts';
 import { handOverKey } from './hand-over.ts';
 import { addressesOf, dropFromContext, viaOthers } from './other-servers.ts';
 import {
+  awaitRestarts,
   emptyHost,
   forgetHost,
   leaveServers,
@@ -176,6 +177,7 @@ async function carryOut(
       await uninstallFrom(reached);
     }
     await forgetHost(cli, host);
+    await awaitRestarts(cli, host);
   } catch (error) {
     const again = `skep host rm ${reached === undefined ? `${host} --no-uninstall` : reached.remote.destination}`;
     cli.warn(

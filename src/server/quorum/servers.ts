@@ -15,6 +15,7 @@ import { type ApiContext, type Call, currentState, type Handler } from '../conte
 import { meshLinks } from '../mesh/path-handlers.ts';
 import { refuseLastHolder } from '../secrets/keyring.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
+import { isRestartDue } from './core/due-restarts.ts';
 import { lossesNow, refuseAdding, refuseRemoving, refuseWhileChanging } from './core/quorum-refusals.ts';
 
 const joinServer: Handler<'joinServer'> = async (context, { body }, call) => {
@@ -38,7 +39,7 @@ const listServers: Handler<'listServers'> = async (context, _input, call) => {
   return {
     server: context.server,
     now: context.clock.now(),
-    rows: seen.rows,
+    rows: seen.rows.map((row) => (isRestartDue(state, row.server) ? { ...row, isRestartDue: true } : row)),
     survives: lossesNow(seen.voters),
     auto: { isOn: autoServers, wanted: wantedServers, replaceAfterMs: serverReplaceAfterMs },
     quorum: quorumView(state.quorum?.value),

@@ -15,6 +15,7 @@ test.each([
   [grpc(14, 'etcdserver: request timed out'), 'lost', 'Unavailable'],
   [grpc(14, 'etcdserver: leader changed'), 'lost', 'Unavailable'],
   [grpc(14, 'Connection dropped'), 'lost', 'Unavailable'],
+  [grpc(13, 'Received RST_STREAM with code 0 (Call ended without gRPC status)'), 'lost', 'Unavailable'],
   [grpc(4, 'Deadline exceeded'), 'lost', 'Unavailable'],
   [grpc(11, 'etcdserver: mvcc: required revision has been compacted'), 'compacted', 'Unavailable'],
   [grpc(8, 'Received message larger than max (5000000 vs 4194304)'), 'pageTooLarge', 'TooLarge'],

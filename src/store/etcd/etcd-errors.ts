@@ -29,6 +29,8 @@ const byText: readonly Row[] = [
     code: 'Unavailable',
     hint: noQuorum,
   },
+  // An etcd that stops ends its calls so.
+  { says: /^Received RST_STREAM with code 0/, kind: 'lost', code: 'Unavailable', hint: noQuorum },
   { says: /required revision has been compacted/, kind: 'compacted', code: 'Unavailable' },
   { says: /^Received message larger than max/, kind: 'pageTooLarge', code: 'TooLarge', hint: tooBig },
   { says: /too many operations in txn/, kind: 'batchTooLarge', code: 'TooLarge' },
