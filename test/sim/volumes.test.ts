@@ -1,4 +1,5 @@
 /** Scenes with volumes that chance would seldom draw, and the proof that the ledger notices a loss. */
+
 import { describe, expect, test } from 'vitest';
 import { messageOf } from '../../src/base/core/errors.ts';
 import { seededRng } from '../../src/base/core/rng.ts';
@@ -118,6 +119,26 @@ async function volumeScenario() {
   };
 }
 type Scenario = Awaited<ReturnType<typeof volumeScenario>>;
+
+test('a move stops its database only after the watch of a service that may need it', async () => {
+  const { run, must, until, stage, volume, second, follower } = await volumeScenario();
+  await run();
+  const worker = desiredLrpSpecSchema.parse({ guid: 'worker', image: 'web', instances: 1 });
+  await must((context, call) => operations.desireLrp(context, { body: worker }, call));
+  await stage.advance(5_000);
+  const pace = { atOnce: 1, timeoutMs: 60_000, steadyMs: 0, watchMs: 30_000, stopFirst: false };
+  const body = { change: { image: 'web:2' }, message: '', takeOver: false, ...pace };
+  await must((context, call) =>
+    operations.startUpdate(context, { params: { guid: worker.guid }, body }, call),
+  );
+  await must((context, call) =>
+    operations.moveVolume(context, { params, body: { cell: second.cellId } }, call),
+  );
+  await until(() => volume().hold ?? volume().home === second.cellId);
+  expect(follower.running?.api.replica.state.rollouts.get(worker.guid)?.value.ended).toMatchObject({
+    done: 1,
+  });
+});
 
 describe('a server with an old copy of the state', () => {
   const homeReturns = async (scenario: Scenario): Promise<void> => {

@@ -10,6 +10,7 @@ import { type Cli, runCli } from '../cli.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
+import { untilNothingLeft } from '../hosts/wait.ts';
 import type { Host } from '../io.ts';
 import { allPages } from '../lookup.ts';
 import { warnOfJobsInside } from '../schedules/jobs-inside.ts';
@@ -36,6 +37,9 @@ still on the cell, and its tasks fail. The cell gets nothing new until 'skep cel
 
 First the command checks that everything finds a place on other cells. Ctrl-C stops the
 watching, not the drain. --monitor watches a drain from any terminal.
+
+The drain begins when the updates that it could make fail have ended, with their watch.
+--anyway and --force do not wait for them.
 
 An instance stays on the home of its volume. So the command lists the volumes, and offers
 to move them before the drain begins.
@@ -82,6 +86,7 @@ async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<
   if (flags.force !== true) await offerMoves(cli, cells, flags);
   for (const cell of cells) await tellImageData(cli, { cell }, { container: leavesText });
   for (const cell of cells) await warnOfJobsInside(cli, { cell });
+  if (flags.force !== true && flags.anyway !== true) await awaitUpdates(cli, cells);
   const refused = await begin(cli, cells, flags);
   if (cli.format === 'name') for (const cellId of cells) cli.print(cellId);
   if (flags.detach === true) {
@@ -89,6 +94,22 @@ async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<
     return refused;
   }
   return (await watchDrain(cli, cells)) || refused;
+}
+
+const updatesLimitMs = 60 * 60_000;
+
+/** A drained cell takes no replacement, and its deadline runs. So the wait comes before the drain. */
+async function awaitUpdates(cli: Cli, cells: readonly CellId[]): Promise<void> {
+  for (const id of cells) {
+    const look = async () => {
+      const { updates = [] } = await cli.client.call('getDrain', { params: { id } }, { signal: cli.signal });
+      return updates.map((update) => `its drain waits for ${update}`);
+    };
+    // The request for the drain reports a wrong name or a silent server.
+    if ((await look().catch(() => [])).length === 0) continue;
+    const hint = `to begin at once: skep cell drain ${cells.join(' ')} --anyway`;
+    await untilNothingLeft(cli, { host: id, late: 'is not drained', limitMs: updatesLimitMs, hint }, look);
+  }
 }
 
 /** Throws `InvalidRequest` when no cell is named, `ResourceNotFound` for a zone without cells. */

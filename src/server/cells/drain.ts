@@ -7,6 +7,7 @@ import type { CellId, Millis } from '../../model/ids.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
+import { updatesBeforeDrain } from '../updates/at-risk.ts';
 
 const rowsMax = 1_000;
 
@@ -23,6 +24,7 @@ const getDrain: Handler<'getDrain'> = async (context, { params }, call) => {
   claims.sort((a, b) => (a.guid === b.guid ? a.index - b.index : a.guid < b.guid ? -1 : 1));
   const rows = claims.slice(0, rowsMax).flatMap((ref) => rowOf(state, cellId, ref));
   const now = context.clock.now();
+  const updates = updatesBeforeDrain(state, cellId);
   return {
     cellId,
     present,
@@ -30,6 +32,7 @@ const getDrain: Handler<'getDrain'> = async (context, { params }, call) => {
     left,
     rows,
     ...(spec?.drain === undefined ? {} : paceOf(spec.drain, claims.length, rows, now)),
+    ...(updates.length > 0 && { updates }),
     done: spec?.drain !== undefined && claims.length === 0 && left.tasks === 0,
   };
 };

@@ -2,6 +2,7 @@
  * Reboots a host in steps that a client asks for. The drain of its cell holds all progress, so any client can continue.
  * Each step checks again that the cluster survives without the host.
  */
+
 import { rebootObstacles } from '../../api/hosts/reboot-question.ts';
 import type { Obstacle, RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -9,13 +10,13 @@ import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { Upkeep } from '../../model/cell-spec.ts';
 import type { EventType } from '../../model/event.ts';
 import type { CellId } from '../../model/ids.ts';
-
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import { changeSpec, isKnown } from '../cells/cells.ts';
 import type { ApiContext, Call, Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { seenServers } from '../quorum/servers.ts';
+import { updatesBeforeDrain, updatesBeforePause } from '../updates/at-risk.ts';
 import { leavingNotes } from '../volumes/image-data.ts';
 import { survivalOf } from './core/survival.ts';
 import { getHostHealth, votersOf } from './health.ts';
@@ -50,6 +51,10 @@ async function planOf(
   };
   const isBusy = isOthers && (drain.upkeep !== undefined || held.length > 0);
   const leaving = held.filter(({ staysFor }) => staysFor === undefined).map(({ record }) => record);
+  const updates = new Set([
+    ...updatesBeforeDrain(state, host),
+    ...updatesBeforePause(state, survival.pauses),
+  ]);
   return {
     host,
     ...(isBusy && { refusal: busy }),
@@ -58,6 +63,7 @@ async function planOf(
     moves: leaving.length,
     tasks: state.tasksByCell.get(host)?.size ?? 0,
     notes: [
+      ...[...updates].map((update) => `the reboot waits for ${update}`),
       ...notes,
       ...leavingNotes(state, leaving),
       ...(isOthers ? [`it stays drained, as ${drain.by} wants`] : []),
@@ -143,8 +149,16 @@ function otherReboot({ cellSpecs }: ClusterState, host: CellId): Obstacle | unde
   return undefined;
 }
 
-/** It has no deadline, so it cuts no task short. A reboot leaves the drain of an operator as it is. */
+/**
+ * It has no deadline, so it cuts no task short. A reboot leaves the drain of an operator as it is. Throws
+ * `ResourceConflict` during an update, and the commands then ask again.
+ */
 export async function drainFor(context: ApiContext, host: CellId, upkeep: Upkeep, call: Call): Promise<void> {
+  const [update] = updatesBeforeDrain(context.replica.state, host);
+  if (update !== undefined)
+    throw new SkepError('ResourceConflict', `its ${upkeep.kind} waits for ${update}`, {
+      hint: 'ask again later',
+    });
   await changeSpec(context, call, host, (spec) => {
     if (spec.drain !== undefined && (upkeep.kind === 'reboot' || spec.drain.upkeep?.kind === upkeep.kind))
       return undefined;
@@ -180,6 +194,14 @@ async function empty(
   const risks = isAnyway ? [] : (await survivalNow(context, state, host, held, call)).risks;
   if (risks.length > 0) return risks.map(({ text }) => text);
   if (held.length === 0) return await clientWaits(context, host, call);
+  const isStopping = state.cellSpecs.get(host)?.value.drain?.upkeep?.isStopping === true;
+  const updates = isStopping
+    ? []
+    : updatesBeforePause(
+        state,
+        held.map(({ record }) => record),
+      );
+  if (updates.length > 0) return updates.map((update) => `its reboot waits for ${update}`);
   await note(
     context,
     host,

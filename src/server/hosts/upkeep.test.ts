@@ -1,5 +1,7 @@
 /** Reboots and removals over HTTP. The test plays the brain, and the cells answer from a table. */
+
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { lrp, refused, running, update } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import {
   buildActual,
@@ -135,6 +137,36 @@ async function startSkep(words: string, clock = systemClock) {
   await server.seed({ puts: [{ key: leaderKey, value: leader }] });
   return runCli(words.split(' '), { server: server.socketPath, clock });
 }
+
+async function watchWorker(ended?: object): Promise<void> {
+  await seed(lrp('shop_worker', [{ ...running, cellId: 'b' }]));
+  await seed(update('shop_worker', { replacedAt: 1 }, { turns: [], ended }));
+}
+const endWatch = () => watchWorker({ at: 2, done: 1, skipped: 0, of: 1 });
+
+test.each(['host reboot a --yes --anyway', 'cell drain a'])('%s drains only after a watch', async (words) => {
+  await seed(lrp('shop_db', [running]));
+  await watchWorker();
+  const { code, err, signal } = await startSkep(words);
+  const waits = /a: its \w+ waits for the watch after the update of shop_worker/;
+  await eventually('it waits', 30_000, async () => expect(err.text).toMatch(waits));
+  expect(drain()).toBeUndefined();
+  await endWatch();
+  await eventually('it drains', 30_000, async () => expect(drain()).toBeDefined());
+  signal('SIGINT');
+  await code;
+});
+
+test('an update that begins during the drain ends before a database stops', async () => {
+  await step('begin');
+  await seed(lrp('shop_db', [[{ ...running, presence: 'EVACUATING' }, refused({ code: 'volume-home' })]]));
+  await watchWorker();
+  await step('continue', 'a', true);
+  expect(drain()?.upkeep?.isStopping).toBeUndefined();
+  await endWatch();
+  await step('continue', 'a', true);
+  expect(drain()?.upkeep?.isStopping).toBe(true);
+});
 
 test('a command on the host itself ends when that host goes down', async () => {
   await seed({ cells: [cell('host-a')] });

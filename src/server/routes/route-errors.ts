@@ -1,10 +1,12 @@
 /** Counts the requests and errors of each route, from the rates that edge hosts report. */
+
 import { typedName } from '../../api/routes/route-text.ts';
 import { type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { PlannedPauses } from '../hosts/planned-pauses.ts';
 import { ErrorShare } from './core/error-share.ts';
 import type { EdgeReport } from './feed.ts';
 
@@ -22,9 +24,12 @@ export class RouteErrors {
     if (Math.abs(now - this.#countedAt) < countEveryMs) return;
     const seconds = Math.min(Math.abs(now - this.#countedAt), gapMaxMs) / 1_000;
     this.#countedAt = now;
+    const pauses = new PlannedPauses(state, now);
     for (const { rows } of reports()) {
       for (const { route, guid, rate, errorRate } of rows) {
         if (hasNoInstance(state, guid as ProcessGuid)) continue;
+        // The problem would outlast the pause, and hide the next real outage.
+        if (errorRate > 0 && now < pauses.until(guid)) continue;
         const share = this.#routes.get(route) ?? new ErrorShare();
         this.#routes.set(route, share);
         share.add({ requests: rate * seconds, errors: errorRate * seconds }, now);

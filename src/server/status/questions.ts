@@ -29,6 +29,7 @@ import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { endedJobWarnings } from '../schedules/inside.ts';
 import { passwordWarnings } from '../secrets/database-password.ts';
 import { admitService } from '../services/admit-service.ts';
+import { drainWarnings } from '../updates/at-risk.ts';
 import { requestedUpdate } from '../updates/update-request.ts';
 import { leftOutBefore, taskBefore, taskName, unfinishedTask } from '../updates/update-task.ts';
 import { withRestores } from '../volumes/backups/why.ts';
@@ -77,6 +78,7 @@ const plan: Handler<'plan'> = async (context, { body }, call) => {
   if (body.kind !== 'update') {
     const planned = await planOf(context, state, body, call);
     const warnings = leavingNotes(state, [...planned.stops, ...planned.moves]);
+    if (body.kind === 'drain') warnings.push(...drainWarnings(state, body.cells));
     return warnings.length === 0 ? planned : { ...planned, warnings };
   }
   if (seesValues(call.caller)) return planUpdate(context, state, body, call);

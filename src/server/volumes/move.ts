@@ -20,6 +20,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { type Mounter, mountersOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
 import { jobInside } from '../schedules/inside.ts';
+import { updatesBeforePause } from '../updates/at-risk.ts';
 import { latestState } from '../write.ts';
 import { refuseOlderHome } from './image-data.ts';
 import type { JobKind } from './jobs.ts';
@@ -29,7 +30,7 @@ import { type Arrival, type Transfer, withTransfer } from './transfer.ts';
 
 type Move = RunningJob<'move'>;
 
-const taskWaitMs = 3_600_000;
+const workWaitMs = 3_600_000;
 /** On top of the time that the instances get to stop. */
 const stopWaitMs = 60_000;
 const startWaitMs = 120_000;
@@ -117,6 +118,12 @@ const taskOf = (state: ClusterState, move: Move): { readonly guid: string } | un
     one.instance === undefined ? one : (jobInside(state, one.cellId, one.instance.guid) ?? []),
   )[0];
 
+/** What the move waits for before it stops anything. */
+function workBefore(state: ClusterState, move: Move): string | undefined {
+  const task = taskOf(state, move);
+  return task ? `the task ${task.guid} to end` : updatesBeforePause(state, mounters(state, move))[0];
+}
+
 const runningOn = (state: ClusterState, move: Move, cellId: CellId): number =>
   mounters(state, move).filter(
     ({ instance, cellId: at }) =>
@@ -128,16 +135,16 @@ async function stopUsers(move: Move, transfer: Transfer): Promise<{ awaySince: n
   const { context } = move;
   const { replica, clock } = context;
   const { from, to } = move.job;
-  const giveUpAt = clock.monotonic() + taskWaitMs;
+  const giveUpAt = clock.monotonic() + workWaitMs;
   for (;;) {
     await transfer.live();
-    const task = taskOf(replica.state, move);
-    if (task !== undefined) {
-      move.progress(`waiting for the task ${task.guid} to end`);
+    const work = workBefore(replica.state, move);
+    if (work !== undefined) {
+      move.progress(`waiting for ${work}`);
       // The cells give up a copy that is silent for too long, so the passes continue now and then.
-      await until(move, 300_000, (state) => taskOf(state, move) === undefined);
+      await until(move, 300_000, (state) => workBefore(state, move) !== work);
       if (clock.monotonic() < giveUpAt) continue;
-      throw new SkepError('Timeout', `tasks such as ${task.guid} have used it for ${spanOf(taskWaitMs)}`);
+      throw new SkepError('Timeout', `after ${spanOf(workWaitMs)} it still waited for ${work}`);
     }
     const [first] = move.volumes;
     const left = togetherWith(replica.state, first).find(({ id }) =>

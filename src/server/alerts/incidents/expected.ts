@@ -1,4 +1,5 @@
 /** What somebody asked for is no incident, until it takes too long. */
+
 import type { FoundProblem } from '../../../api/status/problem.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid, TaskGuid } from '../../../model/ids.ts';
@@ -6,15 +7,57 @@ import { isTurn, serves } from '../../../model/instance-problem.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumesOn } from '../../../store/core/volumes.ts';
+import { type PlannedPauses } from '../../hosts/planned-pauses.ts';
 import { triedIn } from '../../images/watch/findings.ts';
 import { type UnhealthyInstance, unhealthyInstances } from '../../lrps/unhealthy.ts';
 import { patienceMs } from './policy.ts';
+import { volumeIn } from './subjects.ts';
 
 /** The instances of an LRP that should serve by now, and do not. */
-export function failingInstances(state: ClusterState, guid: ProcessGuid, now: Millis): UnhealthyInstance[] {
+export function failingInstances(
+  state: ClusterState,
+  guid: ProcessGuid,
+  now: Millis,
+  pauses: PlannedPauses,
+): UnhealthyInstance[] {
   const desired = state.desired.get(guid)?.value;
   if (desired === undefined) return [];
-  return unhealthyInstances(state, guid, now).filter((one) => now >= expectedUntil(state, desired, one));
+  return unhealthyInstances(state, guid, now).filter(
+    (one) => now >= expectedUntil(state, desired, one) && !failsByPause(guid, one, now, pauses),
+  );
+}
+
+function failsByPause(
+  guid: ProcessGuid,
+  instance: UnhealthyInstance,
+  now: Millis,
+  pauses: PlannedPauses,
+): boolean {
+  const { ordinary, suspect } = instance;
+  if (suspect !== undefined) return false;
+  const refusal = ordinary?.placementError;
+  if (refusal !== undefined) {
+    const awaited = refusal.cause?.cellId;
+    return pauses.rebooting.some((host) => host === (awaited ?? host));
+  }
+  // A crash loop stays a problem for some minutes after its last crash.
+  const failedAt = serves(instance) ? (ordinary?.crashes?.at(-1)?.at ?? now) : now;
+  return failedAt < pauses.until(guid);
+}
+
+/** The other problems that a planned pause brings with it. */
+export function comesWithPause(
+  state: ClusterState,
+  one: FoundProblem,
+  now: Millis,
+  pauses: PlannedPauses,
+): boolean {
+  const { code, subject } = one;
+  if (code === 'cells.none') return pauses.rebooting.length > 0;
+  if (code === 'engine.down' || code === 'host.unreachable') return pauses.rebooting.includes(subject);
+  if (code === 'volume.home') return pauses.rebooting.includes(volumeIn(state, one)?.home ?? '');
+  const login = code === 'route.login' ? state.edge.routes.get(subject)?.value.forwardAuth?.guid : undefined;
+  return login !== undefined && now < pauses.until(login);
 }
 
 function expectedUntil(state: ClusterState, desired: DesiredLrp, instance: UnhealthyInstance): Millis {

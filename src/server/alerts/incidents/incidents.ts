@@ -1,11 +1,13 @@
 /** Decides which problems are worth a message. One cause is one incident, and what somebody asked for is none. */
+
 import { type FoundProblem, listedMax } from '../../../api/status/problem.ts';
 import { wantedInstances } from '../../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { haveTimeToReturn } from '../../away-cells.ts';
+import { PlannedPauses } from '../../hosts/planned-pauses.ts';
 import { type CauseContext, Causes } from './causes.ts';
-import { failingInstances, isExpected } from './expected.ts';
+import { comesWithPause, failingInstances, isExpected } from './expected.ts';
 import { type Incident, incidentKey, outageMark } from './incident.ts';
 import { isOldEvent, patienceMs, policyOf } from './policy.ts';
 import { applicationsOf, lrpOf, taskOf } from './subjects.ts';
@@ -17,13 +19,17 @@ const affectedMax = 20;
 
 /** @param found as `findProblems` returns them */
 export function incidentsOf(state: ClusterState, found: readonly FoundProblem[], now: Millis): Incident[] {
+  const pauses = new PlannedPauses(state, now);
   const failing = new Map(
     found
       .filter(({ code, count }) => code === 'lrp.unhealthy' && count === undefined)
-      .map((one) => [one, failingInstances(state, one.subject as ProcessGuid, now)]),
+      .map((one) => [one, failingInstances(state, one.subject as ProcessGuid, now, pauses)]),
   );
   const context: CauseContext = { state, now, failing, ranOn: lostWork(state) };
-  const problems = worthSending(context, found);
+  const problems = worthSending(
+    context,
+    found.filter((one) => !comesWithPause(state, one, now, pauses)),
+  );
   const causes = new Causes(context, problems);
   const effects = new Map<FoundProblem, FoundProblem[]>();
   const isNews = (one: FoundProblem): boolean => !isOldEvent(one, now);
