@@ -164,6 +164,12 @@ export const capabilities = {
     format: 3,
     fields: { event: ['type=follow.changed'] },
   },
+  // Without the fields a first commit waits, a tag is found again by the next sync, and `by` tells who gave a value.
+  followedValues: {
+    what: 'followed tags, and the origin of values',
+    format: 1,
+    fields: { follow: ['isTag', 'approvesFirst', 'staleVolumes'], secret: ['versions.origin'] },
+  },
   // The message of the revision names the commit too.
   commits: { what: 'the commits of revisions', format: 1, fields: { application: ['history.commit'] } },
   droppedEvents: {

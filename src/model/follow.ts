@@ -1,4 +1,4 @@
-/** An application that follows a branch of a git repository. Its key or token is sealed under another key. */
+/** An application that follows a branch or a tag of a git repository. Its key or token is sealed under another key. */
 import { z } from 'zod';
 import { applicationNameSchema } from './application.ts';
 
@@ -29,6 +29,7 @@ export const hostKeySchema = z
 
 export const followSettingsShape = {
   url: z.string().max(2_048),
+  /** A branch, or a tag if there is no such branch. */
   branch: branchSchema.default('main'),
   /** One directory with a Compose file, or Compose files of which a later one overrides an earlier one. */
   paths: z.array(pathSchema).min(1).max(16).default(['.']),
@@ -47,6 +48,8 @@ export const followSettingsShape = {
     .default(60_000),
   /** `true`: a commit that starts or changes a service must pass a rehearsal first. */
   rehearse: z.boolean().default(false),
+  /** `true`: the first commit may change what runs, unless it touches data or drops a value. Otherwise it waits. */
+  approvesFirst: z.boolean().optional(),
 };
 
 const commitShape = { commit: commitSchema, subject: z.string() };
@@ -92,6 +95,8 @@ export const followSchema = z.object({
   v: z.literal(1),
   name: applicationNameSchema,
   ...followSettingsShape,
+  /** `true`: `branch` names a tag. A later branch of that name does not take its place. */
+  isTag: z.boolean().optional(),
   login: z.enum(['key', 'token', 'none']),
   /** Of the deploy key. */
   publicKey: z.string().optional(),
@@ -117,6 +122,8 @@ export const followSchema = z.object({
   /** The last commit that was in force, with the revision that ran then. */
   current: z.object({ ...commitShape, revision: z.number().int() }).optional(),
   baseline: baselineSchema.optional(),
+  /** Volumes whose directory a commit has changed. `filled` is the digest of what they have instead. */
+  staleVolumes: z.array(z.object({ name: z.string(), folder: z.string(), filled: z.string() })).optional(),
 });
 export type Follow = Readonly<z.infer<typeof followSchema>>;
 export type PauseCause = NonNullable<Follow['paused']>['cause'];

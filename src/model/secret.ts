@@ -99,6 +99,8 @@ export const versionFactsSchema = z.object({
 });
 
 const versionSchema = versionFactsSchema.extend({
+  /** `person`: from `skep secret set`. `commit`: from `skep up`, but git has it too. Absent: `by` tells. */
+  origin: z.enum(['person', 'commit']).optional(),
   /** LRPs that do not get it by themselves, and why. */
   skips: z.array(z.object({ guid: z.string(), why: z.string() })).optional(),
 });

@@ -146,7 +146,7 @@ function volumeEntry({
       return [
         '~',
         `volume ${name}`,
-        `${folder} has changed since it filled the volume. The volume keeps its data unless you agree`,
+        `${folder} has changed since it filled the volume. The volume keeps its data unless you let skep up refill it`,
         ...details,
       ];
     case 'refill':

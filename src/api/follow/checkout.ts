@@ -7,7 +7,7 @@ export interface CheckoutRequest {
   readonly paths: readonly string[];
   readonly envFiles: readonly string[];
   readonly profiles: readonly string[];
-  /** The variables for which the cluster has a secret. The reader gets no value. */
+  /** The variables for which a person gave the cluster a value. The reader gets no value. */
   readonly stored: readonly string[];
   /** What the cluster has of the application. */
   readonly earlier: {
@@ -23,11 +23,15 @@ export interface CheckoutJob extends CheckoutRequest {
   readonly links: readonly (readonly [string, string])[];
   /** Submodules, and files of Git LFS. The checkout lacks their content. */
   readonly unfetched?: readonly string[];
+  /** Files of git-crypt. */
+  readonly encrypted?: readonly string[];
 }
 
 export const checkoutAnswerSchema = z.object({
   /** Absent: something is refused. */
   spec: applicationSpecSchema.optional(),
+  /** Variables in the names of images that have no value, so their defaults count. */
+  imageDefaults: z.array(z.object({ service: z.string(), variable: z.string() })).optional(),
   findings: z.array(
     z.object({
       severity: z.enum(['refused', 'warning', 'note']),

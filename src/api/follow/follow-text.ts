@@ -14,7 +14,23 @@ export interface FollowNews {
   readonly hint?: string;
 }
 
-export const sourceText = ({ url, branch }: Pick<Follow, 'url' | 'branch'>): string => `${branch} of ${url}`;
+export const sourceText = ({ url, branch, isTag }: Pick<Follow, 'url' | 'branch' | 'isTag'>): string =>
+  `${isTag ? 'the tag ' : ''}${branch} of ${url}`;
+
+/** The only reason to wait that `skep app follow --yes` answers. */
+export const firstCommitText = 'it is the first commit, and changes what runs';
+
+/** @param stored the variables for which the cluster has a value */
+export function ignoredFilesText(name: string, stored: readonly string[]): string {
+  const has = stored.length === 0 ? '' : ` The cluster has values for ${someOf(stored, 12)}.`;
+  return `A commit has no file that git ignores. Commit what is not secret. For each other variable, write "NAME: \${NAME}" under environment in place of env_file, and store it: skep secret set ${name}_NAME.${has}`;
+}
+
+export const staleLines = ({ name, staleVolumes = [] }: FollowView): string[] =>
+  staleVolumes.map(
+    (volume) =>
+      `the change of ${volume.folder} is not in force, because a commit fills no volume. To replace all data of the volume, type in a checkout: skep up -p ${name} --refill ${volume.name}`,
+  );
 
 export const commitText = ({ commit, subject }: { commit: string; subject: string }): string =>
   subject === '' ? shortCommit(commit) : `${shortCommit(commit)} "${subject}"`;
@@ -86,7 +102,11 @@ function problemOf({ paused, failure, head }: FollowStatus): string[] {
 
 /** `a1b2c3d`, with what keeps it from being the whole truth. */
 export function commitCell(view: FollowView): string {
-  const notes = [...problemOf(view), ...(view.byHand.length > 0 ? ['edited'] : [])];
+  const notes = [
+    ...problemOf(view),
+    ...(view.staleVolumes?.length ? ['in part'] : []),
+    ...(view.byHand.length > 0 ? ['edited'] : []),
+  ];
   const commit = view.current === undefined ? '-' : shortCommit(view.current.commit);
   return notes.length === 0 ? commit : `${commit} (${notes.join(', ')})`;
 }
@@ -107,6 +127,7 @@ export function followLines(view: FollowView): FollowLine[] {
       text: hint ? `${text}; ${hint}` : text,
       needsLook: hint !== undefined,
     })),
+    ...staleLines(view).map((text) => ({ text, needsLook: true })),
     ...(isHeld
       ? [{ text: 'new commits wait until the change in progress has ended', needsLook: false }]
       : []),

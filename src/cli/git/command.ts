@@ -1,22 +1,21 @@
 /** `skep app`: applications that follow a git repository. */
 import { Command } from 'commander';
-import { commitText, sourceText } from '../../api/follow/follow-text.ts';
-import { applicationPlanLines } from '../applications/application-prose.ts';
-import { type ApplyFlags, askAboutPlan } from '../applications/apply.ts';
+import { sourceText } from '../../api/follow/follow-text.ts';
+import type { ApplyFlags } from '../applications/apply.ts';
 import { withFollowFlags } from '../applications/follow-flags.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
-import { exitCodes } from '../core/exit-codes.ts';
-import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
+import { approve } from './approve.ts';
 import { followCommand } from './follow.ts';
 import { findFollow, statusCommand, untilSettled } from './status.ts';
 
 const manual = `
-A commit that removes a service or touches data waits for 'skep app approve'. A commit that
-has failed is not tried again by itself. 'skep rollback' and 'skep down' pause the following.
+A commit that removes a service, touches data or drops a value waits for 'skep app approve'.
+A commit that has failed is not tried again by itself.
+'skep rollback' and 'skep down' pause the following.
 
 Examples:
   $ skep app follow shop git@git.example.com:ops/stacks.git shop
@@ -92,33 +91,6 @@ export function appCommand(host: Host): Command {
 
 async function steer(cli: Cli, name: string, order: 'pause' | 'resume' | 'sync') {
   return (await cli.client.call('steerFollow', { params: { name }, body: { order } }, cli)).follow;
-}
-
-/** The server fetches the commit first. */
-const planDeadlineMs = 15 * 60_000;
-
-async function approve(cli: Cli, name: string, flags: ApplyFlags): Promise<number> {
-  const params = { name };
-  const { head } = await findFollow(cli, name);
-  const { commit, plan, details } = await whileAnswering(cli, `Planning ${name}`, ({ signal }) =>
-    cli.client.call('planFollow', { params }, { signal, deadlineMs: planDeadlineMs }),
-  );
-  for (const line of details) cli.warn(escapeText(line));
-  if (head?.commit === commit) cli.note(escapeText(`Commit ${commitText(head)} waits: ${head.text}.`));
-  const lines = applicationPlanLines(plan, cli.paint);
-  if (flags.plan === true) {
-    if (isData(cli)) await printData(cli, plan);
-    else for (const line of lines) cli.print(line);
-    return plan.hasChanges ? exitCodes.changes : exitCodes.done;
-  }
-  for (const line of lines) cli.note(line);
-  await askAboutPlan(cli, plan, flags);
-  const { follow } = await cli.client.call(
-    'approveFollow',
-    { params, body: { commit, basis: plan.basis } },
-    cli,
-  );
-  return await untilSettled(cli, follow, flags);
 }
 
 async function pause(cli: Cli, name: string): Promise<undefined> {

@@ -1,11 +1,17 @@
 /** What the commands say. No leader runs, so no commit is read. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { FakeGit } from '../../../test/kit/applications/fake-git.ts';
+import { shop } from '../../../test/kit/applications/follow-fixture.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { firstCommitText } from '../../api/follow/follow-text.ts';
+import { applicationSpecSchema } from '../../model/application.ts';
+import { digestOf } from '../../server/follow/read.ts';
 import { followKey } from '../../server/follow/records.ts';
 
-const fixture = cliFixture({ git: new FakeGit() });
+const git = new FakeGit();
+const fixture = cliFixture({ git });
 const follow = (...words: string[]) => fixture.skep(['app', 'follow', 'shop', ...words, '-d']);
+const stored = () => fixture.api.replica.state.follows.get('shop')?.value;
 const url = 'https://git.test/shop';
 
 test('without a terminal, it asks for the host key by name', async () => {
@@ -62,7 +68,6 @@ test('an error about a token does not print it', async () => {
 });
 
 test('a repeated command asks before it drops a setting', async () => {
-  const stored = () => fixture.api.replica.state.follows.get('shop')?.value;
   await follow(url, 'a', '--branch', 'live', '--env-file', 'b', '--profile', 'c', '--every', '9s');
   const { code, err } = await follow(url, '--every', '20s');
   expect(err).toContain('leaves out what shop has now: a --branch live --env-file b --profile c\n');
@@ -70,4 +75,38 @@ test('a repeated command asks before it drops a setting', async () => {
   expect((await follow(url, '--yes')).code).toBe(0);
   expect(stored()?.branch).toBe('main');
   expect((await follow(url)).code).toBe(0);
+});
+
+/** Plays the leader, which finds that the commit must wait. */
+async function followUntilWaiting(text: string, ...flags: string[]) {
+  const [commit, digest] = [git.push(shop(2)), digestOf(applicationSpecSchema.parse(shop(2)))];
+  const run = fixture.start(['app', 'follow', 'shop', url, ...flags]);
+  const head = { commit, digest, text, subject: '', state: 'waiting', since: 0 };
+  const value = JSON.stringify({ ...(await vi.waitUntil(stored, 60_000)), head, isDue: false });
+  await fixture.api.seed({ puts: [{ key: followKey('shop'), value }] });
+  return run;
+}
+
+test.each([
+  [firstCommitText, []],
+  ['it drops MODE from web', ['--yes']],
+])('follow shows the plan and approves nothing when %s, with %j', async (text, flags) => {
+  const run = await followUntilWaiting(text, ...flags);
+  expect([await run.code, stored()?.approval], run.err.text).toEqual([11, undefined]);
+  expect(run.err.text).toMatch(/web:2.*hint: skep app approve shop/s);
+});
+
+test('follow --yes shows the plan of a harmless first commit, and approves it', async () => {
+  const run = await followUntilWaiting(firstCommitText, '--yes');
+  await vi.waitUntil(() => stored()?.approval, 60_000);
+  run.signal('SIGINT');
+  await run.code;
+  expect(run.err.text).toContain('web:2');
+});
+
+test('a follow that does not wait leaves its --yes with the cluster', async () => {
+  await fixture.skep(['app', 'follow', 'shop', 'git@git.test:shop', '--yes']);
+  expect(stored()?.approvesFirst).toBe(true);
+  await follow(url);
+  expect(stored()?.approvesFirst).toBeUndefined();
 });

@@ -18,7 +18,8 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect, inFlags } from '../lrps/spec-flags.ts';
 import { confirm, mayAsk, readPassword } from '../prompt.ts';
-import { followsOf, untilSettled, type WatchFlags } from './status.ts';
+import { settleFirstCommit } from './approve.ts';
+import { followsOf, type WatchFlags } from './status.ts';
 
 interface Flags extends WatchFlags {
   readonly branch?: string;
@@ -37,6 +38,8 @@ const manual = `
 The leader asks the repository, so no port is opened. Only an admin may set this up. A commit
 has the rights of a user for the application: see skep user grant.
 Over SSH, Skep makes a deploy key and prints it. The repository needs it only for reading.
+If the first commit changes what runs, Skep shows its plan and asks. --yes agrees, unless the
+commit removes a service, touches data or drops a value.
 To change a setting, repeat the whole command. The login and the host keys stay.
 
 Examples:
@@ -64,7 +67,7 @@ export function followCommand(host: Host): Command {
     .argument('<name>', 'name of the application')
     .argument('<url>', 'git@HOST:PATH, ssh://git@HOST:PORT/PATH or https://HOST/PATH')
     .argument('[paths...]', 'a directory of the repository, or Compose files in it (default: its top)')
-    .option('--branch <name>', 'the branch (default: main)')
+    .option('--branch <name>', 'the branch, or a tag (default: main)')
     .option('--every <duration>', 'how often to ask (default: 1m)', (text) =>
       parseDurationMs('--every', text),
     )
@@ -191,16 +194,21 @@ async function setUp(
     hostKeys: flags.hostKey || (isSsh && !isKnown) ? await trustedKeys(cli, url, flags.hostKey) : undefined,
   };
   const limits = { signal: cli.signal, deadlineMs: serverDeadlineMs };
-  const { follow } = await inFlags(
-    cli.client.call('setFollow', { params: { name }, body }, limits),
-    fieldFlags,
-  );
+  const send = (approvesFirst?: true) =>
+    cli.client.call('setFollow', { params: { name }, body: { ...body, approvesFirst } }, limits);
+  // A command that does not wait leaves its answer with the cluster. An older server would not ask.
+  const returnsAtOnce = flags.detach === true || (isSsh && !isKnown && key === undefined);
+  const sent = send((cli.flags.yes && returnsAtOnce) || undefined).catch((error: unknown) => {
+    if (error instanceof SkepError && error.field === 'approvesFirst') return send();
+    throw error;
+  });
+  const { follow } = await inFlags(sent, fieldFlags);
   cli.note(escapeText(`${name} follows ${sourceText(follow)}.`));
   if (key !== undefined || follow.publicKey === undefined || follow.publicKey === before?.publicKey)
-    return await untilSettled(cli, follow, flags);
+    return await settleFirstCommit(cli, follow, flags);
   cli.note('Add this deploy key to the repository. It needs only the right to read:');
   if (isData(cli)) await printData(cli, follow);
   else cli.print(escapeText(follow.publicKey));
-  cli.note(`Skep applies the newest commit as soon as the key works. To watch that: skep app sync ${name}`);
+  cli.note(`Skep reads the newest commit as soon as the key works. To watch that: skep app sync ${name}`);
   return exitCodes.done;
 }

@@ -1,7 +1,7 @@
 /** `skep app status`, and the wait for the result of a commit. */
 import { Command } from 'commander';
 import type { FollowView } from '../../api/follow/follow-shapes.ts';
-import { commitText, followLines, followNews, headNews } from '../../api/follow/follow-text.ts';
+import { commitText, followLines, followNews, headNews, staleLines } from '../../api/follow/follow-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { shortCommit } from '../../model/follow.ts';
 import { applyTimeoutMs } from '../applications/follow-flags.ts';
@@ -92,18 +92,23 @@ const isApplying = ({ head }: FollowView): boolean =>
 const isSettled = (view: FollowView): boolean =>
   (view.paused ?? view.failure) !== undefined || (!view.isDue && !isApplying(view));
 
+const howToWatch = (name: string): string => `skep app status ${name}`;
+
 /** Waits until the newest commit has a result. Returns the exit status. */
 export async function untilSettled(cli: Cli, begun: FollowView, flags: WatchFlags): Promise<number> {
   const { name } = begun;
-  const howToWatch = `skep app status ${name}`;
   if (flags.detach === true) {
     if (isData(cli)) await printData(cli, begun);
-    cli.note(`The cluster continues with ${name}. To see how far it is: ${howToWatch}`);
+    cli.note(`The cluster continues with ${name}. To see how far it is: ${howToWatch(name)}`);
     return exitCodes.done;
   }
-  const view = await follow(cli, {
+  return await reportResult(cli, await waitForResult(cli, name, flags));
+}
+
+export function waitForResult(cli: Cli, name: string, flags: WatchFlags): Promise<FollowView> {
+  return follow(cli, {
     what: `the following of ${name}`,
-    howToWatch,
+    howToWatch: howToWatch(name),
     timeoutMs: flags.timeout ?? applyTimeoutMs,
     everyMs: 500,
     ask: () => findFollow(cli, name),
@@ -114,16 +119,26 @@ export async function untilSettled(cli: Cli, begun: FollowView, flags: WatchFlag
       return now.isBusy ? `${name}: another change must end first` : `${name}: Skep asks the repository`;
     }),
   });
+}
+
+/** Returns the exit status. */
+export async function reportResult(
+  cli: Cli,
+  view: FollowView,
+  details = view.head?.details ?? [],
+): Promise<number> {
+  const { name } = view;
   if (isData(cli)) await printData(cli, view);
   const [{ word, text, hint } = headNews(view)] = followNews(view);
-  if (word === view.head?.state) for (const line of view.head.details) cli.warn(escapeText(line));
+  if (word === view.head?.state) for (const line of details) cli.warn(escapeText(line));
   if (word === 'applied' && view.current !== undefined) {
     cli.note(
       escapeText(`${name} runs commit ${commitText(view.current)}: revision ${view.current.revision}.`),
     );
+    for (const line of staleLines(view)) cli.warn(escapeText(`Warning: ${line}`));
     return exitCodes.done;
   }
   cli.warn(escapeText(`skep: ${name}: ${text}`));
-  cli.warn(`  hint: ${hint ?? howToWatch}`);
+  cli.warn(`  hint: ${hint ?? howToWatch(name)}`);
   return word === 'waiting' ? exitCodes.changes : exitCodes.failed;
 }

@@ -94,7 +94,10 @@ export function compareVolumes(
   return [...changes, ...left.map((name): VolumeChange => ({ name, action: 'leave', differences: [] }))];
 }
 
-const isOutdated = (application: Application | undefined, { name, fill }: ApplicationVolume): boolean =>
+export const isOutdated = (
+  application: Application | undefined,
+  { name, fill }: ApplicationVolume,
+): boolean =>
   application !== undefined &&
   Object.hasOwn(application.filled, name) &&
   fill !== undefined &&

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { buildService, buildShop } from '../../../test/kit/applications/application-world.ts';
 import { begin, params, shop, url } from '../../../test/kit/applications/follow-fixture.ts';
 import { buildCell } from '../../../test/kit/builders.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import { wordsOf } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -53,4 +54,17 @@ test('a cluster that cannot rehearse refuses to follow with rehearsals', async (
     'no host has service addresses',
   );
   expect((await view())?.rehearse).toBe(false);
+});
+
+test('a name becomes a tag only by the order of a person, and then stays one', async () => {
+  const { world, view, steer, push } = await begin();
+  world.git.delay = async (_signal, { isTag }) => {
+    if (!isTag) throw new SkepError('ResourceNotFound', 'no such branch');
+  };
+  await world.pass(20_000);
+  expect((await view())?.failure?.text).toContain('no such branch');
+  await steer('sync');
+  world.git.delay = undefined;
+  await push(shop(2));
+  expect([world.lrp('web')?.image, world.git.asked.at(-1)?.isTag]).toEqual(['web:2', true]);
 });

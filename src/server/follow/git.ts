@@ -9,6 +9,7 @@ export interface Login {
 export interface Source extends Login {
   readonly url: string;
   readonly branch: string;
+  readonly isTag?: boolean | undefined;
   readonly hostKeys: readonly string[];
   readonly ca?: string | undefined;
 }
@@ -22,7 +23,7 @@ export interface ReadCommit extends CheckoutAnswer {
 
 /** Each call has a deadline. It throws `Unavailable` with the reason when the repository does not answer. */
 export interface Git {
-  /** The newest commit of the branch. It fetches nothing. */
+  /** The commit of the branch or tag. It fetches nothing. Throws `ResourceNotFound` when there is no such name. */
   headOf(source: Source, signal: AbortSignal): Promise<string>;
   /** Fetches the newest commit, and reads its application. Throws `TooLarge` when another try would not help. */
   read(

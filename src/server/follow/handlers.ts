@@ -24,6 +24,7 @@ import {
   sourceOf,
 } from './read.ts';
 import { followKey, followLine, loginKey, notFollowed, pauseFollowing } from './records.ts';
+import { withPersonalValues } from './values.ts';
 
 const viewOf = ({ replica }: ApiContext, follow: Follow, { caller }: Call) =>
   followView(replica.state, follow, seesValues(caller));
@@ -102,7 +103,7 @@ const setFollow: Handler<'setFollow'> = async (context, input, call) => {
           'end one: skep app unfollow NAME',
         );
       // The commits of another branch do not come after those of this one.
-      const { head, current, baseline } =
+      const { head, current, isTag } =
         stored?.url === settings.url && stored.branch === settings.branch ? stored : ({} as Partial<Follow>);
       const author = { at: context.clock.now(), by: call.actor };
       const follow: Follow = {
@@ -114,7 +115,9 @@ const setFollow: Handler<'setFollow'> = async (context, input, call) => {
         ...ordered(context),
         head,
         current,
-        baseline,
+        isTag,
+        baseline: stored?.baseline,
+        staleVolumes: stored?.staleVolumes,
       };
       const line = followLine(context, call, name, `follows ${sourceText(follow)}`);
       return { puts: [put(followKey(name), follow), login, line], result: follow };
@@ -177,7 +180,7 @@ const planFollow: Handler<'planFollow'> = async (context, { params: { name } }, 
   ];
   const read = await gitOf(context).read(source, request, undefined, signal);
   if (read.spec === undefined || digestOf(read.spec) !== digest) throw movedOn(name);
-  const plan = await planOf(context, name, read.spec, call);
+  const plan = await planOf(context, name, await withPersonalValues(context, read.spec, signal), call);
   return { commit: follow.head?.commit ?? read.commit, plan, details: findingLines(read) };
 };
 

@@ -1,18 +1,22 @@
 /** One look at a repository: from the question for its newest commit to the apply. */
-import { headNews } from '../../api/follow/follow-text.ts';
+import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
+import type { CheckoutRequest } from '../../api/follow/checkout.ts';
+import { headNews, ignoredFilesText } from '../../api/follow/follow-text.ts';
 import { personOf } from '../../api/status/event-text.ts';
 import { cleanLine } from '../../base/core/clean-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { type Follow, type Head, shortCommit } from '../../model/follow.ts';
 import { applyCommit } from '../applications/handlers.ts';
+import { isOutdated } from '../applications/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { asUserOf } from '../limits/as-user.ts';
 import { demandRehearsal } from '../rehearsals/demand.ts';
 import { decodeRecord, put, write } from '../write.ts';
 import { decideCommit, isNoNews, needsRehearsal, outcomeOf } from './core/decide.ts';
+import { droppedBy, isBeginning } from './core/dropped.ts';
 import { baselineOf, isBusy, rehearsalOf } from './core/view.ts';
-import type { ReadCommit } from './git.ts';
+import type { ReadCommit, Source } from './git.ts';
 import {
   applyRequestOf,
   detailsOf,
@@ -25,6 +29,7 @@ import {
   sourceOf,
 } from './read.ts';
 import { followKey, followLine } from './records.ts';
+import { droppedFromDirectories, takeOverValues, withPersonalValues } from './values.ts';
 
 export interface Looking {
   readonly context: ApiContext;
@@ -103,11 +108,29 @@ export async function look(looking: Looking): Promise<void> {
   }
 }
 
+/** Only an order of a person turns to a tag. Otherwise a tag could take the place of a deleted branch. */
+async function findHead(looking: Looking) {
+  const { context, call, follow } = looking;
+  const ask = async (source: Source) => ({
+    source,
+    commit: await gitOf(context).headOf(source, call.signal),
+  });
+  const source = await sourceOf(context, follow, call.signal);
+  try {
+    return await ask(source);
+  } catch (error) {
+    const isMissing = error instanceof SkepError && error.code === 'ResourceNotFound';
+    if (!isMissing || !follow.isDue || follow.isTag) throw error;
+    const found = await ask({ ...source, isTag: true }).catch(() => Promise.reject(error));
+    await save(looking, { isTag: true });
+    return found;
+  }
+}
+
 async function lookAtHead(looking: Looking): Promise<void> {
   const { context, call, follow } = looking;
   const git = gitOf(context);
-  const source = await sourceOf(context, follow, call.signal);
-  const commit = await git.headOf(source, call.signal);
+  const { source, commit } = await findHead(looking);
   if (commit === follow.head?.commit && follow.head.state !== 'rehearsing' && !follow.isDue) {
     if (follow.failure !== undefined)
       await save(looking, { failure: undefined }, 'the repository answers again');
@@ -131,7 +154,7 @@ async function lookAtHead(looking: Looking): Promise<void> {
     return void (await conclude(looking, { ...known, state: 'refused', text }));
   }
   try {
-    await carryOut(looking, read, read.spec);
+    await carryOut(looking, request, { ...read, spec: read.spec });
   } catch (error) {
     if (!(error instanceof SkepError) || error.retryable || error.code === 'Fenced' || call.signal.aborted)
       throw error;
@@ -167,26 +190,66 @@ async function rehearse(
   return { state, text: failed, rehearsal: name };
 }
 
-async function carryOut(looking: Looking, read: ReadCommit, spec: ApplicationSpec): Promise<void> {
+type UsableCommit = ReadCommit & { readonly spec: ApplicationSpec };
+
+async function judge(
+  { context, call, follow }: Looking,
+  request: CheckoutRequest,
+  read: UsableCommit,
+  plan: ApplicationPlan,
+) {
+  const { state } = context.replica;
+  const { commit, subject, isRewritten, spec } = read;
+  const digest = digestOf(spec);
+  const application = state.applications.get(follow.name)?.value;
+  const isFirst = isBeginning(follow) && application !== undefined && application.apply.kind !== 'down';
+  const dropped = droppedBy(state, follow, request.earlier.spec, read);
+  if (isBeginning(follow))
+    dropped.push(...(await droppedFromDirectories(context, request.earlier.spec, spec, call.signal)));
+  const verdict = decideCommit(follow, { digest, isRewritten, isFirst, dropped }, plan);
+  const advice =
+    verdict.state === 'waiting' && dropped.length > 0 ? [ignoredFilesText(follow.name, request.stored)] : [];
+  return {
+    commit,
+    subject,
+    digest,
+    details: detailsOf([...advice, ...findingLines(read), ...plan.warnings]),
+    ...verdict,
+  };
+}
+
+function staleVolumesOf({ replica }: ApiContext, spec: ApplicationSpec): Follow['staleVolumes'] {
+  const application = replica.state.applications.get(spec.name)?.value;
+  return spec.volumes
+    .filter((one) => isOutdated(application, one))
+    .map(({ name, fill }) => ({ name, folder: fill?.folder ?? '', filled: application?.filled[name] ?? '' }));
+}
+
+async function carryOut(looking: Looking, request: CheckoutRequest, read: UsableCommit): Promise<void> {
   const { context, call, follow } = looking;
   const { name, head, approval } = follow;
-  const { commit, subject, isRewritten } = read;
-  const digest = digestOf(spec);
+  const { commit, subject } = read;
+  const digest = digestOf(read.spec);
   if (head !== undefined && isNoNews(follow, digest))
     return void (await conclude(looking, { ...head, commit, subject }));
+  const spec = await withPersonalValues(context, read.spec, call.signal);
   const plan = await planOf(context, name, spec, call);
   // A fetch takes time, and somebody may have begun a change. The basis covers what comes after the plan.
   if (isBusy(context.replica.state, name)) return;
-  const verdict = decideCommit(follow, { digest, isRewritten }, plan);
-  const details = detailsOf([...findingLines(read), ...plan.warnings]);
-  const found = { commit, subject, digest, details, ...verdict };
-  if (verdict.state === 'applied')
-    return void (await conclude(looking, { ...found, revision: plan.revision }, baselineNow(looking)));
-  if (verdict.state !== 'applying') return void (await conclude(looking, found));
+  const found = await judge(looking, request, read, plan);
+  if (found.state === 'waiting' || found.state === 'refused') return void (await conclude(looking, found));
+  await takeOverValues(context, call, read.spec, plan);
+  const stale = { staleVolumes: staleVolumesOf(context, spec) };
+  if (found.state === 'applied')
+    return void (await conclude(
+      looking,
+      { ...found, revision: plan.revision },
+      { ...stale, ...baselineNow(looking) },
+    ));
   const tried = needsRehearsal(follow, plan) ? await rehearse(looking, spec, `${digest} ${plan.basis}`) : {};
   if (tried.state !== undefined) return void (await conclude(looking, { ...found, ...tried }));
   // It is stored first, so that the next leader knows which commit was tried.
-  const revision = await conclude(looking, { ...found, ...tried, revision: (plan.revision ?? 0) + 1 });
+  const revision = await conclude(looking, { ...found, ...tried, revision: (plan.revision ?? 0) + 1 }, stale);
   if (revision === undefined) return;
   const approved = approval?.digest === digest ? ` (approved by ${personOf(approval.by)})` : '';
   const body = {

@@ -1,6 +1,7 @@
 /** The leader's loop for followed repositories. Each look runs by itself, so a slow repository holds up no other. */
 import { messageOf } from '../../base/core/errors.ts';
 import type { Follow } from '../../model/follow.ts';
+import { gitActor } from '../../model/secret-origin.ts';
 import type { ApiContext } from '../context.ts';
 import { CellImageLookup } from '../images/images.ts';
 import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
@@ -22,7 +23,7 @@ export const follower = leaderLoop({
   begin(context, term) {
     // Without it, a plan would pin no image, check no grant for one, and miss the data in its VOLUMEs.
     const images = context.images ?? new CellImageLookup(context);
-    return passOf({ ...context, images }, { ...term, call: { ...term.call, actor: 'git' } });
+    return passOf({ ...context, images }, { ...term, call: { ...term.call, actor: gitActor } });
   },
 });
 

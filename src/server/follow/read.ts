@@ -13,11 +13,11 @@ import { readRevision } from '../applications/records.ts';
 import { volumesIn } from '../applications/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { asUserOf } from '../limits/as-user.ts';
-import { ownSecrets } from '../limits/core/owners.ts';
 import { prepareFor } from '../limits/prepare-for.ts';
 import { openSealed } from '../routes/https/sealed.ts';
 import type { Git, Login, Source } from './git.ts';
 import { loginKey } from './records.ts';
+import { storedVariables } from './values.ts';
 
 export function gitOf({ git, server }: ApiContext): Git {
   if (git === undefined) throw new SkepError('Unavailable', `server ${server} cannot run git`);
@@ -34,9 +34,9 @@ export async function loginOf(context: ApiContext, { name, url }: Follow, signal
 }
 
 export async function sourceOf(context: ApiContext, follow: Follow, signal: AbortSignal): Promise<Source> {
-  const { url, branch, hostKeys, ca } = follow;
+  const { url, branch, isTag, hostKeys, ca } = follow;
   const login = follow.login === 'none' ? {} : await loginOf(context, follow, signal);
-  if (login !== undefined) return { ...login, url, branch, hostKeys, ca };
+  if (login !== undefined) return { ...login, url, branch, isTag, hostKeys, ca };
   throw new SkepError('Unavailable', `the ${follow.login} cannot be decrypted. Repeat \`skep app follow\``);
 }
 
@@ -50,17 +50,12 @@ export async function requestOf(
   const application = state.applications.get(name)?.value;
   const revision =
     application && (await readRevision(context, application, application.history[0].number, signal));
-  const isOwn = ownSecrets(state, name);
-  const stored = [...state.secrets.values()]
-    .filter(({ value }) => value.kind === 'secret' && value.name.startsWith(`${name}_`) && isOwn(value))
-    .map(({ value }) => value.name.slice(name.length + 1))
-    .filter((variable) => /^(?!COMPOSE_)[A-Za-z_]\w*$/.test(variable));
   const earlier = {
     mesh: state.meshHosts.size > 0,
     volumes: volumesIn(state, name).map((one) => one.name),
     spec: revision && specOf(revision),
   };
-  return { name, paths, envFiles, profiles, stored, earlier };
+  return { name, paths, envFiles, profiles, stored: storedVariables(state, name, earlier.spec), earlier };
 }
 
 export const digestOf = (spec: ApplicationSpec): string =>

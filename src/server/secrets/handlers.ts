@@ -6,6 +6,7 @@ import { refusePastLimit } from '../../api/status/cluster-limits.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { Secret, SecretVersion } from '../../model/secret.ts';
+import { personalVersion } from '../../model/secret-origin.ts';
 import { type SecretId, secretMaxBytes, secretText, secretVersionsKept } from '../../model/secret-use.ts';
 import { secretKey, secretValueKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
@@ -13,6 +14,7 @@ import { firstVersion, type Need, needsOf, secretOf } from '../../store/core/sec
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
+import { noteOrigin } from './origin.ts';
 import { noSuchSecret } from './pin.ts';
 import { putValue, readValue } from './values.ts';
 import { secretView } from './view.ts';
@@ -55,15 +57,17 @@ const setSecret: Handler<'setSecret'> = async (context, { params, query, body },
     needs.flatMap(({ guid, lrp }) =>
       lrp ? [{ guid, why: `version ${number} was set without an update` }] : [],
     );
-  const how = { from: body.from, skips: body.update ? undefined : skips };
-  return await storeSecret(context, call, id, () => givenValue(context, id, body, call), how);
+  const how = { from: body.from, skips: body.update ? undefined : skips, origin: 'person' } as const;
+  const stored = await storeSecret(context, call, id, () => givenValue(context, id, body, call), how);
+  if (!stored.isNew) await noteOrigin(context, call, id, { number: stored.version, origin: 'person' });
+  return stored;
 };
 
 export function refuseMoreSecrets({ secrets }: ClusterState, kind: SecretId['kind'], added: number): void {
   refusePastLimit(kind, [...secrets.values()].filter(({ value }) => value.kind === kind).length, added);
 }
 
-interface Storing {
+interface Storing extends Pick<SecretVersion, 'origin'> {
   /** The earlier version that has this value. */
   readonly from: number | undefined;
   /** The LRPs that do not get the new version by themselves. */
@@ -78,7 +82,7 @@ export async function storeSecret(
   call: Call,
   id: SecretId,
   valueOf: () => Promise<Buffer>,
-  { from, skips }: Storing,
+  { from, skips, origin }: Storing,
 ): Promise<RouteOutput<'setSecret'>> {
   const key = secretKey(id);
   const { state } = context.replica;
@@ -101,15 +105,17 @@ export async function storeSecret(
       number,
       at: context.clock.now(),
       by: call.actor,
+      origin,
       ...(id.kind === 'file' && { bytes: value.length }),
       ...(from !== undefined && { from }),
       ...(skips && { skips: skips(needs, number) }),
     };
     const surplus = before
       .slice(secretVersionsKept - 1)
+      .filter((one) => one !== personalVersion([version, ...before]))
       .filter((one) => !needs.some(({ versions }) => versions.includes(one.number)));
     const kept = before.filter((one) => !surplus.includes(one));
-    const origin = from === undefined ? '' : `, with the value of version ${from}`;
+    const source = from === undefined ? '' : `, with the value of version ${from}`;
     return {
       puts: [
         put(key, { ...secret, v: 1, ...id, versions: [version, ...kept] }),
@@ -117,7 +123,7 @@ export async function storeSecret(
         putEvent(context, call, {
           type: `${id.kind}.set`,
           subject: id.name,
-          message: `set to version ${number}${origin}`,
+          message: `set to version ${number}${source}`,
         }),
       ],
       deletes: surplus.map((one) => secretValueKey(id, one.number)),

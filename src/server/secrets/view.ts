@@ -15,7 +15,9 @@ export function secretView(state: ClusterState, secret: Secret, needs: readonly 
   return {
     kind: secret.kind,
     name: secret.name,
-    versions: secret.versions.map(({ skips: _skips, ...facts }) => facts) as SecretView['versions'],
+    versions: secret.versions.map(
+      ({ skips: _skips, origin: _origin, ...facts }) => facts,
+    ) as SecretView['versions'],
     users: needs.map(({ guid, lrp, versions, isSchedule }) => ({
       guid,
       ...(isSchedule && { isSchedule }),

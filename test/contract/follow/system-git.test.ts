@@ -97,21 +97,39 @@ test('the reader reaches no other file, not through a link either, and can write
   expect(findings[0]?.text.split(',')).toEqual([no, no, server.at('private'), 'here/../key', no, no, '0']);
 });
 
-test('refuses a mount that holds a submodule or a file of Git LFS', async () => {
+test('refuses a mount that holds a submodule, or a file of Git LFS or git-crypt', async () => {
   const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'a'.repeat(64)}\nsize 9\n`;
-  const mounts = '    volumes: [./theme:/a:ro, ./www:/b:ro, ./www2:/c:ro]\n';
+  const mounts = '    volumes: [./theme:/a:ro, ./www:/b:ro, ./www2:/c:ro, ./app.ini:/d:ro]\n';
   const first = server.push({ 'compose.yaml': web(mounts), 'www/logo.png': pointer, 'www2/a': 'b' });
   mkdirSync(server.at('work/theme'));
   server.git('update-index', '--add', '--cacheinfo', `160000,${first},theme`);
-  server.push({});
+  server.push({ 'app.ini': '\0GITCRYPT\0abc', unused: '\0GITCRYPT\0abc' });
   const { spec, findings } = await gitWith().read(source, request, undefined, signal);
   const refused = findings.flatMap(({ severity, text }) => (severity === 'refused' ? text : []));
   expect([spec, ...refused]).toEqual([
     undefined,
     expect.stringContaining('theme is a submodule or in Git LFS'),
     expect.stringContaining('www/logo.png is a submodule or in Git LFS'),
+    expect.stringContaining('app.ini is encrypted with git-crypt'),
   ]);
 });
+
+test.each([[[]], [['-m', 'Release']]])(
+  'reads the commit of git tag %j, and not the branch of that name',
+  async (flags) => {
+    const git = gitWith(readerThatSays('0'));
+    const [first, , commit = ''] = ['1', '2', '3', '4'].map((a) => server.push({ a }, `Step ${a}`));
+    server.git('tag', ...flags, 'main', commit);
+    server.git('push', '-q', '--tags', server.at('stacks.git'));
+    const tag = { ...source, isTag: true };
+    expect(await git.headOf(tag, signal)).toBe(commit);
+    expect(await git.read(tag, request, first, signal)).toMatchObject({
+      commit,
+      subject: 'Step 3',
+      isRewritten: false,
+    });
+  },
+);
 
 test('tells a forced push from one of several commits', async () => {
   const git = gitWith(readerThatSays('0'));
@@ -140,7 +158,7 @@ test('says what is wrong with a repository that is gone, a branch, a key and a h
   const other = await git.keyPair(undefined, 'x', signal);
   const refusal = (change: Partial<Source>) => expect(git.headOf({ ...source, ...change }, signal)).rejects;
   await refusal({ url: `${source.url}-gone` }).toThrow('has no such repository');
-  await refusal({ branch: 'live' }).toThrow('has no branch live');
+  await refusal({ branch: 'live' }).toThrow(/has no branch live. It has main.*--branch/);
   await refusal({ key: other.key }).toThrow('does not accept the key');
   await refusal({ hostKeys: [other.publicKey] }).toThrow('shows another host key');
   await expect(git.keyPair(other.publicKey, 'x', signal)).rejects.toThrow('no private key');
@@ -180,7 +198,9 @@ test('logs in over HTTPS with a token that no command line has, and follows no r
   const refusal = (change: Partial<Source>) => expect(git.headOf({ ...https, ...change }, signal)).rejects;
   await refusal({ token: { ...token, value: 'old' } }).toThrow('wants a valid token');
   await refusal({ ca: undefined }).toThrow('is not trusted');
-  await refusal({ url: https.url.replace('stacks', 'moved') }).toThrow('has moved');
+  await refusal({ url: https.url.replace('stacks', 'moved') }).toThrow(
+    new RegExp(`has moved.* with ${https.url}$`),
+  );
 
   const silent = createServer();
   const stop = new AbortController();

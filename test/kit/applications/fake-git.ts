@@ -5,7 +5,8 @@ import { SkepError } from '../../../src/base/core/errors.ts';
 import { type ApplicationInput, applicationSpecSchema } from '../../../src/model/application.ts';
 import type { Git, Source } from '../../../src/server/follow/git.ts';
 
-type Content = ApplicationInput | CheckoutAnswer['findings'] | SkepError;
+type Reader = (request: CheckoutRequest) => Promise<CheckoutAnswer>;
+type Content = ApplicationInput | Reader | CheckoutAnswer['findings'] | SkepError;
 
 export class FakeGit implements Git {
   /** The oldest first. */
@@ -42,6 +43,7 @@ export class FakeGit implements Git {
     const { content, ...head } = await this.#head(source, signal);
     if (content instanceof SkepError) throw content;
     const isRewritten = since !== undefined && !this.commits.some(({ commit }) => commit === since);
+    if (typeof content === 'function') return { ...head, isRewritten, ...(await content(request)) };
     if (Array.isArray(content)) return { ...head, isRewritten, findings: content };
     return { ...head, isRewritten, findings: [], spec: applicationSpecSchema.parse(content) };
   }

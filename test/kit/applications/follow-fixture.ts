@@ -9,7 +9,8 @@ export const url = 'https://git.test/shop';
 export const shop = (tag: number, ...more: string[]) =>
   buildShop([buildService('web', { image: `web:${tag}` }), ...more.map((name) => buildService(name))]);
 
-export async function begin(first = shop(1), rehearse = false) {
+/** Nothing runs, and nothing is followed yet. */
+export async function beforeFollowing() {
   const world = await ApplicationWorld.begin();
   await world.call('changeGrants', { params, body: { add: { images: ['*'] } } });
   const record = () => world.state.follows.get('shop')?.value;
@@ -41,12 +42,18 @@ export async function begin(first = shop(1), rehearse = false) {
       const { commit, plan } = await world.call('planFollow', { params });
       await world.call('approveFollow', { params, body: { commit, basis: plan.basis } });
     },
+    async follow(settings: { rehearse?: boolean; approvesFirst?: boolean; branch?: string } = {}) {
+      const body = { url, everyMs: 5_000, token: { user: 'git', value: 'hunter2' }, ...settings };
+      await world.call('setFollow', { params, body });
+      return await fixture.settled();
+    },
   };
-  world.git.push(first, 'Open the shop');
-  await world.call('setFollow', {
-    params,
-    body: { url, everyMs: 5_000, rehearse, token: { user: 'git', value: 'hunter2' } },
-  });
-  expect(await fixture.settled()).toMatchObject({ state: 'applied' });
+  return fixture;
+}
+
+export async function begin(first = shop(1), rehearse = false) {
+  const fixture = await beforeFollowing();
+  fixture.world.git.push(first, 'Open the shop');
+  expect(await fixture.follow({ rehearse })).toMatchObject({ state: 'applied' });
   return fixture;
 }

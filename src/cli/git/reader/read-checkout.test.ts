@@ -113,3 +113,9 @@ test.each([
   expect(refused).toContain('skep secret set shop_DB_PASSWORD');
   expect(JSON.stringify(findings)).not.toContain('shell');
 });
+
+test('a directory with only a placeholder becomes an empty volume', async () => {
+  const files = { 'data/.gitkeep': '', 'conf/.gitkeep': '', 'conf/a': '' };
+  const { spec } = await read({ ...files, 'compose.yaml': web('volumes: [./data:/a, ./conf:/b]') });
+  expect(spec?.volumes.map(({ fill }) => fill?.folder)).toEqual([undefined, 'conf']);
+});

@@ -3,6 +3,7 @@ import { statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { type CheckoutAnswer, type CheckoutJob, pathInCheckout } from '../../../api/follow/checkout.ts';
+import { ignoredFilesText } from '../../../api/follow/follow-text.ts';
 import { messageOf } from '../../../base/core/errors.ts';
 import {
   marksFor,
@@ -25,13 +26,18 @@ import { textAt } from '../../applications/project-files.ts';
 
 const outside = 'it leads out of the repository';
 
+/** Git keeps no empty directory, so people put one of these into it. */
+const placeholders = ['.gitkeep', '.keep', '.gitignore'];
+
 /** The only way to the disk. */
 class Checkout {
   readonly #root: string;
   readonly #links: ReadonlyMap<string, string>;
   readonly #unfetched: readonly string[];
+  readonly #encrypted: readonly string[];
 
-  constructor({ root, links, unfetched = [] }: CheckoutJob) {
+  constructor({ root, links, unfetched = [], encrypted = [] }: CheckoutJob) {
+    this.#encrypted = encrypted;
     this.#unfetched = unfetched;
     this.#root = root;
     this.#links = new Map(links);
@@ -40,6 +46,9 @@ class Checkout {
   /** Why the content at this path is not whole. */
   #lackAt(inside: string): string | undefined {
     const isBelow = (path: string, top: string): boolean => top === '.' || `${path}/`.startsWith(`${top}/`);
+    const encrypted = this.#encrypted.find((one) => isBelow(one, inside));
+    if (encrypted !== undefined)
+      return `${encrypted} is encrypted with git-crypt, and Skep has no key. Store its content with \`skep secret set\`, and name that secret in the file`;
     const found = this.#unfetched.find((one) => isBelow(one, inside) || isBelow(inside, one));
     return (
       found && `${found} is a submodule or in Git LFS, and Skep fetches neither. Commit the files themselves`
@@ -80,7 +89,10 @@ class Checkout {
     );
     if (link !== undefined)
       return { kind: 'unreadable', why: `its link ${link} leads out of the repository` };
-    return await itemAt(join(this.#root, inside), new AbortController().signal);
+    const item = await itemAt(join(this.#root, inside), new AbortController().signal);
+    if (item.kind !== 'folder' || !item.names?.every((name) => placeholders.includes(name))) return item;
+    const { digest: _digest, ...empty } = item;
+    return empty;
   }
 }
 
@@ -164,7 +176,9 @@ function clientFindings({ project, sources }: Reading, { builds, backups = [] }:
 }
 
 /** Nobody watches this apply, so an empty password or tag must not pass as a warning. */
-function strictly(name: string, finding: Finding): Finding {
+function strictly({ name, stored }: CheckoutJob, finding: Finding): Finding {
+  if (finding.key.includes('.env_file') && finding.text.endsWith('does not exist.'))
+    return { ...finding, text: `${finding.text} ${ignoredFilesText(name, stored)}` };
   const { isUnset, variable } = finding;
   if (isUnset !== true && variable === undefined) return finding;
   const text =
@@ -174,6 +188,13 @@ function strictly(name: string, finding: Finding): Finding {
   return { ...finding, severity: 'refused', text };
 }
 
+const imageDefaultsOf = ({ project, sources }: Reading) =>
+  Object.keys(project.services).flatMap((service) =>
+    sources
+      .parts(['services', service, 'image'])
+      .flatMap(({ variable }) => (variable?.from === 'default' ? { service, variable: variable.name } : [])),
+  );
+
 export async function readCheckout(job: CheckoutJob): Promise<CheckoutAnswer> {
   const checkout = new Checkout(job);
   const { files, refusals } = filesOf(checkout, job);
@@ -181,14 +202,14 @@ export async function readCheckout(job: CheckoutJob): Promise<CheckoutAnswer> {
   const sorted = sortFiles(files, checkout.read);
   if (isRefused(sorted.findings)) return { findings: [...sorted.findings] };
   const { reading, findings: read } = projectOf(checkout, job, sorted.compose);
-  if (reading === undefined) return { findings: read.map((one) => strictly(job.name, one)) };
+  if (reading === undefined) return { findings: read.map((one) => strictly(job, one)) };
   // A user for one application does not see the middlewares of others.
   const routing = routingOf(reading, { files: sorted.settings, applications: new Map() });
   const translation = translate(routing.reading, await diskOf(checkout, routing.reading), job.earlier);
   const decode = (base64: string): string => Buffer.from(base64, 'base64').toString();
   const { spec, misplaced = [] } = translation.spec ? withoutMarks(translation.spec, job.stored, decode) : {};
   const findings = [
-    ...withoutStored(read, reading).map((one) => strictly(job.name, one)),
+    ...withoutStored(read, reading).map((one) => strictly(job, one)),
     ...passwordFindings(routing.reading),
     ...clientFindings(routing.reading, translation),
     ...routing.findings,
@@ -201,16 +222,16 @@ export async function readCheckout(job: CheckoutJob): Promise<CheckoutAnswer> {
       ),
     ),
   ];
-  return { findings, ...(!isRefused(findings) && { spec }) };
+  return { findings, imageDefaults: imageDefaultsOf(reading), ...(!isRefused(findings) && { spec }) };
 }
 
 /** Reads a job from standard input, and writes the answer to standard output. */
 export async function readerMain(): Promise<void> {
   const job = (await json(process.stdin)) as CheckoutJob;
-  const { spec, findings } = await readCheckout(job);
+  const { findings, ...answer } = await readCheckout(job);
   const shown = findings.map((one) => ({
     ...one,
     text: withVariableNames(one.text).replaceAll(`${job.root}/`, ''),
   }));
-  process.stdout.write(JSON.stringify({ spec, findings: shown }));
+  process.stdout.write(JSON.stringify({ ...answer, findings: shown }));
 }

@@ -1,5 +1,6 @@
 /** What becomes of a commit. */
 import type { ApplicationPlan } from '../../../api/applications/application-shapes.ts';
+import { firstCommitText } from '../../../api/follow/follow-text.ts';
 import { someOf } from '../../../base/core/text.ts';
 import type { Application } from '../../../model/application-record.ts';
 import type { Follow, Head } from '../../../model/follow.ts';
@@ -40,9 +41,18 @@ export type CommitDecision =
   | { readonly state: 'applied' | 'applying'; readonly text?: undefined }
   | { readonly state: 'waiting' | 'refused'; readonly text: string };
 
+interface CommitFacts {
+  readonly digest: string;
+  readonly isRewritten: boolean;
+  /** The application runs, and no commit has described it yet. */
+  readonly isFirst: boolean;
+  /** A sentence for each value or file that would be lost. */
+  readonly dropped: readonly string[];
+}
+
 export function decideCommit(
-  { approval }: Pick<Follow, 'approval'>,
-  { digest, isRewritten }: { readonly digest: string; readonly isRewritten: boolean },
+  { approval, approvesFirst }: Pick<Follow, 'approval' | 'approvesFirst'>,
+  { digest, isRewritten, isFirst, dropped }: CommitFacts,
   plan: ApplicationPlan,
 ): CommitDecision {
   if (!plan.hasChanges) return { state: 'applied' };
@@ -54,7 +64,9 @@ export function decideCommit(
   const reasons = [
     ...(isRewritten ? ['it does not come after the commit in force, as after a forced push'] : []),
     ...reasonsToWait(plan),
+    ...dropped,
   ];
+  if (reasons.length === 0 && isFirst && approvesFirst !== true) reasons.push(firstCommitText);
   const isApproved = approval?.digest === digest && approval.basis === plan.basis;
   return reasons.length === 0 || isApproved
     ? { state: 'applying' }

@@ -1,6 +1,9 @@
 /** What git, ssh and curl say, as one line with what to do. */
 import { cleanLine } from '../../../base/core/clean-text.ts';
 
+export const movedText = (url = 'its new URL'): string =>
+  `the repository has moved. Repeat \`skep app follow\` with ${url}`;
+
 const known: readonly (readonly [RegExp, string])[] = [
   [
     /Host key verification failed|HOST IDENTIFICATION HAS CHANGED/,
@@ -14,7 +17,7 @@ const known: readonly (readonly [RegExp, string])[] = [
     /could not read Username|Authentication failed|returned error: 40[13]/,
     'the git server wants a valid token. Repeat `skep app follow` with --token-stdin',
   ],
-  [/returned error: 30\d/, 'the repository has moved. Repeat `skep app follow` with its new URL'],
+  [/returned error: 30\d/, movedText()],
   [
     /not appear to be a git repository|repository.* not found|could not be found/i,
     'the git server has no such repository, or hides it from this login',

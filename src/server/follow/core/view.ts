@@ -112,7 +112,14 @@ export const rehearsalOf = ({ rehearsals }: ClusterState, { head }: Follow): Reh
 
 export function followView(state: ClusterState, follow: Follow, seesValues: boolean): FollowView {
   const { v: _v, turn: _t, restoredAt: _r, approval: _a, baseline: _b, ca: _c, head, ...shown } = follow;
-  const seen = { ...shown, isBusy: isBusy(state, follow.name), byHand: changesByHand(state, follow) };
+  const filled = state.applications.get(follow.name)?.value.filled;
+  const staleVolumes = follow.staleVolumes?.filter((one) => filled?.[one.name] === one.filled);
+  const seen = {
+    ...shown,
+    staleVolumes,
+    isBusy: isBusy(state, follow.name),
+    byHand: changesByHand(state, follow),
+  };
   if (head === undefined) return seen;
   const { digest: _digest, details, ...rest } = head;
   return { ...seen, head: { ...rest, details: seesValues ? details : [] } };

@@ -1,14 +1,17 @@
 /** Fetches one commit, and writes its files so that no link leads outside. */
+import { createReadStream } from 'node:fs';
 import { mkdir, readFile, rm, symlink, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { pathInCheckout } from '../../../api/follow/checkout.ts';
 import { cleanLine } from '../../../base/core/clean-text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { secretMaxBytes } from '../../../model/secret-use.ts';
 import type { Source } from '../git.ts';
+import { refOf } from './refs.ts';
 import type { Session } from './session.ts';
 
-const fetchDepth = (session: Session, { url, branch }: Source, depth: number) =>
+const fetchDepth = (session: Session, source: Source, depth: number) =>
   session.git(
     [
       'fetch',
@@ -17,8 +20,8 @@ const fetchDepth = (session: Session, { url, branch }: Source, depth: number) =>
       '--no-recurse-submodules',
       `--depth=${depth}`,
       '--',
-      url,
-      `+refs/heads/${branch}:refs/heads/followed`,
+      source.url,
+      `+${refOf(source)}:refs/tags/followed`,
     ],
     session.limits.fetchMs,
   );
@@ -65,10 +68,6 @@ const linkMaxBytes = 4_095;
 
 const lfsPointer = /^version https:\/\/git-lfs\S+\noid sha256:/;
 
-/** A pointer has about 130 bytes. */
-const isLfsPointer = async (file: string, bytes: number): Promise<boolean> =>
-  bytes > 100 && bytes < 200 && lfsPointer.test(await readFile(file, 'utf8'));
-
 /** Returns the directory, and all links of the commit. One that leads outside stays a small file. */
 export async function writeFiles(session: Session, commit: string) {
   const { folder, limits } = session;
@@ -87,21 +86,25 @@ export async function writeFiles(session: Session, commit: string) {
   await session.run(['mkdir', root], limits.readMs);
   await session.git([`--work-tree=${root}`, 'read-tree', '--reset', '-u', commit]);
   const links = new Map<string, string>();
-  // A name that is not UTF-8 cannot be named in a Compose file.
+  const encrypted: string[] = [];
   const unfetched = entries.flatMap(({ isSubmodule, path }) => (isSubmodule ? path : []));
+  // A name that is not UTF-8 cannot be named in a Compose file.
   for (const { isLink, bytes, path } of entries.filter((one) => !one.path.includes('\ufffd'))) {
     if (isLink) {
       const target = bytes > linkMaxBytes ? '' : await readFile(join(root, path), 'utf8');
       links.set(path, target === '' || target.includes('\0') ? '/' : target);
+    } else if (bytes > 0) {
+      const beginning = await text(createReadStream(join(root, path), { end: 200 }));
+      if (lfsPointer.test(beginning)) unfetched.push(path);
+      if (beginning.startsWith('\0GITCRYPT\0')) encrypted.push(path);
+      // The digest of a directory has the time of a large file.
+      if (bytes > secretMaxBytes) await utimes(join(root, path), 0, 0);
     }
-    // The digest of a directory has the time of a large file.
-    else if (bytes > secretMaxBytes) await utimes(join(root, path), 0, 0);
-    else if (await isLfsPointer(join(root, path), bytes)) unfetched.push(path);
   }
   for (const [path, target] of links) {
     if (pathInCheckout(links, path) === undefined) continue;
     await rm(join(root, path));
     await symlink(target, join(root, path));
   }
-  return { root, links: [...links], unfetched };
+  return { root, links: [...links], unfetched, encrypted };
 }

@@ -7,10 +7,11 @@ import { type CheckoutAnswer, type CheckoutJob, checkoutAnswerSchema } from '../
 import { parseGitUrl } from '../../../api/follow/git-url.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
-import { commitSchema, hostKeySchema } from '../../../model/follow.ts';
+import { hostKeySchema } from '../../../model/follow.ts';
 import { gitReason } from '../core/git-errors.ts';
-import type { Git, Source } from '../git.ts';
+import type { Git } from '../git.ts';
 import { comesAfter, fetchHead, writeFiles } from './checkout.ts';
+import { headOf } from './refs.ts';
 import { type GitLimits, gitLimits, type KeyDirectory, Session } from './session.ts';
 
 interface Reader {
@@ -70,21 +71,6 @@ export function systemGit({ folder, keys, clock, reader, limits }: SystemGitOpti
       }).finally(() => reads--);
     },
   };
-}
-
-async function headOf(session: Session, source: Source): Promise<string> {
-  await session.logIn(source);
-  const ref = `refs/heads/${source.branch}`;
-  const listed = await session.git(['ls-remote', '--heads', '--', source.url, ref], session.limits.askMs);
-  const [commit] =
-    listed
-      .split('\n')
-      .find((line) => line.endsWith(`\t${ref}`))
-      ?.split('\t') ?? [];
-  if (commit === undefined)
-    throw new SkepError('Unavailable', `the repository has no branch ${source.branch}`);
-  if (commitSchema.safeParse(commit).success) return commit;
-  throw new SkepError('Unavailable', 'the repository does not name its commits by SHA-1');
 }
 
 /** Node lets this process read only its code and the checkout. It may write nothing and start nothing. */
