@@ -168,7 +168,10 @@ export const capabilities = {
   followedValues: {
     what: 'followed tags, and the origin of values',
     format: 1,
-    fields: { follow: ['isTag', 'approvesFirst', 'staleVolumes'], secret: ['versions.origin'] },
+    fields: {
+      follow: ['isTag', 'approvesFirst', 'head.isHarmless', 'staleVolumes'],
+      secret: ['versions.origin'],
+    },
   },
   // The message of the revision names the commit too.
   commits: { what: 'the commits of revisions', format: 1, fields: { application: ['history.commit'] } },

@@ -63,6 +63,8 @@ export const headSchema = z.object({
   since: z.number(),
   /** Why it waits, or what has failed. It quotes no value of a file. */
   text: z.string().optional(),
+  /** `true`: it waits only because it is the first commit. */
+  isHarmless: z.boolean().optional(),
   /** Refusals and warnings. They may quote the files, so viewers do not get them. */
   details: z.array(z.string()).default([]),
   /** Of the application that its files describe. A commit with the same digest is no news. */

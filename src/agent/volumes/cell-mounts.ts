@@ -10,7 +10,7 @@ import type { Assigned } from '../core/assignments.ts';
 import type { ContainerIdentity, ContainerMount, ContainerSpec, MountedSet } from '../core/container.ts';
 import { driverOf, inTheWay } from './core/mounts.ts';
 import { fill, undoFill } from './fill.ts';
-import { requireGranted } from './granted-folders.ts';
+import { requireGranted } from './granted-directories.ts';
 import type { HostPaths, ResolvedPath } from './host-paths.ts';
 import type { ImageFiles } from './image-files.ts';
 import type { ImageMounting, MountingCell, Starting } from './image-mounts.ts';
@@ -264,7 +264,7 @@ export class CellMounts {
       );
     const allowed = await this.#paths.allowed();
     const isMade = mount.kind === 'host' && mount.create === true;
-    const grants = this.#told.folderGrants?.find((one) => one.domain === domain);
+    const grants = this.#told.directoryGrants?.find((one) => one.domain === domain);
     const path = await this.#resolve(prepared, source, isMade, async (real, isMissing) => {
       await requireGranted(this.#paths, grants, { source, readOnly }, real);
       // To make a directory is to write.

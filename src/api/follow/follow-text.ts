@@ -17,9 +17,6 @@ export interface FollowNews {
 export const sourceText = ({ url, branch, isTag }: Pick<Follow, 'url' | 'branch' | 'isTag'>): string =>
   `${isTag ? 'the tag ' : ''}${branch} of ${url}`;
 
-/** The only reason to wait that `skep app follow --yes` answers. */
-export const firstCommitText = 'it is the first commit, and changes what runs';
-
 /** @param stored the variables for which the cluster has a value */
 export function ignoredFilesText(name: string, stored: readonly string[]): string {
   const has = stored.length === 0 ? '' : ` The cluster has values for ${someOf(stored, 12)}.`;

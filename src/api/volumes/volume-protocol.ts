@@ -27,17 +27,17 @@ const toldVolumeSchema = z.object({
 export type AssignedVolume = Readonly<z.infer<typeof toldVolumeSchema>>;
 
 /** The directories that the users of an application may name. `domain` is that application, or a rehearsal of it. */
-const folderGrantsSchema = z.object({
+const directoryGrantsSchema = z.object({
   domain: domainNameSchema,
   application: z.string(),
   granted: z.array(z.string()),
   revoked: z.array(z.string()),
 });
-export type FolderGrants = Readonly<z.infer<typeof folderGrantsSchema>>;
+export type DirectoryGrants = Readonly<z.infer<typeof directoryGrantsSchema>>;
 
 /** Always the whole list. It travels with the assignments, so both are of one revision. */
 export const assignedVolumesSchema = z.object({
-  folderGrants: z.array(folderGrantsSchema).optional(),
+  directoryGrants: z.array(directoryGrantsSchema).optional(),
   records: z.array(toldVolumeSchema),
   /** The sets to delete. `isCopy`: unless it has counted. */
   discards: z.array(z.object({ id: drawnIdSchema, volumeId: drawnIdSchema, isCopy: z.boolean().optional() })),

@@ -1,6 +1,6 @@
 /** Shows the plan of a commit that waits, and lets a person agree. */
 import type { FollowView } from '../../api/follow/follow-shapes.ts';
-import { commitText, firstCommitText } from '../../api/follow/follow-text.ts';
+import { commitText } from '../../api/follow/follow-text.ts';
 import { applicationPlanLines } from '../applications/application-prose.ts';
 import { type ApplyFlags, askAboutPlan } from '../applications/apply.ts';
 import { type Cli, isData, printData } from '../cli.ts';
@@ -54,7 +54,7 @@ export async function settleFirstCommit(cli: Cli, begun: FollowView, flags: Watc
   if (head?.state !== 'waiting' || (paused ?? failure) !== undefined) return await reportResult(cli, view);
   const planned = await fetchPlan(cli, view);
   for (const line of planned.lines) cli.note(line);
-  const isHarmless = head.text === firstCommitText && head.commit === planned.commit;
+  const isHarmless = head.isHarmless === true && head.commit === planned.commit;
   if (cli.flags.yes === true ? isHarmless : mayAsk(cli)) return await agree(cli, planned, flags);
   return await reportResult(cli, view, []);
 }

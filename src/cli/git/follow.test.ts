@@ -3,7 +3,6 @@ import { expect, test, vi } from 'vitest';
 import { FakeGit } from '../../../test/kit/applications/fake-git.ts';
 import { shop } from '../../../test/kit/applications/follow-fixture.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
-import { firstCommitText } from '../../api/follow/follow-text.ts';
 import { applicationSpecSchema } from '../../model/application.ts';
 import { digestOf } from '../../server/follow/read.ts';
 import { followKey } from '../../server/follow/records.ts';
@@ -78,26 +77,26 @@ test('a repeated command asks before it drops a setting', async () => {
 });
 
 /** Plays the leader, which finds that the commit must wait. */
-async function followUntilWaiting(text: string, ...flags: string[]) {
+async function followUntilWaiting(isHarmless: boolean, ...flags: string[]) {
   const [commit, digest] = [git.push(shop(2)), digestOf(applicationSpecSchema.parse(shop(2)))];
   const run = fixture.start(['app', 'follow', 'shop', url, ...flags]);
-  const head = { commit, digest, text, subject: '', state: 'waiting', since: 0 };
+  const head = { commit, digest, isHarmless, subject: '', state: 'waiting', since: 0 };
   const value = JSON.stringify({ ...(await vi.waitUntil(stored, 60_000)), head, isDue: false });
   await fixture.api.seed({ puts: [{ key: followKey('shop'), value }] });
   return run;
 }
 
 test.each([
-  [firstCommitText, []],
-  ['it drops MODE from web', ['--yes']],
-])('follow shows the plan and approves nothing when %s, with %j', async (text, flags) => {
-  const run = await followUntilWaiting(text, ...flags);
+  [true, []],
+  [false, ['--yes']],
+])('follow shows the plan and approves nothing: harmless %s, with %j', async (isHarmless, flags) => {
+  const run = await followUntilWaiting(isHarmless, ...flags);
   expect([await run.code, stored()?.approval], run.err.text).toEqual([11, undefined]);
   expect(run.err.text).toMatch(/web:2.*hint: skep app approve shop/s);
 });
 
 test('follow --yes shows the plan of a harmless first commit, and approves it', async () => {
-  const run = await followUntilWaiting(firstCommitText, '--yes');
+  const run = await followUntilWaiting(true, '--yes');
   await vi.waitUntil(() => stored()?.approval, 60_000);
   run.signal('SIGINT');
   await run.code;

@@ -10,7 +10,7 @@ import { lrpOf } from '../../store/core/definitions.ts';
 import { parseKey, strayEndKey, taskKey } from '../../store/core/keys.ts';
 import { secretsStamp } from '../../store/core/secrets.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
-import { folderGrantsFor } from '../limits/core/folder-grants.ts';
+import { directoryGrantsFor } from '../limits/core/directory-grants.ts';
 import { volumesFor } from '../volumes/cell-view.ts';
 import {
   type AssignmentDifference,
@@ -44,8 +44,8 @@ export class AssignmentTracker {
 
   /** The volumes of the cell, if they have changed. Call it after the assignments. */
   tellVolumes(state: ClusterState): AssignedVolumes | undefined {
-    const folderGrants = folderGrantsFor(state, this.#items.values());
-    const volumes = { ...volumesFor(state, this.#cellId, this.#items.values()), folderGrants };
+    const directoryGrants = directoryGrantsFor(state, this.#items.values());
+    const volumes = { ...volumesFor(state, this.#cellId, this.#items.values()), directoryGrants };
     const before = this.#volumes;
     this.#volumes = JSON.stringify(volumes);
     return this.#volumes === before ? undefined : volumes;

@@ -45,7 +45,10 @@ describe('the first commit', () => {
     const { world, follow, push } = await beforeFollowing();
     await world.up(shop(1));
     world.git.push(shop(tag));
-    expect((await follow({ approvesFirst }))?.state).toBe(state);
+    expect(await follow({ approvesFirst })).toMatchObject({
+      state,
+      ...(state === 'waiting' && { isHarmless: true }),
+    });
     expect((await push(shop(3)))?.state).toBe(state);
   });
 

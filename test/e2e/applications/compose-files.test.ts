@@ -104,6 +104,16 @@ secrets: {s: {environment: WORD}}`;
   600_000,
 );
 
+test('the build of a rehearsal gets the tag of the file only from skep up', async () => {
+  const input = `services: {a: {build: ${folder}/shop/base, image: ${image}-tried, scale: 0}}`;
+  const up = (...flags: string[]) =>
+    cluster.skep(['up', 'tried', '--yes', '-f', '-', ...flags], { input, deadlineMs: 400_000 });
+  const hasTag = () => spawnSync('docker', ['image', 'inspect', `${image}-tried`]).status === 0;
+  // This cluster refuses the rehearsal itself, after the build.
+  expect([(await up('--rehearse')).stderr, hasTag()]).toEqual([expect.stringContaining('Building'), false]);
+  expect([(await up()).stderr, hasTag()]).toEqual([expect.not.stringContaining('Building'), true]);
+}, 600_000);
+
 test('a builder of the file makes the image, and one that makes none does not get the last one', async () => {
   const up = (script: string) => {
     const service = { build: `${folder}/shop/base`, image: `${image}-own`, command: ['cat', '/base'] };

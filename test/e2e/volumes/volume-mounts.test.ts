@@ -119,6 +119,18 @@ test('a task gets an allowed host folder, but not what a link in it leads to', a
   );
 }, 600_000);
 
+test('a link does not lead out of a granted directory', async () => {
+  for (const name of ['shop', 'blog']) mkdirSync(on('shared', name));
+  symlinkSync('../blog', on('shared', 'shop', 'link'));
+  const task = (name: string, code: number) =>
+    skep(`task run ${name} ${testImage} --app shop -v ${on('shared', 'shop', 'link')}:/in`, 'true', code);
+  const grant = (name: string) => `user grant shop --host-dir ${on('shared', name)}`;
+  await skep(grant('shop'));
+  expect(await task('beyond', 1)).toContain(grant('blog'));
+  await skep(grant('blog'));
+  await task('granted', 0);
+}, 600_000);
+
 test('[diego 41, 321] a task writes to a volume, which stays for the instance that shares it', async () => {
   await skep(`run sharing ${testImage} -v both:/data --stop-grace 0s`, 'exec sleep 3600');
   await skep(`task run writes ${testImage} -v both:/out`, 'echo from the task >/out/note');

@@ -177,8 +177,8 @@ function clientFindings({ project, sources }: Reading, { builds, backups = [] }:
 
 /** Nobody watches this apply, so an empty password or tag must not pass as a warning. */
 function strictly({ name, stored }: CheckoutJob, finding: Finding): Finding {
-  if (finding.key.includes('.env_file') && finding.text.endsWith('does not exist.'))
-    return { ...finding, text: `${finding.text} ${ignoredFilesText(name, stored)}` };
+  if (finding.severity === 'refused' && /^services\..+\.env_file\[\d+\]$/.test(finding.key))
+    return { ...finding, text: `${finding.text.replace(/\.$/, '')}. ${ignoredFilesText(name, stored)}` };
   const { isUnset, variable } = finding;
   if (isUnset !== true && variable === undefined) return finding;
   const text =

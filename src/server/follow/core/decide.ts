@@ -1,6 +1,5 @@
 /** What becomes of a commit. */
 import type { ApplicationPlan } from '../../../api/applications/application-shapes.ts';
-import { firstCommitText } from '../../../api/follow/follow-text.ts';
 import { someOf } from '../../../base/core/text.ts';
 import type { Application } from '../../../model/application-record.ts';
 import type { Follow, Head } from '../../../model/follow.ts';
@@ -39,7 +38,7 @@ function reasonsToWait({ services, volumes }: ApplicationPlan): string[] {
 
 export type CommitDecision =
   | { readonly state: 'applied' | 'applying'; readonly text?: undefined }
-  | { readonly state: 'waiting' | 'refused'; readonly text: string };
+  | { readonly state: 'waiting' | 'refused'; readonly text: string; readonly isHarmless?: true };
 
 interface CommitFacts {
   readonly digest: string;
@@ -66,11 +65,10 @@ export function decideCommit(
     ...reasonsToWait(plan),
     ...dropped,
   ];
-  if (reasons.length === 0 && isFirst && approvesFirst !== true) reasons.push(firstCommitText);
-  const isApproved = approval?.digest === digest && approval.basis === plan.basis;
-  return reasons.length === 0 || isApproved
-    ? { state: 'applying' }
-    : { state: 'waiting', text: someOf(reasons, 5, ';') };
+  if (approval?.digest === digest && approval.basis === plan.basis) return { state: 'applying' };
+  if (reasons.length > 0) return { state: 'waiting', text: someOf(reasons, 5, ';') };
+  if (!isFirst || approvesFirst === true) return { state: 'applying' };
+  return { state: 'waiting', text: 'it is the first commit, and changes what runs', isHarmless: true };
 }
 
 /** A removal or a route cannot be tried on a copy, and a rehearsal pauses the real services. */

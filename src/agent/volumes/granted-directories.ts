@@ -1,6 +1,6 @@
 /** Servers compare a mount with the grants of its application as text. The cell compares both without links. */
 import { dirname } from 'node:path';
-import type { FolderGrants } from '../../api/volumes/volume-protocol.ts';
+import type { DirectoryGrants } from '../../api/volumes/volume-protocol.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
 import { coversPath, grantedPath, type HostPath, isWithin, timeFiles } from '../../model/host-mounts.ts';
@@ -9,7 +9,7 @@ import type { HostPaths } from './host-paths.ts';
 /** Throws when the mount names a granted directory, and its real path is in none. */
 export async function requireGranted(
   paths: HostPaths,
-  grants: FolderGrants | undefined,
+  grants: DirectoryGrants | undefined,
   mount: HostPath,
   real: string,
 ): Promise<void> {

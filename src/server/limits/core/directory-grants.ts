@@ -1,12 +1,12 @@
 /** Only a cell sees where a link leads. So it gets the granted directories with its work. */
-import type { FolderGrants } from '../../../api/volumes/volume-protocol.ts';
+import type { DirectoryGrants } from '../../../api/volumes/volume-protocol.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import type { AssignmentItem } from '../../dispatcher/core/assignments.ts';
 
-export function folderGrantsFor(
+export function directoryGrantsFor(
   state: ClusterState,
   work: Iterable<AssignmentItem>,
-): FolderGrants[] | undefined {
+): DirectoryGrants[] | undefined {
   if (state.grants.size === 0) return undefined;
   const domains = new Set(Array.from(work, (item) => ('lrp' in item ? item.lrp.desired : item.task).domain));
   const all = [...domains].flatMap((domain) => {
