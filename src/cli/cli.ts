@@ -227,7 +227,7 @@ export async function printListing<T>(cli: Cli, listing: Listing<T>): Promise<vo
 }
 
 /** Prints data as JSON or, with `-o yaml`, as YAML. */
-export async function printData(cli: Cli, data: unknown): Promise<void> {
+export async function printData(cli: Cli, data: unknown): Promise<undefined> {
   if (cli.format === 'yaml') {
     const { stringify } = await import('./yaml.ts');
     cli.io.stdout.write(stringify(data));

@@ -2,11 +2,14 @@
  * Finds the LRP, task or instance that a name on the command line means. The beginning of a name is enough if only
  * one fits.
  */
+
 import type { InstanceView, LrpView } from '../api/endpoints.ts';
+import { nameAmong } from '../api/names.ts';
 import type { Status } from '../api/status/status-shapes.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { someOf } from '../base/core/text.ts';
 import { didYouMean, nearest } from '../base/core/words.ts';
+import { allPages } from '../client/pages.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import { lrpNameOf } from '../model/application-names.ts';
 import type { ProcessGuid, TaskGuid } from '../model/ids.ts';
@@ -16,24 +19,8 @@ import { applicationIfAny } from './applications/find.ts';
 import { applicationHere, namesApplication } from './applications/here.ts';
 import type { Cli } from './cli.ts';
 import { escapeText } from './core/escape.ts';
-import { resolveName } from './core/target.ts';
 
-interface Page<T> {
-  readonly rows: readonly T[];
-  readonly next?: string | undefined;
-}
-
-/** Reads all pages of a list. */
-export async function allPages<T>(page: (after: string | undefined) => Promise<Page<T>>): Promise<T[]> {
-  const rows: T[] = [];
-  let after: string | undefined;
-  do {
-    const { rows: more, next } = await page(after);
-    rows.push(...more);
-    after = next;
-  } while (after !== undefined);
-  return rows;
-}
+export { allPages };
 
 const pageQuery = (after: string | undefined) => (after === undefined ? {} : { after });
 
@@ -96,11 +83,10 @@ export async function findContainer(cli: Cli, name: string): Promise<FoundContai
     await refuseUnknown(cli, name);
     await refuseService(cli, name, views);
   }
-  const guid = resolveName(
-    'LRP',
+  const guid = nameAmong(
+    'lrp',
     name,
     views.map((view) => view.desired.guid),
-    nearest,
   );
   return { view: views.find((view) => view.desired.guid === guid) ?? gone('LRP', guid) };
 }
@@ -168,11 +154,10 @@ export async function findTask(cli: Cli, name: string): Promise<Task> {
   );
   if (exact !== undefined) return exact;
   const tasks = await listTasks(cli);
-  const guid = resolveName(
+  const guid = nameAmong(
     'task',
     name,
     tasks.map((task) => task.guid),
-    nearest,
   );
   return tasks.find((task) => task.guid === guid) ?? gone('task', guid);
 }

@@ -2,7 +2,6 @@
 import type { ContainerOptions } from './container-options.ts';
 import { defaultDomain } from './defaults.ts';
 import type { Mount } from './mount.ts';
-import type { Volume } from './volume.ts';
 
 export interface VolumeId {
   /** The application that it belongs to. */
@@ -64,24 +63,6 @@ export function volumesOf(work: Mounting, { index, cellId }: Place = {}): Volume
     name: mount.each === true && own !== undefined ? `${mount.volume}.${own}` : mount.volume,
     mount,
   }));
-}
-
-/**
- * What an operator can do while the home of a volume is away, the safest first.
- *
- * @param whenText says how old a copy is, such as `from 4 min ago`
- */
-export function waysWithoutHome(volume: Volume, whenText: (at: number) => string): string[] {
-  const name = volumeText(volume);
-  const copy = volume.sets.findLast(({ kind }) => kind === 'standby');
-  return [
-    `bring cell ${volume.home} back`,
-    ...(copy
-      ? [`take over the copy on ${copy.cellId} ${whenText(copy.at)}: skep volume takeover ${name}`]
-      : []),
-    ...(volume.backup ? [`restore a backup: skep volume restore ${name}`] : []),
-    `give up its data and begin empty: skep volume rm --lost ${name}`,
-  ];
 }
 
 /** `volume data, read-only`, `host directory /srv/www`. */

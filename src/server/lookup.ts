@@ -5,7 +5,7 @@ import { type ErrorCode, SkepError } from '../base/core/errors.ts';
 import { didYouMean } from '../base/core/words.ts';
 import { lrpNameOf } from '../model/application-names.ts';
 import { indexesText, isWanted } from '../model/desired-lrp.ts';
-import type { ProcessGuid } from '../model/ids.ts';
+import type { CellId, ProcessGuid } from '../model/ids.ts';
 import type { ClusterState } from '../store/core/state.ts';
 
 /** `shop_proxy` may be a service of a Compose file that runs as a sidecar. */
@@ -36,6 +36,11 @@ export function noSuchTask(state: ClusterState, guid: string): SkepError {
 }
 
 export function noSuchCell(state: ClusterState, id: string): SkepError {
+  if (Object.hasOwn(state.roster?.value.cells ?? {}, id) || state.cellSpecs.has(id as CellId)) {
+    const hint = `to see since when, and what to do: skep cell show ${id}`;
+    if (!state.cells.has(id as CellId))
+      return new SkepError('ResourceNotFound', `cell ${id} is away`, { field: 'id', hint });
+  }
   const hint = didYouMean(id, state.cells.keys()) ?? '`skep cells` lists the cells that are present';
   return new SkepError('ResourceNotFound', `there is no cell "${id}"`, { field: 'id', hint });
 }

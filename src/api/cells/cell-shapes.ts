@@ -62,6 +62,8 @@ export type DrainRow = z.infer<typeof drainRowSchema>;
 export const drainViewSchema = z.object({
   cellId: cellIdSchema,
   present: z.boolean(),
+  /** Since when it is away. Absent: it is present, or the server is older. */
+  away: lostCellSchema.optional(),
   /** Absent when the cell is neither cordoned nor drained. */
   spec: cellSpecSchema.optional(),
   left: z.object({

@@ -3,6 +3,7 @@
  * so `skep doctor` also finds them when the server is too old to send a list.
  */
 
+import { lookAt, wayText } from '../../base/core/advice.ts';
 import { plural } from '../../base/core/text.ts';
 import { majorityOf } from '../../model/quorum.ts';
 import { type FoundProblem, lineOf, problem, type Sentence, sharingLine, someNames } from './problem.ts';
@@ -57,7 +58,7 @@ export function serverProblems(facts: ServerFacts): FoundProblem[] {
   if (untold !== '') {
     const short = 'it is not known which servers answer';
     const text = `${short}: ${untold}`;
-    problems.push(problem('servers.unknown', { short, text, hint: 'skep server ls' }, [text]));
+    problems.push(problem('servers.unknown', { short, text, ...lookAt('server', 'ls') }, [text]));
   }
   return [...problems, ...quorumProblems(facts), ...agentProblems(facts.servers)];
 }
@@ -79,9 +80,18 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
       short: `server ${server} ${isBehind === true ? 'is cut off' : 'does not answer'}`,
     }),
     (some, first) => {
-      const remove = `If ${first.server} is gone for good: skep server remove ${first.server}`;
+      const command = ['server', 'remove', first.server];
+      const remove = wayText({ text: `If ${first.server} is gone for good`, command });
+      const ways = [
+        { text: wayBack(some) },
+        {
+          text: 'remove it from the servers, if it is gone for good',
+          command,
+          loses: 'its place among the servers',
+        },
+      ];
       const text = `${lostVoters(some)} (${lost.length} of ${voters} servers): ${left}`;
-      return { text, hint: `${wayBack(some)}. ${remove}`, tail: `. ${remove}` };
+      return { text, hint: `${wayBack(some)}. ${remove}`, ways, tail: `. ${remove}` };
     },
   );
   if (spare >= 0 || voters === 0) return silent;
@@ -102,7 +112,12 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
   return [
     problem('quorum.lost', { short: 'no quorum: nothing can be changed', ...sentence }),
     // No server can be removed without a majority.
-    ...silent.map((one) => ({ ...one, hint: sentence.hint, lines: [lineOf(sentence)] })),
+    ...silent.map((one) => ({
+      ...one,
+      hint: sentence.hint,
+      ways: [{ text: sentence.hint }],
+      lines: [lineOf(sentence)],
+    })),
   ];
 }
 

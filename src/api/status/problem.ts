@@ -1,5 +1,6 @@
 /** What the functions of the topics build their problems with. */
 
+import { lookAt, type Way } from '../../base/core/advice.ts';
 import { andMore } from '../../base/core/text.ts';
 import { type ProblemCode, problemKinds, type Severity } from './problem-codes.ts';
 import type { Problem } from './status-shapes.ts';
@@ -22,6 +23,8 @@ export interface FoundProblem extends Problem {
 export interface Sentence {
   readonly text: string;
   readonly hint: string;
+  /** Needed when the hint names a command: `advice` makes both. */
+  readonly ways?: readonly Way[] | undefined;
   /** What follows the text in the PROBLEM line. Default: a semicolon and the hint. */
   readonly tail?: string;
 }
@@ -37,14 +40,17 @@ export interface Draft extends Sentence {
 
 export const lineOf = ({ text, hint, tail = `; ${hint}` }: Sentence): string => text + tail;
 
-/** A sentence whose hint follows a colon. */
-export const withCommand = (text: string, hint: string): Sentence => ({ text, hint, tail: `: ${hint}` });
+/** A sentence that ends with a command that shows more. */
+export function withCommand(text: string, ...command: string[]): Sentence {
+  const look = lookAt(...command);
+  return { text, ...look, tail: `: ${look.hint}` };
+}
 
 export function problem(code: ProblemCode, draft: Draft, lines = [lineOf(draft)]): FoundProblem {
-  const { subject = '', since, short, text, hint, concerns } = draft;
+  const { subject = '', since, short, text, hint, ways = [{ text: hint }], concerns } = draft;
   const severity = draft.severity ?? (problemKinds[code].error === undefined ? 'warning' : 'error');
   const known = { ...(since !== undefined && { since }), ...(concerns && { concerns }) };
-  return { code, subject, severity, ...known, short, text, hint, lines };
+  return { code, subject, severity, ...known, short, text, hint, ways, lines };
 }
 
 /** One problem for each item, and one PROBLEM line for all. `say` words it for one item, and for all of them. */

@@ -1,9 +1,11 @@
 /** The answer behind `skep status`. */
+
 import { z } from 'zod';
 import { serverSchema } from '../../model/cell.ts';
 import { quorumViewSchema } from '../auth/server-shapes.ts';
 import { strayViewSchema } from '../cells/cell-shapes.ts';
 import { survivesSchema } from './plan-shapes.ts';
+import { waysSchema } from './way-shape.ts';
 
 const levelSchema = z.enum(['ok', 'warn', 'bad']);
 
@@ -21,6 +23,10 @@ const problemSchema = z.object({
   text: z.string(),
   /** What to do. */
   hint: z.string(),
+  /** The same as data, the safest way first. Absent: the server is older. */
+  ways: waysSchema.optional(),
+  /** The problems that explain this one, and have no cause themselves. */
+  causedBy: z.array(z.object({ code: z.string(), subject: z.string() })).optional(),
   /** Present when this entry stands for so many problems that the list has no room for. */
   count: z.number().int().optional(),
 });
@@ -128,6 +134,8 @@ export const statusSchema = z.object({
   problems: z.array(z.string()),
   /** The list from which `verdict` and `problems` are printed. Absent: the server is older. */
   problemList: z.array(problemSchema).optional(),
+  /** The lines of `problems` that tell of neither a cause nor its effects. Absent: the server is older. */
+  singleProblems: z.array(z.string()).optional(),
   /** What is good to know, but needs nobody. Absent: the server is older. */
   notes: z.array(z.string()).optional(),
   /** Running containers that the restored state does not know. Absent: there are none. */

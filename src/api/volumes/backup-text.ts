@@ -1,4 +1,5 @@
 /** Backups and restores in words, for the command line, the terminal UI and `why`. */
+import { advice } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { roughSpan } from '../../base/core/words.ts';
 import { parseTarget } from '../../model/backup-target.ts';
@@ -67,7 +68,7 @@ export function backupProblems(volume: Volume, homeAddress: string | undefined):
     problems.push({
       severity: 'error',
       text: `its last backup failed: ${failure}`,
-      hint: `fix the cause, then run: ${command}`,
+      ...advice({ text: 'fix the cause, then run', command: ['volume', 'backup', volumeText(volume)] }),
     });
   if (warning !== undefined)
     problems.push({

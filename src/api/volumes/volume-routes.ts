@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { cellIdSchema, domainNameSchema } from '../../model/ids.ts';
 import { drawnIdSchema, volumeDriverSchema, volumeNameSchema, volumeSchema } from '../../model/volume.ts';
 import { paths } from '../paths.ts';
+import { waysSchema } from '../status/way-shape.ts';
 import { keptDataSchema, keptParams } from './kept-data.ts';
 
 /** Names one volume in a path. */
@@ -13,6 +14,8 @@ const problemSchema = z.object({
   severity: z.enum(['error', 'warning']),
   text: z.string(),
   hint: z.string(),
+  /** The hint as data, if it has commands. */
+  ways: waysSchema.optional(),
   /** `true`: a takeover of the standby copy would help. */
   canTakeOver: z.boolean().optional(),
   /** `true`: some data below its mount is not in the volume. */

@@ -1,15 +1,15 @@
 /** `skep plan`: shows what a change or a loss would do, and changes nothing. */
+
 import { Command } from 'commander';
 import type { CellView } from '../../api/endpoints.ts';
+import { nameAmong } from '../../api/names.ts';
 import type { PlanRequest } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { nearest } from '../../base/core/words.ts';
 import type { CellId } from '../../model/ids.ts';
 import { maxInstances } from '../../model/instance-name.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
-import { resolveName } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { allPages, findLrp } from '../lookup.ts';
@@ -66,7 +66,7 @@ function drainCommand(host: Host): Command {
         const known = (await presentCells(cli)).map(({ presence }) => presence.cellId);
         return {
           kind: 'drain',
-          cells: names.map((name) => resolveName('cell', name, known, nearest) as CellId),
+          cells: names.map((name) => nameAmong('host', name, known, 'cell') as CellId),
         };
       }),
     );
@@ -119,7 +119,7 @@ async function lossOf(cli: Cli, names: readonly string[]): Promise<PlanRequest> 
     const message = `${JSON.stringify(zone)} is a zone: name one zone alone, or only cells`;
     throw new SkepError('InvalidRequest', message, { field: 'cell', hint: `skep plan lose ${zone}` });
   }
-  const resolved = names.map((name) => resolveName('cell or zone', name, [...cellIds, ...zones], nearest));
+  const resolved = names.map((name) => nameAmong('host', name, [...cellIds, ...zones], 'cell or zone'));
   const beginnings = resolved.filter((name) => !cellIds.includes(name));
   if (names.length === 1 && beginnings[0] !== undefined) return { kind: 'loseZone', zone: beginnings[0] };
   return { kind: 'loseCells', cells: resolved as CellId[] };

@@ -14,10 +14,11 @@ import { cellColumns } from '../core/rows.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { isMesh, printPaths } from '../mesh/paths.ts';
+import { printHostProblems } from '../status/host-problems.ts';
 import { rowLine } from './drain-progress.ts';
 
 const manual = `
-Also shows a cell that is away, if the cluster still knows something about it.
+Also shows a host that is lost: since when, what that broke, and the ways out.
 
 Example:
   $ skep cell show host-4`;
@@ -40,6 +41,7 @@ async function show(cli: Cli, id: CellId): Promise<undefined> {
   else if (cli.format === 'name') cli.print(id);
   else for (const line of cellLines(cell, drain, io.clock.now())) cli.print(line);
   if (cell === undefined || isMesh([cell])) await printPaths(cli, [id]);
+  await printHostProblems(cli, id);
 }
 
 /** Undefined when the cell disappeared between the two requests. */
@@ -61,11 +63,16 @@ function holdsText({ ordinary, evacuating, suspect, tasks }: DrainView['left']):
   return `${instances}${some === '' ? '' : ` (${some})`}, ${plural(tasks, 'task')}`;
 }
 
+const awayText = ({ away }: DrainView, now: number): string =>
+  away === undefined || away.drained !== undefined
+    ? 'not present'
+    : `lost for ${formatAge(away.lostAt, now)}`;
+
 function cellLines(cell: CellView | undefined, drain: DrainView, now: number): string[] {
   const columns = cellColumns(now).filter(({ title }) => title !== 'WHY');
   const facts =
     cell === undefined
-      ? [['CELL', drain.cellId] as const, ['STATE', 'not present'] as const]
+      ? [['CELL', drain.cellId] as const, ['STATE', awayText(drain, now)] as const]
       : columns.map((column) => [column.title, column.cell(cell)] as const);
   const { left, rows, spec, remainingMs } = drain;
   const overheadMb = cell?.presence.overheadMemoryMb ?? 0;

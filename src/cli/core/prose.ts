@@ -3,6 +3,7 @@
 import { withTimes } from '../../api/moments.ts';
 import { sentLine } from '../../api/status/first-line.ts';
 import { type PlacementScores, scoreColumns, scoreSentences } from '../../api/status/placement-scores.ts';
+import { problemGroups } from '../../api/status/problem-groups.ts';
 import { helpLines, type Shortfall, shortfallColumns } from '../../api/status/shortfall.ts';
 import type { Headline, Status } from '../../api/status/status-shapes.ts';
 import { quorumLine, survivesText } from '../../api/status/status-text.ts';
@@ -14,6 +15,7 @@ import type { ClusterEvent } from '../../model/event.ts';
 import { escapeLines, escapeText } from './escape.ts';
 import type { Paint } from './format.ts';
 import { formatAge, formatTime } from './format.ts';
+import { groupLines } from './problem-prose.ts';
 import { instanceState } from './rows.ts';
 import { type Column, renderTable } from './table.ts';
 
@@ -103,9 +105,11 @@ function verdictLine({ items }: Headline, now: number, paint: Paint): string {
 
 /** The verdict and the problems come first: most people look here because of one. */
 export function statusLines(status: Status, now: number, paint: Paint): string[] {
-  const { problems } = status;
+  const { singleProblems: problems = status.problems, problemList = [] } = status;
   const verdict = sentLine(status);
   const lines = verdict === undefined ? [] : [verdictLine(verdict, now, paint)];
+  for (const group of problemGroups(problemList))
+    if (group.effects.length > 0) lines.push(...groupLines(group, paint));
   lines.push(...problems.map((problem) => `${paint('red', 'PROBLEM')}  ${escapeText(problem)}`));
   for (const { key, reason } of status.corrupt) {
     lines.push(`${paint('red', 'CORRUPT')}  ${escapeText(key)}: ${escapeText(reason)}`);

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
+import { nameAmong } from '../../api/names.ts';
 import { errorCatalogue } from '../../base/core/errors.ts';
 import { formatMb } from '../../base/core/text.ts';
-import { nearest } from '../../base/core/words.ts';
 import { escapeLines, escapeLogLine, escapeText } from './escape.ts';
 import { exitMeanings } from './exit-codes.ts';
 import { formatAge, formatDuration, formatTime, paintByKey, painter, usesColour } from './format.ts';
 import { clip, displayWidth, padEnd, renderTable } from './table.ts';
-import { parseTarget, resolveName } from './target.ts';
+import { parseTarget } from './target.ts';
 
 describe('escaping', () => {
   test.each([
@@ -113,17 +113,15 @@ describe('names', () => {
     ['web', 'web'],
     ['web-', 'web-admin'],
     ['wo', 'worker'],
-  ])('%s means %s', (name, meant) => expect(resolveName('LRP', name, known, nearest)).toBe(meant));
+  ])('%s means %s', (name, meant) => expect(nameAmong('lrp', name, known)).toBe(meant));
   test('ambiguous: the candidates are named', () => {
-    expect(() => resolveName('LRP', 'w', known, nearest)).toThrow(
-      '"w" may mean web, web-admin, wiki, worker',
-    );
+    expect(() => nameAmong('lrp', 'w', known)).toThrow('"w" may mean web, web-admin, wiki, worker');
   });
   test('unknown: the nearest is named', () => {
-    expect(() => resolveName('LRP', 'wroker', known, nearest)).toThrow(
+    expect(() => nameAmong('lrp', 'wroker', known)).toThrow(
       expect.objectContaining({ code: 'ResourceNotFound', hint: 'did you mean "worker"?' }),
     );
-    expect(() => resolveName('LRP', '', known, nearest)).toThrow('there is no LRP ""');
+    expect(() => nameAmong('lrp', '', known)).toThrow('there is no LRP ""');
   });
 });
 

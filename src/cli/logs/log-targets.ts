@@ -1,15 +1,16 @@
 /** Finds what the names and flags of `skep logs` mean: what to search for, and which instances there are now. */
+
 import type { LogSearch } from '../../api/logs/log-search.ts';
 import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
+import { nameAmong } from '../../api/names.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { nearest } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import type { CellId } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { orApplication, requireApplicationHere, wholeApplication } from '../applications/here.ts';
 import type { Cli } from '../cli.ts';
-import { parseTarget, resolveName, splitSidecar, type Target } from '../core/target.ts';
+import { parseTarget, splitSidecar, type Target } from '../core/target.ts';
 import {
   allPages,
   type FoundContainer,
@@ -174,7 +175,7 @@ async function isSidecarGone(
 async function findCell({ client, signal }: Cli, name: string): Promise<CellId> {
   const { rows, lost = [] } = await client.call('listCells', {}, { signal });
   const known = [...rows.map(({ presence }) => presence.cellId), ...lost.map(({ cellId }) => cellId)];
-  return resolveName('cell', name, known, nearest) as CellId;
+  return nameAmong('host', name, known, 'cell') as CellId;
 }
 
 const instancesOn = ({ client, signal }: Cli, cell: string | undefined): Promise<ActualLrp[]> =>

@@ -1,12 +1,13 @@
-/** `skep why`: explains the state of an LRP, an instance or a task. */
+/** `skep why`: explains the state of whatever has a name. */
 
 import { Command, Option } from 'commander';
+import { type Named, partsOfName } from '../../api/names.ts';
 import type { TraceStep } from '../../api/services/service-shapes.ts';
 import { type StoryKind, storyKinds } from '../../api/story/story-command.ts';
-import type { Story } from '../../api/story/story-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { listServices } from '../applications/apps.ts';
-import { here, orApplication } from '../applications/here.ts';
+import { ifAny } from '../applications/find.ts';
+import { here, requireApplicationHere } from '../applications/here.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { parseTime } from '../core/period.ts';
@@ -17,6 +18,10 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findContainer, findTask } from '../lookup.ts';
 import { printPaths } from '../mesh/paths.ts';
+import { isUnclearName, namedIfAny } from '../named.ts';
+import { printHostProblems } from '../status/host-problems.ts';
+import { showVolume } from '../volumes/list.ts';
+import { printNeighbours, printStories } from './stories.ts';
 import { askStory, printStory } from './story.ts';
 
 interface Flags {
@@ -34,9 +39,9 @@ yet. Below you see the latest events about it.
 
 With --at it tells what happened at a time: the state, the last change before, the crash,
 the last lines, CPU and memory, the neighbours on the host, and what Skep did. NAME may then
-also be a schedule, a cell, or something that was removed. A time is 15m (ago), 03:12 (the
-last one), 2026-11-21T03:12 (local) or 2026-11-21T03:12Z. For a cell or a schedule the
-default is now.
+also be something that was removed. For an application, a route or a volume it tells of the
+services that it has now. A time is 15m (ago), 03:12 (the last one), 2026-11-21T03:12
+(local) or 2026-11-21T03:12Z. For a host or a schedule the default is now.
 
 With NAME:PORT it follows a connection to a service: from the name to the instances that
 may answer, and says where it ends. With a route or a URL it follows a client: from the
@@ -54,8 +59,11 @@ Examples:
 export function whyCommand(host: Host): Command {
   const command = new Command('why')
     .summary('explain why something is as it is')
-    .description('Explains why an LRP, one of its instances or a task is as it is.')
-    .argument('<name>', 'NAME of an LRP or a task, NAME/INDEX, NAME:PORT of a service, or a route')
+    .description('Explains why something is as it is.')
+    .argument(
+      '<name>',
+      'an application, LRP, task, schedule, volume, route or host; NAME/INDEX; or NAME:PORT of a service',
+    )
     .option('--from <app>', 'with NAME:PORT: the application of the program that connects (default: default)')
     .option('--at <time>', 'tell what happened at this time')
     .addOption(
@@ -66,43 +74,57 @@ export function whyCommand(host: Host): Command {
     )
     .addHelpText('after', manual)
     .action((name: string, flags: Flags) =>
-      runCli(host, command, async (cli) => {
-        if ((flags.at ?? flags.kind) !== undefined) return await tell(cli, name, flags.at ?? 'now', flags);
-        if (name === here) return await listServices(cli, name);
-        const visit = flags.from === undefined ? await traceVisit(cli, name) : undefined;
-        if (visit !== undefined) return await printSteps(cli, visit);
-        if (name.includes(':')) return await trace(cli, name, flags.from);
-        const target = parseTarget(name);
-        const query = target.index === undefined ? {} : { index: target.index };
-        const guid = await findSubject(cli, target.name)
-          .catch((error: unknown) => storyOfNow(cli, target, error))
-          .catch(async (error: unknown) => ({ wholeOf: await orApplication(cli, name, error) }));
-        if (typeof guid !== 'string') {
-          if ('wholeOf' in guid) return await listServices(cli, guid.wholeOf);
-          await printStory(cli, guid);
-          if (guid.kind === 'cell') await printPaths(cli, [target.name]);
-          return undefined;
-        }
-        const why = await cli.client.call('why', { params: { guid }, query }, { signal: cli.signal });
-        if (isData(cli)) await printData(cli, why);
-        else {
-          const { clock, offsetMinutes } = cli.io;
-          const now = clock.now();
-          for (const line of whyLines(why, now, cli.paint, offsetMinutes(now))) cli.print(line);
-          const hosts = why.instances.flatMap(
-            ({ actual }) => (actual.netInfo?.outerAddress && actual.cellId) || [],
-          );
-          if (hosts.length > 0) await printPaths(cli, hosts);
-        }
-        return undefined;
-      }),
+      runCli(host, command, (cli) =>
+        (flags.at ?? flags.kind) === undefined ? explain(cli, name, flags) : tell(cli, name, flags),
+      ),
     );
   return withGlobals(command);
 }
 
-async function tell(cli: Cli, name: string, time: string, { from, kind }: Flags): Promise<undefined> {
-  if (from !== undefined || name.includes(':')) {
-    const hint = 'name the LRP behind it, such as: skep why web --at 03:12';
+async function explain(cli: Cli, typed: string, { from }: Flags): Promise<number | undefined> {
+  // `app:3000` is the port of a service, unless an application has the name 3000.
+  const chosen = partsOfName(typed).kind && (await namedIfAny(cli, typed));
+  if (chosen === undefined && typed !== here) {
+    const visit = from === undefined ? await traceVisit(cli, typed) : undefined;
+    if (visit !== undefined) return await printSteps(cli, visit);
+    if (typed.includes(':')) return await trace(cli, typed, from);
+  }
+  const named =
+    chosen ?? (await findSubject(cli, typed).catch((error: unknown) => remembered(cli, typed, error)));
+  const { kind, name } = named;
+  switch (kind) {
+    case 'lrp':
+    case 'task':
+      return await printWhy(cli, named);
+    case 'app':
+      return await listServices(cli, name);
+    case 'volume':
+      return await showVolume(cli, name);
+    case 'route':
+      return await printSteps(cli, await cli.client.call('traceRoute', { query: { name } }, cli));
+    case 'schedule':
+      return await printStory(cli, await askStory(cli, named, cli.io.clock.now(), kind));
+    case 'host':
+      await printStory(cli, await askStory(cli, named, cli.io.clock.now(), 'cell'));
+      await printPaths(cli, [name]);
+      await printHostProblems(cli, name);
+      return undefined;
+  }
+}
+
+async function printWhy(cli: Cli, { name: guid, index }: Named): Promise<undefined> {
+  const why = await cli.client.call('why', { params: { guid }, query: { index } }, cli);
+  if (isData(cli)) return await printData(cli, why);
+  const { clock, offsetMinutes } = cli.io;
+  const now = clock.now();
+  for (const line of whyLines(why, now, cli.paint, offsetMinutes(now))) cli.print(line);
+  const hosts = why.instances.flatMap(({ actual }) => (actual.netInfo?.outerAddress && actual.cellId) || []);
+  if (hosts.length > 0) await printPaths(cli, hosts);
+}
+
+async function tell(cli: Cli, typed: string, { from, kind, at: time = 'now' }: Flags): Promise<undefined> {
+  if (from !== undefined || (typed.includes(':') && (await namedIfAny(cli, typed)) === undefined)) {
+    const hint = 'name the route, or the LRP behind it, such as: skep why web --at 03:12';
     throw new SkepError('InvalidRequest', '--at cannot follow a connection of the past', { hint });
   }
   const now = cli.io.clock.now();
@@ -110,23 +132,30 @@ async function tell(cli: Cli, name: string, time: string, { from, kind }: Flags)
   if (at < 0) throw wrongValue('--at', time, 'a time after 1970');
   if (/^\d\d?:\d\d/.test(time) && now - at > 23 * 3_600_000)
     cli.note(`It is not ${escapeText(time)} yet, so this page is about yesterday.`);
-  const target = parseTarget(name);
-  const story = await askStory(cli, target, at, kind).catch(async (error: unknown) => {
-    if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
+  const print = async (target: Target, asked: StoryKind | undefined): Promise<undefined> => {
+    const story = await askStory(cli, target, at, asked);
+    await printStory(cli, story);
+    if (story.kind === 'lrp') await printNeighbours(cli, target.name, at);
+  };
+  if (typed === here) return await printStories(cli, await findSubject(cli, typed), at);
+  try {
     // The whole name comes first, because it may be that of something removed.
-    const whole = await findSubject(cli, target.name).catch(() => target.name);
-    if (whole === target.name) throw error;
-    return await askStory(cli, { ...target, name: whole }, at, kind);
-  });
-  return await printStory(cli, story);
+    return await print(parseTarget(typed), kind);
+  } catch (error) {
+    if (!isUnclearName(error)) throw error;
+    const named = await findSubject(cli, typed).catch(() => undefined);
+    if (named === undefined) throw error;
+    const own = kind ?? storyKinds.find((one) => one === (named.kind === 'host' ? 'cell' : named.kind));
+    return await (own === undefined ? printStories(cli, named, at) : print(named, own));
+  }
 }
 
-/** A cell or a schedule has only the page of `--at`. Throws `error` if the name is neither. */
-async function storyOfNow(cli: Cli, target: Target, error: unknown): Promise<Story> {
+/** A host or a schedule that only events still know. Throws `error` if the name is neither. */
+async function remembered(cli: Cli, name: string, error: unknown): Promise<Named> {
   if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
-  const story = await askStory(cli, target, cli.io.clock.now()).catch(() => undefined);
-  if (story?.kind === 'cell' || story?.kind === 'schedule') return story;
-  throw error;
+  const kind = (await askStory(cli, { name }, cli.io.clock.now()).catch(() => undefined))?.kind;
+  if (kind !== 'cell' && kind !== 'schedule') throw error;
+  return { kind: kind === 'cell' ? 'host' : kind, name };
 }
 
 /** Undefined: it is no route. `db.shop:5432` may be a TCP route or a service. */
@@ -155,16 +184,18 @@ async function printSteps(cli: Cli, found: { readonly steps: readonly TraceStep[
   return found.steps.every(({ ok }) => ok) ? 0 : 1;
 }
 
-/** Looks for an LRP, then for a task. If there is neither, it throws the error about the LRP. */
-async function findSubject(cli: Cli, name: string): Promise<string> {
+/** If nothing has the name, it throws the error about the LRP. */
+async function findSubject(cli: Cli, typed: string): Promise<Named> {
+  if (typed === here) return { kind: 'app', name: await requireApplicationHere(cli, 'name an application') };
   try {
-    return (await findContainer(cli, name)).view.desired.guid;
+    const { name, index } = parseTarget(typed);
+    return { kind: 'lrp', name: (await findContainer(cli, name)).view.desired.guid, index };
   } catch (error) {
-    if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
-    const task = await findTask(cli, name).catch((cause: unknown) => {
-      if (cause instanceof SkepError && cause.code === 'ResourceNotFound') throw error;
-      throw cause;
-    });
-    return task.guid;
+    if (!isUnclearName(error)) throw error;
+    const named = await namedIfAny(cli, typed);
+    if (named !== undefined) return named;
+    const task = error.code === 'ResourceNotFound' ? await ifAny(findTask(cli, typed)) : undefined;
+    if (task === undefined) throw error;
+    return { kind: 'task', name: task.guid };
   }
 }

@@ -61,11 +61,11 @@ export function volumeShowCommand(host: Host): Command {
     .summary('show everything about one volume')
     .description('Shows one volume: its home, its users, and its other copies.')
     .argument(...volumeArgument)
-    .action((text: string) => runCli(host, command, (cli) => show(cli, text)));
+    .action((text: string) => runCli(host, command, (cli) => showVolume(cli, text)));
   return withGlobals(command);
 }
 
-async function show(cli: Cli, text: string): Promise<undefined> {
+export async function showVolume(cli: Cli, text: string): Promise<undefined> {
   const volume = await findVolume(cli, text);
   if (isData(cli)) await printData(cli, volume);
   else if (cli.format === 'name') cli.print(volume.text);

@@ -1,5 +1,7 @@
 /** The problems of alerts themselves. */
+
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
+import { justRun } from '../../base/core/advice.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -17,12 +19,19 @@ export function alertProblems(state: ClusterState): FoundProblem[] {
       since: failure.since,
       short: `alert channel ${name} fails`,
       text: `the alert channel ${name} (${shown}) fails: ${failure.reason}`,
-      hint: isClosed(alerts, id) ? `skep alert add URL --name ${name} --replace` : `skep alert test ${name}`,
+      ...(isClosed(alerts, id)
+        ? { hint: `skep alert add URL --name ${name} --replace` }
+        : justRun('test it', 'alert', 'test', name)),
     });
   });
   const older = channels.length === 0 ? undefined : olderServer(state, capabilities.alerts);
   if (older === undefined) return failing;
   const text = `server ${older} runs an older release, so no alert is sent while it leads`;
-  const draft = { subject: older, short: `server ${older} sends no alerts`, text, hint: 'skep upgrade' };
+  const draft = {
+    subject: older,
+    short: `server ${older} sends no alerts`,
+    text,
+    ...justRun('upgrade the hosts', 'upgrade'),
+  };
   return [...failing, problem('alert.server', draft)];
 }

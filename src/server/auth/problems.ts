@@ -1,5 +1,7 @@
 /** The cluster's own certificates that will expire: those of its CA and of its hosts. */
+
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
+import { advice } from '../../base/core/advice.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { certificateLateMs } from '../../model/auth.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
@@ -18,8 +20,8 @@ export function caProblems(endsAt: Millis | undefined, now: Millis): FoundProble
   if (found === undefined) return [];
   const short = `the cluster's CA ${found.words}`;
   const text = `${short}, and hosts and users cannot connect without it`;
-  const hint = 'replace it while everything runs: skep cert rotate-ca start';
-  return [problem('certificate.authority', { ...found, short, text, hint })];
+  const way = { text: 'replace it while everything runs', command: ['cert', 'rotate-ca', 'start'] };
+  return [problem('certificate.authority', { ...found, short, text, ...advice(way) })];
 }
 
 /** @param ends of the newest certificate of each host that ever joined */

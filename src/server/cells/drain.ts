@@ -5,9 +5,11 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { Drain } from '../../model/cell-spec.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
+import { awayCells } from '../away-cells.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { updatesBeforeDrain } from '../updates/at-risk.ts';
+import { isKnown } from './cells.ts';
 
 const rowsMax = 1_000;
 
@@ -17,7 +19,8 @@ const getDrain: Handler<'getDrain'> = async (context, { params }, call) => {
   const spec = state.cellSpecs.get(cellId)?.value;
   const present = state.cells.has(cellId);
   const claims = [...(state.claimsByCell.get(cellId)?.values() ?? [])];
-  if (!present && spec === undefined && claims.length === 0) throw noSuchCell(state, cellId);
+  const away = present ? undefined : awayCells(state).find((one) => one.cellId === cellId);
+  if (!isKnown(state, cellId)) throw noSuchCell(state, cellId);
   const left = { ordinary: 0, evacuating: 0, suspect: 0, tasks: state.tasksByCell.get(cellId)?.size ?? 0 };
   // What belongs to a lost cell is not being replaced.
   for (const { slot, guid } of claims) left[state.everyCellLrps.has(guid) ? 'ordinary' : slot] += 1;
@@ -28,6 +31,7 @@ const getDrain: Handler<'getDrain'> = async (context, { params }, call) => {
   return {
     cellId,
     present,
+    ...(away && { away }),
     ...(spec === undefined ? {} : { spec }),
     left,
     rows,

@@ -1,4 +1,5 @@
 /** The problems of cells: lost alone or with their zone, out of reach of their neighbours, or being drained. */
+
 import type { AwayCell } from '../../api/cells/cell-shapes.ts';
 import {
   type FoundProblem,
@@ -8,6 +9,7 @@ import {
   someNames,
   withCommand,
 } from '../../api/status/problem.ts';
+import { wayText } from '../../base/core/advice.ts';
 import { plural } from '../../base/core/text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
@@ -21,13 +23,22 @@ export function zoneProblems(state: ClusterState, now: Millis): FoundProblem[] {
   return stormsOf(roster)
     .filter(({ lost }) => !haveTimeToReturn(state, lost, now))
     .map(({ zone, lost, ofCells }) => {
-      const hint = 'If they are gone for good: skep brain confirm-loss';
+      const command = ['brain', 'confirm-loss'];
+      const hint = wayText({ text: 'If they are gone for good', command });
       return problem('zone.lost', {
         subject: zone,
         since: Math.min(...lost.flatMap((cellId) => roster?.cells[cellId]?.lostAt ?? [])),
         short: `Skep waits for zone ${zone} and replaces nothing`,
         text: `${lost.length} of ${ofCells} cells of zone ${zone} were lost at once (${someNames(lost)}): Skep waits for them and replaces nothing`,
         hint,
+        ways: [
+          { text: 'start those hosts, or mend their network' },
+          {
+            text: 'replace their instances, if they are gone for good',
+            command,
+            loses: 'the containers that may still run there',
+          },
+        ],
         tail: `. ${hint}`,
       });
     });
@@ -67,8 +78,17 @@ export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem
     })),
     ...sharingLine('cell.lost', waiting, about, (some) => ({ text: awayText(some, now), hint: startIt })),
     ...sharingLine('cell.lost', missed, about, (some, { cellId }) => {
-      const forget = `If ${cellId} is gone for good: skep cell forget ${cellId}`;
-      return { text: awayText(some, now), hint: `${startIt}. ${forget}`, tail: `. ${forget}` };
+      const command = ['cell', 'forget', cellId];
+      const forget = wayText({ text: `If ${cellId} is gone for good`, command });
+      const ways = [
+        { text: startIt },
+        {
+          text: 'forget it, if it is gone for good',
+          command,
+          loses: 'its labels, and its row among the hosts',
+        },
+      ];
+      return { text: awayText(some, now), hint: `${startIt}. ${forget}`, ways, tail: `. ${forget}` };
     }),
   ];
 }
@@ -87,7 +107,12 @@ function replacingText(state: ClusterState, cells: readonly Lost[]): Sentence {
   const count = cells.reduce((sum, { cellId }) => sum + toReplace(state, cellId), 0);
   const what = `${plural(count, 'instance')} on lost ${cells.length === 1 ? 'cell' : 'cells'} ${namesOf(cells)}`;
   const text = `${what}: ${count === 1 ? 'its replacement does' : 'their replacements do'} not run yet`;
-  return { text, hint: `${startIt}. To see what a replacement waits for: skep why NAME`, tail: '' };
+  return {
+    text,
+    hint: `${startIt}. To see what a replacement waits for: skep why NAME`,
+    ways: [{ text: startIt }],
+    tail: '',
+  };
 }
 
 function awayText(cells: readonly Lost[], now: Millis): string {
@@ -127,10 +152,12 @@ export function drainProblems({ cellSpecs, claimsByCell, tasksByCell }: ClusterS
     'cell.draining',
     draining,
     ({ cellId, since }) => ({ subject: cellId, since, short: `${cellId} is being drained` }),
-    (some) =>
+    (some, first) =>
       withCommand(
         `being drained: ${someNames(some.map(({ cellId, left }) => `${cellId} (${left} left)`))}`,
-        'skep cell drain --monitor CELL',
+        'cell',
+        'show',
+        first.cellId,
       ),
   );
 }

@@ -1,5 +1,7 @@
 /** A reboot or a removal keeps its host drained. If its command has ended early, only this tells of it. */
+
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
+import { advice } from '../../base/core/advice.ts';
 import type { Drain } from '../../model/cell-spec.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
@@ -24,6 +26,13 @@ function wordsOf(host: string, { upkeep, by }: Drain, isPresent: boolean) {
   return {
     short: `${host} is drained for its ${noun}`,
     text: `${by} has drained ${host} for its ${noun}`,
-    hint: `if that command has ended, finish with skep host ${verb} ${host}, or give up with skep cell undrain ${host}`,
+    ...advice(
+      {
+        text: 'if that command has ended, finish it',
+        command: ['host', verb, host],
+        ...(verb === 'rm' && { loses: 'that host' }),
+      },
+      { text: 'give up', command: ['cell', 'undrain', host] },
+    ),
   };
 }

@@ -11,6 +11,7 @@ import {
   withCommand,
   withFewLines,
 } from '../../api/status/problem.ts';
+import { lookAt } from '../../base/core/advice.ts';
 import { plural } from '../../base/core/text.ts';
 import { defaults } from '../../model/defaults.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
@@ -27,12 +28,8 @@ export function lrpProblems(state: ClusterState, now: Millis): FoundProblem[] {
   let crashes: ReturnType<typeof crashTimes> | undefined;
   const explain = (found: FoundProblem) =>
     explained(state, found, now, () => (crashes ??= crashTimes(state)));
-  const isDown = (guid: ProcessGuid) =>
-    withCommand(`${guid} is down, no instance is ready`, `skep why ${guid}`);
-  const several = withCommand(
-    `${down.count} LRPs are down (${someNames(downs, down.count)})`,
-    'skep why NAME',
-  );
+  const isDown = (guid: ProcessGuid) => withCommand(`${guid} is down, no instance is ready`, 'why', guid);
+  const several = withCommand(`${down.count} LRPs are down (${someNames(downs, down.count)})`, 'why', 'NAME');
   const weak = shakens.map((guid) => explain(shakenProblem(state, guid)));
   return [
     ...downs.map((guid) => {
@@ -79,13 +76,16 @@ function wantedOf({ desired }: ClusterState, guid: ProcessGuid): number {
 function shakenProblem(state: ClusterState, guid: ProcessGuid): FoundProblem {
   const [wanted, missing] = [wantedOf(state, guid), state.lrpWatch.missing(guid)];
   const about = { subject: guid, severity: 'warning' } as const;
-  const hint = `skep why ${guid}`;
   if (missing === 0) {
     const text = `${guid} is ready, but an instance has crashed lately or does not run as it should`;
-    return problem('lrp.unhealthy', { ...about, short: `${guid} needs a look`, text, hint }, []);
+    return problem(
+      'lrp.unhealthy',
+      { ...about, short: `${guid} needs a look`, text, ...lookAt('why', guid) },
+      [],
+    );
   }
   const ready = `${wanted - missing} of ${wanted}`;
-  const sentence = withCommand(`${guid} has ${ready} instances ready`, hint);
+  const sentence = withCommand(`${guid} has ${ready} instances ready`, 'why', guid);
   return problem('lrp.unhealthy', { ...about, short: `${guid} ${ready} ready`, ...sentence });
 }
 
@@ -119,7 +119,7 @@ export function memoryProblems(state: ClusterState, metrics: LiveMetrics | undef
   const listed = firstFew(full).map((guid) => {
     const text = `an instance of ${guid} uses nearly all the memory that it may`;
     const short = `${guid} is nearly out of memory`;
-    return problem('lrp.memory', { subject: guid, short, text, hint: `skep top ${guid}` }, []);
+    return problem('lrp.memory', { subject: guid, short, text, ...lookAt('top', guid, '--once') }, []);
   });
   return [...listed, ...unlisted('lrp.memory', 'warning', full.size - listed.length)];
 }
@@ -138,6 +138,7 @@ export function placementProblems(state: ClusterState): FoundProblem[] {
   const instances = (key === undefined ? [] : instanceAt(state, key)).map(
     ({ guid, index, placementError }) => ({
       what: plural(unplaced.size, 'instance'),
+      guid,
       example: `${instanceName(guid, index)} (${placementError?.message})`,
     }),
   );
@@ -148,14 +149,17 @@ export function placementProblems(state: ClusterState): FoundProblem[] {
   const exampleOf = ({ guid, placementError }: Task) => `task ${guid} (${placementError?.message})`;
   const waiting = [
     ...instances,
-    ...tasks
-      .slice(0, 1)
-      .map((task) => ({ what: plural(tasksUnplaced.size, 'task'), example: exampleOf(task) })),
+    ...tasks.slice(0, 1).map((task) => ({
+      what: plural(tasksUnplaced.size, 'task'),
+      guid: task.guid,
+      example: exampleOf(task),
+    })),
   ];
   const say = (some: typeof waiting) =>
     withCommand(
       `${some.map(({ what }) => what).join(' and ')} cannot be placed, such as ${some[0]?.example}`,
-      'skep why NAME',
+      'why',
+      some[0]?.guid ?? '',
     );
   const lines = [lineOf(say(waiting))];
   return [
@@ -164,7 +168,7 @@ export function placementProblems(state: ClusterState): FoundProblem[] {
     ),
     ...tasks.map((task) => {
       const { guid } = task;
-      const sentence = withCommand(`${exampleOf(task)} cannot be placed`, `skep why ${guid}`);
+      const sentence = withCommand(`${exampleOf(task)} cannot be placed`, 'why', guid);
       return problem(
         'task.unplaced',
         { subject: guid, short: `task ${guid} has no place`, ...sentence },
@@ -179,17 +183,17 @@ export function instanceProblems(state: ClusterState): FoundProblem[] {
   const { stuck, crashed } = state.counts;
   const records = firstFew(stuck).flatMap((key) => instanceAt(state, key));
   const names = records.map(({ guid, index }) => instanceName(guid, index));
-  const say = (some: string) => withCommand(`instances that did not stop in time: ${some}`, 'skep why NAME');
+  const say = (some: string) => withCommand(`instances that did not stop in time: ${some}`, 'why', 'NAME');
   const lines = [lineOf(say(someNames(names, stuck.size)))];
   const problems = records.map(({ guid, index, retire }) => {
     const name = instanceName(guid, index);
     const about = { subject: `${guid}:${index}`, since: retire?.overdueAt, short: `${name} does not stop` };
-    return problem('instance.stuck', { ...about, ...say(name), hint: `skep why ${name}` }, lines);
+    return problem('instance.stuck', { ...about, ...say(name), ...lookAt('why', name) }, lines);
   });
   problems.push(...unlisted('instance.stuck', 'warning', stuck.size - records.length));
   if (crashed === 0) return problems;
   const short = `${plural(crashed, 'instance')} crashed`;
-  return [...problems, problem('instances.crashed', { short, ...withCommand(short, 'skep ps') })];
+  return [...problems, problem('instances.crashed', { short, ...withCommand(short, 'ps') })];
 }
 
 /** The brain keeps a bounded number of failed tasks. */
@@ -210,10 +214,12 @@ export function taskProblems(state: ClusterState, now: Millis): FoundProblem[] {
     }),
     (some, { guid }) =>
       some.length === 1
-        ? withCommand(`task ${guid} failed`, `skep task logs ${guid}`)
+        ? withCommand(`task ${guid} failed`, 'task', 'logs', guid)
         : withCommand(
             `${some.length} tasks failed (${someNames(some.map((task) => task.guid))})`,
-            'skep task logs NAME',
+            'task',
+            'logs',
+            'NAME',
           ),
   );
   return problems.map((one, at) => ({ ...one, text: `${one.text}${failureWords(failed[at])}` }));
@@ -233,8 +239,8 @@ export function callbackProblems({ counts, tasks }: ClusterState, now: Millis): 
     }),
     (some, { guid }) =>
       some.length === 1
-        ? withCommand(`the callback of task ${guid} was given up`, `skep task show ${guid}`)
-        : withCommand(`the callbacks of ${some.length} tasks were given up`, 'skep task ls'),
+        ? withCommand(`the callback of task ${guid} was given up`, 'task', 'show', guid)
+        : withCommand(`the callbacks of ${some.length} tasks were given up`, 'task', 'ls'),
   );
 }
 

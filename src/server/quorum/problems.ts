@@ -1,5 +1,7 @@
 /** The problems of the store: it is full, or a server's last backup of it has failed. */
+
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
+import { advice } from '../../base/core/advice.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ServerHealth } from './server-health.ts';
 
@@ -9,7 +11,10 @@ export function storeFullProblems(statuses: ServerHealth['statuses']): FoundProb
     problem('store.full', {
       short: 'the store is full',
       text: 'the store has used up its quota. Containers continue, but nothing is changed or replaced',
-      hint: 'remove what you do not need, wait five minutes, then: skep server defrag',
+      ...advice({
+        text: 'remove what you do not need, wait five minutes, then',
+        command: ['server', 'defrag'],
+      }),
     }),
   ];
 }

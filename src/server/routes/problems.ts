@@ -1,8 +1,9 @@
 /** The problems of public addresses, and of the logins and certificates of routes. */
+
 import type { AddressView } from '../../api/routes/address-routes.ts';
 import { certificateText } from '../../api/routes/certificate-view.ts';
-import { typedName } from '../../api/routes/route-text.ts';
 import { type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
+import { lookAt } from '../../base/core/advice.ts';
 import type { Millis } from '../../model/ids.ts';
 import { warnsAt } from '../../model/route-certificate.ts';
 import { certificateUses } from '../../store/core/route-certificates.ts';
@@ -15,7 +16,7 @@ export function addressProblems(state: ClusterState): FoundProblem[] {
   return addressViews(state)
     .filter(({ problems }) => problems.length > 0)
     .map((view) => {
-      const draft = { subject: view.address, text: view.problems.join('; '), hint: 'skep address ls' };
+      const draft = { subject: view.address, text: view.problems.join('; '), ...lookAt('address', 'ls') };
       return problem('address.unhealthy', { ...draft, ...addressState(view) }, view.problems);
     });
 }
@@ -33,7 +34,7 @@ export function loginProblems(state: ClusterState): FoundProblem[] {
     const why = loginProblem(state, value);
     if (why === undefined) return [];
     const said = { short: `${name} has no login service`, text: `route ${name}: ${why}` };
-    return problem('route.login', { subject: name, ...said, hint: `skep why ${typedName(name)}` });
+    return problem('route.login', { subject: name, ...said, ...lookAt('why', name) });
   });
   if (all.length <= 3) return all;
   return withFewLines(all, 2, (count) => `${count} more routes have no login service: skep routes`);
@@ -55,7 +56,7 @@ export function certificateProblems(state: ClusterState, now: Millis): FoundProb
       since: own && warnsAt(own),
       short: `certificate of ${view.name} ${certificateText({ ...view, reason: undefined }, now)}`,
       text: `the certificate of ${view.name} ${certificateText(view, now)}`,
-      hint: 'skep https ls',
+      ...lookAt('https', 'ls'),
       tail: '',
     });
   });

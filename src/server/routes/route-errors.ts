@@ -1,7 +1,7 @@
 /** Counts the requests and errors of each route, from the rates that edge hosts report. */
 
-import { typedName } from '../../api/routes/route-text.ts';
 import { type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
+import { lookAt } from '../../base/core/advice.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
@@ -49,7 +49,7 @@ export class RouteErrors {
         since,
         short: `${name} answers with errors`,
         text: `route ${name}: ${errors} of ${requests} requests (${percent}%) failed within ${spanOf(spanMs)}`,
-        hint: `skep why ${typedName(name)}`,
+        ...lookAt('why', name),
         concerns: { lrp: state.edge.routes.get(name)?.value.targets[0]?.guid },
       });
     });

@@ -1,6 +1,8 @@
 /** The problems of schedules. */
+
 import { runText } from '../../api/schedules/schedule-text.ts';
 import { type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
+import { advice, lookAt } from '../../base/core/advice.ts';
 import type { Millis } from '../../model/ids.ts';
 import { isBad, lastBadRun, type Schedule, serviceOf } from '../../model/schedule.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -43,7 +45,7 @@ function failureOf(state: ClusterState, schedule: Schedule): FoundProblem | unde
     since: first.endedAt ?? first.at,
     short: `job ${name} ${run.result === 'missed' ? 'was missed' : 'failed'}`,
     text: `schedule ${name}: ${runText(timeZone, run)}`,
-    hint: log === undefined ? `skep schedule show ${name}` : `skep task logs ${log}`,
+    ...(log === undefined ? lookAt('schedule', 'show', name) : lookAt('task', 'logs', log)),
     concerns: { application: applicationOf(state, schedule), task: log },
   });
 }
@@ -56,11 +58,18 @@ function blockOf(state: ClusterState, schedule: Schedule, now: Millis): FoundPro
   const sentence = fault
     ? {
         text: `schedule ${name} cannot run: ${fault}`,
-        hint: `start ${serviceOf(job)}, or: skep schedule pause ${name}`,
+        ...advice(
+          { text: `start ${serviceOf(job)}` },
+          {
+            text: 'pause the schedule',
+            command: ['schedule', 'pause', name],
+            loses: 'its runs during the pause',
+          },
+        ),
       }
     : isAheadOfClock(schedule, now) && {
         text: `schedule ${name}: ${clockText(schedule)}`,
-        hint: `if the clock is right now: skep schedule resume ${name}`,
+        ...advice({ text: 'if the clock is right now', command: ['schedule', 'resume', name] }),
       };
   if (!sentence) return undefined;
   const concerns = { application: applicationOf(state, schedule) };

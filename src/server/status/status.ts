@@ -15,6 +15,7 @@ import { failedLately } from '../lrps/problems.ts';
 import { isLeaderless, serverHealth } from '../quorum/server-health.ts';
 import { quorumView } from '../quorum/servers.ts';
 import { realLrpCount, uncounted } from '../rehearsals/problems.ts';
+import { singleLines, withCauses } from './by-cause.ts';
 import { calmTexts } from './core/calm.ts';
 import { findProblems } from './problems.ts';
 import { runningChanges } from './running-changes.ts';
@@ -29,7 +30,11 @@ export const status: Handler<'status'> = async (context, _input, call) => {
   const health = await serverHealth(context, state, call.signal);
   const now = context.clock.now();
   const all = findProblems(context, state, health, now);
-  const found = all.filter(({ code }) => problemKinds[code].isNotice !== true);
+  const found = withCauses(
+    state,
+    all.filter(({ code }) => problemKinds[code].isNotice !== true),
+    now,
+  );
   const notices = all.filter(({ code }) => problemKinds[code].isNotice === true);
   const problems = problemList(found);
   const real = uncounted(state);
@@ -61,6 +66,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
     changes: runningChanges(state),
     problems: problemLines(found),
     problemList: problems,
+    singleProblems: singleLines(found, problems),
     ...statusNotes(real, away, now, notices),
   };
 };

@@ -1,8 +1,15 @@
 /** Updates and restarts that wait for an operator, or have failed. */
+
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { needOf, rolloutText } from '../../api/updates/rollout-text.ts';
+import { lookAt, type Way } from '../../base/core/advice.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { rolloutView } from '../status/running-changes.ts';
+
+const steering = (guid: string): Way[] => [
+  { text: 'continue', command: ['update', '--continue', guid] },
+  { text: 'roll back', command: ['update', '--abort', guid], loses: 'the new instances' },
+];
 
 export function updateProblems(state: ClusterState): FoundProblem[] {
   return [...state.rollouts.values()].flatMap(({ value }) => {
@@ -13,14 +20,24 @@ export function updateProblems(state: ClusterState): FoundProblem[] {
     const draft = {
       subject: guid,
       text: `${guid}: ${rolloutText(guid, view)}`,
-      hint: `skep why ${guid}`,
+      ...lookAt('why', guid),
     };
     const [waits, failed] = [`${kind} of ${guid} waits for you`, `${kind} of ${guid} has failed`];
     // The PROBLEM line leaves the data out, because each volume has a line of its own.
     const text = view.data === undefined ? draft.text : `${draft.text}. Check ${view.data}`;
     const lines = [draft.text];
     return need === 'waits'
-      ? problem('update.waiting', { ...draft, text, short: waits, since: change?.pause?.at }, lines)
+      ? problem(
+          'update.waiting',
+          {
+            ...draft,
+            text,
+            ways: [...draft.ways, ...steering(guid)],
+            short: waits,
+            since: change?.pause?.at,
+          },
+          lines,
+        )
       : problem(
           'update.failed',
           { ...draft, text, short: failed, since: change?.back?.at ?? ended?.at },

@@ -6,13 +6,15 @@ import { backupProblems, hasFailedBackup } from '../../api/volumes/backup-text.t
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
 import { setName } from '../../api/volumes/volume-text.ts';
+import { advice, type Way } from '../../base/core/advice.ts';
 import { formatMb, someOf } from '../../base/core/text.ts';
 import { calmSpan } from '../../base/core/words.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isFull } from '../../model/volume-disk.ts';
-import { volumeText, waysWithoutHome } from '../../model/volume-use.ts';
+import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { waysWithoutHome } from '../../store/core/volume-ways.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import { backupDueAt } from './backups/schedule.ts';
 import { earlierData, type Found, foundLabel, foundSets, laterSet } from './found.ts';
@@ -22,8 +24,8 @@ import { laterWriterProblems } from './later-writers.ts';
 import { standbyProblems } from './standby.ts';
 import { changedByUpdate } from './undo-plan.ts';
 
-export const waysText = (volume: Volume, now: Millis): string =>
-  waysWithoutHome(volume, (at) => `from ${calmSpan(now - at)} ago`).join('; or ');
+export const waysNow = (state: ClusterState, volume: Volume, now: Millis): Way[] =>
+  waysWithoutHome(state, volume, (at) => `from ${calmSpan(now - at)} ago`);
 
 /** Whether no instance can reach the active copy: its home is away, or has lost it. */
 export function isOutOfReach({ cells }: ClusterState, { home, data }: Volume): boolean {
@@ -48,16 +50,17 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
     // Each way without the home loses data.
     if (orderedAt !== undefined && now - orderedAt < rebootMs)
       return [{ severity, text, hint: 'wait until it has rebooted' }];
-    return [{ severity, text, hint: waysText(volume, now), ...offer }];
+    return [{ severity, text, ...advice(...waysNow(state, volume, now)), ...offer }];
   }
   if (disk?.problem !== undefined) {
     const text = `${home} cannot read ${disk.folder}: ${disk.problem}`;
     return [{ severity: 'error', text, hint: `repair or mount that disk on ${home}` }];
   }
   if (isOutOfReach(state, volume)) {
-    const others = waysWithoutHome(volume, (at) => `from ${calmSpan(now - at)} ago`).slice(1);
-    const hint = [`mount the disk that has it at ${disk?.folder}`, ...others].join('; or ');
-    return [{ severity: 'error', text: `its data is missing on ${home}`, hint, ...offer }];
+    const ways = waysNow(state, volume, now).with(0, {
+      text: `mount the disk that has it at ${disk?.folder}`,
+    });
+    return [{ severity: 'error', text: `its data is missing on ${home}`, ...advice(...ways), ...offer }];
   }
   if (!isFull(disk)) return [];
   const text = `the disk of its home ${home} is full: ${formatMb(disk?.freeMb ?? 0)} free`;
@@ -100,19 +103,35 @@ function lateBackupProblems(volume: Volume, now: Millis): VolumeProblem[] {
     backup?.last === undefined ? 'it has none yet' : `the last one is ${calmSpan(now - backup.last.at)} old`;
   const text = `its backup is ${calmSpan(now - dueAt)} late, and ${last}`;
   return [
-    { severity: 'warning', text, hint: `see what it waits for: skep volume show ${volumeText(volume)}` },
+    {
+      severity: 'warning',
+      text,
+      ...advice({
+        text: 'see what it waits for',
+        command: ['volume', 'show', volumeText(volume)],
+        onlyReads: true,
+      }),
+    },
   ];
 }
 
 function drillProblems(volume: Volume): VolumeProblem[] {
   const { backup, lastDrill } = volume;
   if (backup === undefined || lastDrill?.hasPassed !== false) return [];
-  const report =
-    lastDrill.rehearsal === undefined
-      ? ''
-      : `read the report: skep rehearsal show ${lastDrill.rehearsal}. Then `;
-  const hint = `${report}try again: skep volume backup ${volumeText(volume)} --drill`;
-  return [{ severity: 'error', text: `the last drill of its backups failed: ${lastDrill.text}`, hint }];
+  const ways: Way[] = [{ text: 'try again', command: ['volume', 'backup', volumeText(volume), '--drill'] }];
+  if (lastDrill.rehearsal !== undefined)
+    ways.unshift({
+      text: 'read the report',
+      command: ['rehearsal', 'show', lastDrill.rehearsal],
+      onlyReads: true,
+    });
+  return [
+    {
+      severity: 'error',
+      text: `the last drill of its backups failed: ${lastDrill.text}`,
+      ...advice(...ways),
+    },
+  ];
 }
 
 /** The worst first. */
@@ -147,7 +166,10 @@ export function foundProblem(set: Found): VolumeProblem {
   return {
     severity: 'warning',
     text: `${cellId} has ${foundLabel(set)} of epoch ${epoch} that the records do not name, in ${folder}`,
-    hint: `to run on it: skep volume use ${name} ${id}. To delete it: skep volume rm ${name}@${id}`,
+    ...advice(
+      { text: 'run on it', command: ['volume', 'use', name, id] },
+      { text: 'delete it', command: ['volume', 'rm', `${name}@${id}`], loses: 'that data' },
+    ),
   };
 }
 
@@ -192,7 +214,7 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.standby': (volume) => `standby copy of ${volume} needs a look`,
 };
 
-const draftOf = (code: ProblemCode, name: string, { severity, text, hint }: VolumeProblem): Draft => ({
+const draftOf = (code: ProblemCode, name: string, { severity, text, hint, ways }: VolumeProblem): Draft => ({
   subject: name,
   severity,
   short:
@@ -200,6 +222,7 @@ const draftOf = (code: ProblemCode, name: string, { severity, text, hint }: Volu
     `volume ${name} ${severity === 'error' ? 'has a problem' : 'needs a look'}`,
   text: `volume ${name}: ${text}`,
   hint,
+  ways,
 });
 
 /** An old copy needs nobody at once, so `skep status` has it among its notes. */

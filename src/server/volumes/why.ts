@@ -3,12 +3,13 @@
 import { atText } from '../../api/moments.ts';
 import type { Why } from '../../api/status/why-shapes.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
+import { advice } from '../../base/core/advice.ts';
 import type { Refusal } from '../../model/actual-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import { volumeIdOf, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
-import { waysText } from './problems.ts';
+import { waysNow } from './problems.ts';
 
 /** Which homes tie the LRP down. Empty: none. */
 export function homesText(state: ClusterState, guid: string): string {
@@ -33,7 +34,9 @@ export function withAges(state: ClusterState, why: Why, now: Millis): Why {
   const hintOf = (refusal: Refusal | undefined): { hint?: string } => {
     const { code, wanted: [text = ''] = [] } = refusal?.cause ?? {};
     const volume = code === 'volume-home' ? volumeOf(state, volumeIdOf(text)) : undefined;
-    return volume?.home === undefined || state.cells.has(volume.home) ? {} : { hint: waysText(volume, now) };
+    return volume?.home === undefined || state.cells.has(volume.home)
+      ? {}
+      : { hint: advice(...waysNow(state, volume, now)).hint };
   };
   const instances = why.instances.map((told) => {
     const waiting = state.actual.get(told.actual.guid)?.get(told.actual.index)?.ordinary?.value;

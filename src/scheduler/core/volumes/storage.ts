@@ -1,5 +1,6 @@
 /** Adds to work what its mounts ask of a cell. Work without mounts stays as it is. */
 
+import { advice } from '../../../base/core/advice.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import type { LrpWork, TaskWork } from '../../../model/auction.ts';
 import { cellOfIndex, type DesiredLrp } from '../../../model/desired-lrp.ts';
@@ -15,11 +16,11 @@ import {
   type VolumeUse,
   volumesOf,
   volumeText,
-  waysWithoutHome,
 } from '../../../model/volume-use.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { waysWithoutHome } from '../../../store/core/volume-ways.ts';
 import { hostDirectoriesOf, linkedVolumes, volumeOf } from '../../../store/core/volumes.ts';
 import { lrpWork, taskWork } from '../auction/work.ts';
 import { isLost } from '../cell-watch.ts';
@@ -54,7 +55,7 @@ function storageOf(state: ClusterState, work: Mounting, place: Place): Storage {
     home: first && {
       cellId: first.home,
       volume: volumeText(first),
-      remedy: remedyOf(first),
+      remedy: remedyOf(state, first),
       copies: first.sets.filter(({ kind }) => kind === 'standby').length,
     },
     fresh,
@@ -70,11 +71,14 @@ function storageOf(state: ClusterState, work: Mounting, place: Place): Storage {
 }
 
 /** A record keeps this text, so it names the time of a copy and not its age. */
-const remedyOf = (volume: Homed): string =>
-  waysWithoutHome(
-    volume,
-    (at) => `from ${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
-  ).join('; or ');
+const remedyOf = (state: ClusterState, volume: Homed): string =>
+  advice(
+    ...waysWithoutHome(
+      state,
+      volume,
+      (at) => `from ${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
+    ),
+  ).hint;
 
 function waitOf(state: ClusterState, ids: readonly VolumeId[], records: readonly Volume[]): Storage['wait'] {
   const unread = ids.find((id) => state.corrupt.has(volumeKey(id)));
@@ -93,7 +97,7 @@ function waitOf(state: ClusterState, ids: readonly VolumeId[], records: readonly
   const said = [first, apart].map((one) => `${volumeText(one)} is on ${one.home}`).join(', and ');
   const [stays, goes] = isLost(state, first.home) ? [apart, first] : [first, apart];
   const change = isLost(state, goes.home)
-    ? remedyOf(goes)
+    ? remedyOf(state, goes)
     : `bring them together: skep volume move ${volumeText(goes)} ${stays.home}`;
   return { cause: { code: 'volumes-apart', said }, change };
 }

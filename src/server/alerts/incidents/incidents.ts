@@ -69,7 +69,7 @@ function worthSending({ state, now, failing }: CauseContext, found: readonly Fou
 }
 
 /** The event log still names the LRPs of a lost host when they run elsewhere. It is read only while a host is lost. */
-function lostWork({ events, roster, desired }: ClusterState): CauseContext['ranOn'] {
+export function lostWork({ events, roster, desired }: ClusterState): CauseContext['ranOn'] {
   let byHost: Map<string, Set<ProcessGuid>> | undefined;
   const read = () => {
     const all = new Map<string, Set<ProcessGuid>>();

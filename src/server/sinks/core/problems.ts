@@ -1,7 +1,9 @@
 /** The problems of sinks. */
+
 import type { SinkView } from '../../../api/sinks/sink-routes.ts';
 import { cellsText, lossesOf, olderText } from '../../../api/sinks/sink-text.ts';
 import { type FoundProblem, problem } from '../../../api/status/problem.ts';
+import { justRun, lookAt } from '../../../base/core/advice.ts';
 import { spanOf } from '../../../base/core/words.ts';
 import type { Millis } from '../../../model/ids.ts';
 
@@ -18,7 +20,12 @@ function failing({ name, shown, cells }: SinkView): FoundProblem[] {
   const [first] = broken.flatMap(({ failure }) => failure ?? []).sort((a, b) => a.since - b.since);
   if (first !== undefined) {
     const text = `the sink ${name} (${shown}) fails on ${cellsText(broken)}: ${first.reason}`;
-    const draft = { since: first.since, short: `sink ${name} fails`, text, hint: `skep sink test ${name}` };
+    const draft = {
+      since: first.since,
+      short: `sink ${name} fails`,
+      text,
+      ...justRun('test it', 'sink', 'test', name),
+    };
     return [problem('sink.failing', { subject: name, ...draft })];
   }
   const late = cells.filter(({ behindMs = 0 }) => behindMs >= behindMaxMs);
@@ -26,7 +33,12 @@ function failing({ name, shown, cells }: SinkView): FoundProblem[] {
   const span = spanOf(Math.max(...late.map(({ behindMs = 0 }) => behindMs)));
   const text = `the sink ${name} (${shown}) is up to ${span} behind on ${cellsText(late)}`;
   return [
-    problem('sink.failing', { subject: name, short: `sink ${name} is behind`, text, hint: 'skep sink ls' }),
+    problem('sink.failing', {
+      subject: name,
+      short: `sink ${name} is behind`,
+      text,
+      ...lookAt('sink', 'ls'),
+    }),
   ];
 }
 
@@ -35,7 +47,7 @@ function losses({ name, cells }: SinkView, now: Millis): FoundProblem[] {
   if (recent.length === 0) return [];
   const short = `sink ${name} misses lines`;
   const text = `the ${short}: ${recent.map((loss) => loss.text).join('; ')}`;
-  return [problem('sink.missed', { subject: name, short, text, hint: 'skep sink ls' })];
+  return [problem('sink.missed', { subject: name, short, text, ...lookAt('sink', 'ls') })];
 }
 
 function older({ name, cells }: SinkView): FoundProblem[] {
@@ -43,6 +55,11 @@ function older({ name, cells }: SinkView): FoundProblem[] {
   if (old.length === 0) return [];
   const text = `${olderText(old)} to the sink ${name}`;
   return [
-    problem('sink.older', { subject: name, short: `sink ${name} lacks cells`, text, hint: 'skep upgrade' }),
+    problem('sink.older', {
+      subject: name,
+      short: `sink ${name} lacks cells`,
+      text,
+      ...justRun('upgrade the hosts', 'upgrade'),
+    }),
   ];
 }

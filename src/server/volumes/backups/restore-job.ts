@@ -17,6 +17,7 @@ import type { Put } from '../../../store/bbs.ts';
 import { backupKeysKey, discardKey, volumeKey } from '../../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { cellForData } from '../../../store/core/volume-ways.ts';
 import { linkedVolumes, mountersOf, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { noSuchCell } from '../../lookup.ts';
@@ -45,10 +46,7 @@ export function volumeOrNew({ replica, clock, rng }: ApiContext, id: VolumeId): 
   return volume;
 }
 
-/**
- * The cell that gets new data. A volume without a home goes where the other volumes of its application are, because an
- * LRP may mount them together. The first one goes where most space is.
- */
+/** The cell that gets new data. */
 export function receivingCell(state: ClusterState, volume: Volume, wanted: CellId | undefined): CellId {
   const named = wanted ?? volume.home;
   if (named !== undefined && state.cells.get(named)?.value.rootless !== undefined)
@@ -65,23 +63,8 @@ export function receivingCell(state: ClusterState, volume: Volume, wanted: CellI
       hint: 'name another cell with --cell CELL',
     });
   }
-  const homes = new Set(
-    [...state.volumes.all.values()].flatMap(({ value }) =>
-      value.domain === volume.domain ? [value.home] : [],
-    ),
-  );
-  const [best] = [...state.cells.values()]
-    .map(({ value }) => value)
-    .filter(({ cellId, engine, requiredTags }) => {
-      const { cordon, drain } = state.cellSpecs.get(cellId)?.value ?? {};
-      return engine.ok && (cordon ?? drain) === undefined && (homes.has(cellId) || requiredTags.length === 0);
-    })
-    .sort(
-      (a, b) =>
-        Number(homes.has(b.cellId)) - Number(homes.has(a.cellId)) ||
-        (b.volumeDisk?.freeMb ?? 0) - (a.volumeDisk?.freeMb ?? 0),
-    );
-  if (best !== undefined) return best.cellId;
+  const best = cellForData(state, volume);
+  if (best !== undefined) return best;
   throw new SkepError('InsufficientResources', 'no cell takes new work', {
     hint: 'name one with --cell CELL',
   });

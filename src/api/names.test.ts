@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { meaningOf, type Named, type NameQuestion } from './names.ts';
+
+const known: Named[] = [
+  { kind: 'app', name: 'shop' },
+  { kind: 'app', name: 'web' },
+  { kind: 'lrp', name: 'web' },
+  { kind: 'lrp', name: 'shop_web' },
+  { kind: 'lrp', name: 'shop_db' },
+  { kind: 'task', name: 'dump-1' },
+  { kind: 'schedule', name: 'dump' },
+  { kind: 'host', name: 'h3', isAway: true },
+  { kind: 'volume', name: 'shop/data' },
+  { kind: 'route', name: 'shop.test/2' },
+];
+const inShop = { application: 'shop' };
+
+test.each<[string, NameQuestion, string]>([
+  ['shop', {}, 'app shop'],
+  ['web', inShop, 'lrp web'],
+  ['app:web', {}, 'app web'],
+  ['web', { kinds: ['app', 'lrp'] }, 'app web'],
+  ['db/1', inShop, 'lrp shop_db 1'],
+  ['data', inShop, 'volume shop/data'],
+  ['dump', {}, 'schedule dump'],
+  ['cell:h3', {}, 'host h3'],
+  ['shop.test/2', {}, 'route shop.test/2'],
+  ['shop_d', {}, 'lrp shop_db'],
+])('%s with %j means %s', (typed, question, meant) => {
+  const { kind, name, index = '' } = meaningOf(typed, known, question);
+  expect(`${kind} ${name} ${index}`.trim()).toBe(meant);
+});
+
+test.each<[string, NameQuestion, object]>([
+  ['shop_', {}, { code: 'InvalidRequest', message: '"shop_" may mean shop_db, shop_web' }],
+  [
+    'shop_d',
+    { isWhole: true },
+    { message: 'nothing has the name "shop_d"', hint: 'did you mean "shop_db"?' },
+  ],
+  ['host:web', {}, { code: 'ResourceNotFound', message: 'there is no host "web"' }],
+  ['app:web', { kinds: ['lrp'] }, { message: 'there is no LRP "app:web"' }],
+  ['', { kinds: ['host'] }, { code: 'ResourceNotFound' }],
+])('"%s" with %j is refused', (typed, question, error) => {
+  expect(() => meaningOf(typed, known, question)).toThrow(expect.objectContaining(error));
+});

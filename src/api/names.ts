@@ -1,0 +1,100 @@
+/** What a typed name means. Commands and the terminal UI share these rules, and `src/client/names.ts` asks for the names. */
+import { SkepError } from '../base/core/errors.ts';
+import { someOf } from '../base/core/text.ts';
+import { didYouMean } from '../base/core/words.ts';
+import { lrpNameOf } from '../model/application-names.ts';
+
+/** If several things have one name, the earlier kind is meant. `KIND:NAME` chooses another. */
+export const nameKinds = ['lrp', 'task', 'schedule', 'host', 'app', 'volume', 'route'] as const;
+export type NameKind = (typeof nameKinds)[number];
+
+export interface Named {
+  readonly kind: NameKind;
+  /** The whole name: `shop_web`, `shop/data`, `shop.example.com/api`. */
+  readonly name: string;
+  /** Only this instance of the LRP. */
+  readonly index?: number | undefined;
+  /** The LRPs that mount a volume, or answer for a route. */
+  readonly lrps?: readonly string[] | undefined;
+  /** A host that is lost, or drained and off. */
+  readonly isAway?: boolean | undefined;
+}
+
+export interface NameQuestion {
+  /** Default: all. */
+  readonly kinds?: readonly NameKind[] | undefined;
+  /** Its services, schedules and volumes need only their short names. */
+  readonly application?: string | undefined;
+  /** The beginning of a name is not enough, as for every change. */
+  readonly isWhole?: boolean | undefined;
+  /** What the error calls the thing that is missing. Default: the word of its kind. */
+  readonly noun?: string | undefined;
+}
+
+export const kindWord = (kind: NameKind): string =>
+  kind === 'lrp' ? 'LRP' : kind === 'app' ? 'application' : kind;
+
+const prefixes = new Map<string, NameKind>([
+  ...nameKinds.map((kind) => [kind, kind] as const),
+  ['service', 'lrp'],
+  ['cell', 'host'],
+  ['application', 'app'],
+]);
+
+/** Reads `host:h1`, `web/2` and `shop/data`. `lrp` is the name without an index. */
+export function partsOfName(typed: string) {
+  const [, prefix = '', rest = ''] = /^([a-z]+):(.+)$/s.exec(typed) ?? [];
+  const kind = prefixes.get(prefix);
+  const name = kind === undefined ? typed : rest;
+  const [, lrp = name, index] = /^([^/]+)\/(\d{1,9})$/.exec(name) ?? [];
+  return { kind, name, lrp, index: index === undefined ? undefined : Number(index) };
+}
+
+const listedMax = 10;
+
+/**
+ * A whole name counts first, then a short one, then the only name that begins so. Throws `InvalidRequest` when several
+ * begin so, and `ResourceNotFound` with the nearest name when none fits.
+ */
+export function meaningOf(typed: string, known: readonly Named[], question: NameQuestion = {}): Named {
+  const { application, isWhole, kinds: allowed = nameKinds } = question;
+  const { kind, name, lrp, index } = partsOfName(typed);
+  const kinds = allowed.filter((one) => one === (kind ?? one));
+  const all = kinds.flatMap((wanted) => known.filter((one) => one.kind === wanted));
+  const wordFor = (one: Named): string => (one.kind === 'lrp' ? lrp : name);
+  const begun = isWhole || name === '' ? [] : all.filter((one) => one.name.startsWith(wordFor(one)));
+  const found =
+    all.find((one) => one.name === wordFor(one)) ??
+    all.find(
+      (one) => application !== undefined && one.name === wholeName(one.kind, application, wordFor(one)),
+    ) ??
+    (begun.length === 1 ? begun[0] : undefined);
+  if (found !== undefined) return found.kind === 'lrp' && index !== undefined ? { ...found, index } : found;
+  if (begun.length > 0) {
+    const message = `${JSON.stringify(name)} may mean ${someOf(begun.map((one) => one.name).sort(), listedMax)}`;
+    throw new SkepError('InvalidRequest', message, { field: 'name', hint: 'type more of the name' });
+  }
+  const [only] = allowed.length === 1 ? allowed : kinds.length === 1 ? kinds : [];
+  const what = only === undefined ? 'nothing has the name' : `there is no ${question.noun ?? kindWord(only)}`;
+  throw new SkepError('ResourceNotFound', `${what} ${JSON.stringify(kinds.length === 0 ? typed : name)}`, {
+    field: 'name',
+    hint:
+      didYouMean(
+        name,
+        all.map((one) => one.name),
+      ) ?? 'to see the names: skep ps, skep task ls, skep cells',
+  });
+}
+
+/** The same among the names of one kind. */
+export const nameAmong = (kind: NameKind, typed: string, known: readonly string[], noun?: string): string =>
+  meaningOf(
+    typed,
+    known.map((name) => ({ kind, name })),
+    { kinds: [kind], noun },
+  ).name;
+
+function wholeName(kind: NameKind, application: string, short: string): string | undefined {
+  if (kind === 'volume') return `${application}/${short}`;
+  return kind === 'lrp' || kind === 'schedule' ? lrpNameOf(application, short) : undefined;
+}

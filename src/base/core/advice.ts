@@ -1,0 +1,39 @@
+/** The ways out of a problem, as data. Its hint is written from them, so people and programs get the same advice. */
+import { shellWord } from './text.ts';
+
+export interface Way {
+  /** `restore a backup`. */
+  readonly text: string;
+  /** The words after `skep`. They work as they are. Absent: no command of Skep does it, or a value must be chosen. */
+  readonly command?: readonly string[] | undefined;
+  /** `the writes since that backup`. Absent: nothing. */
+  readonly loses?: string | undefined;
+  /** The command only shows more. */
+  readonly onlyReads?: boolean | undefined;
+}
+
+export interface Advice {
+  readonly hint: string;
+  readonly ways: readonly Way[];
+}
+
+export const commandText = (command: readonly string[]): string =>
+  ['skep', ...command].map(shellWord).join(' ');
+
+export const wayText = ({ text, command }: Way): string =>
+  command === undefined ? text : `${text}: ${commandText(command)}`;
+
+/** @param ways the safest first */
+export const advice = (...ways: readonly Way[]): Advice => ({ hint: ways.map(wayText).join('; or '), ways });
+
+/** For a single way whose command speaks for itself. */
+export const justRun = (text: string, ...command: string[]): Advice => ({
+  hint: commandText(command),
+  ways: [{ text, command }],
+});
+
+/** The same for a command that only shows more. */
+export const lookAt = (...command: string[]): Advice => ({
+  hint: commandText(command),
+  ways: [{ text: command[0] === 'why' ? 'see why' : 'see more', command, onlyReads: true }],
+});

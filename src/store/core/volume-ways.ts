@@ -1,0 +1,75 @@
+/** What an operator can do when no instance reaches the data of a volume. */
+import type { Way } from '../../base/core/advice.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from './state.ts';
+import { linkedVolumes, volumeOf } from './volumes.ts';
+
+/**
+ * Only what works now, the safest first.
+ *
+ * @param whenText says how old a copy is, such as `from 4 min ago`
+ */
+export function waysWithoutHome(
+  state: ClusterState,
+  volume: Volume,
+  whenText: (at: number) => string,
+): Way[] {
+  const name = volumeText(volume);
+  const ways: Way[] = [{ text: `bring cell ${volume.home} back` }];
+  const copy = volume.sets.findLast(({ kind }) => kind === 'standby');
+  const holder = copy && state.cells.get(copy.cellId)?.value;
+  if (copy && holder && !holder.volumeDisk?.missing?.includes(copy.id))
+    ways.push({
+      text: `take over the copy on ${copy.cellId} ${whenText(copy.at)}`,
+      command: ['volume', 'takeover', name],
+      loses: 'the writes since that copy',
+    });
+  else if (copy && !holder && copy.cellId !== volume.home)
+    ways.push({ text: `bring cell ${copy.cellId} back, which has a copy ${whenText(copy.at)}` });
+  const cell = restoringCell(state, volume);
+  const last = volume.backup?.last;
+  if (cell !== undefined)
+    ways.push({
+      text: 'restore a backup',
+      command: ['volume', 'restore', name, ...(cell === volume.home ? [] : ['--cell', cell])],
+      loses: `the writes since the backup${last === undefined ? '' : ` ${whenText(last.at)}`}`,
+    });
+  const command = ['volume', 'rm', '--lost', name];
+  return [...ways, { text: 'give up its data and begin empty', command, loses: 'all its data' }];
+}
+
+/** Undefined: it has no backups, or no cell reaches them. */
+function restoringCell(state: ClusterState, volume: Volume): CellId | undefined {
+  const { backup, home } = volume;
+  const isPresent = (cell: CellId | undefined): boolean => cell !== undefined && state.cells.has(cell);
+  if (backup === undefined) return undefined;
+  if (backup.localTo !== undefined) return [backup.localTo].find(isPresent);
+  if (isPresent(home)) return home;
+  const beside = linkedVolumes(state, [volume]).map((id) => volumeOf(state, id)?.home);
+  return beside.find(isPresent) ?? cellForData(state, volume);
+}
+
+/**
+ * New data goes where the other volumes of its application are, because an LRP may mount them together. The first
+ * volume goes where most space is.
+ */
+export function cellForData(state: ClusterState, { domain }: Volume): CellId | undefined {
+  const homes = new Set(
+    [...state.volumes.all.values()].flatMap(({ value }) => (value.domain === domain ? [value.home] : [])),
+  );
+  const [best] = [...state.cells.values()]
+    .map(({ value }) => value)
+    .filter(({ cellId, engine, requiredTags, rootless }) => {
+      const { cordon, drain } = state.cellSpecs.get(cellId)?.value ?? {};
+      const isOpen = engine.ok && (cordon ?? drain ?? rootless) === undefined;
+      return isOpen && (homes.has(cellId) || requiredTags.length === 0);
+    })
+    .sort(
+      (a, b) =>
+        Number(homes.has(b.cellId)) - Number(homes.has(a.cellId)) ||
+        (b.volumeDisk?.freeMb ?? 0) - (a.volumeDisk?.freeMb ?? 0),
+    );
+  return best?.cellId;
+}
