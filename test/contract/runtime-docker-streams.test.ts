@@ -224,7 +224,8 @@ describe('exec', () => {
       seen += Buffer.from(data).toString();
       if (seen === 'ready\n') await process.kill('SIGTERM');
     }
-    expect(seen).toBe('ready\ncaught\n');
+    // The shell may report the end of its child.
+    expect(seen).toMatch(/^ready\n(Terminated\n)?caught\n$/);
     expect(await process.exitCode).toBe(7);
     await process.kill('SIGTERM');
   });

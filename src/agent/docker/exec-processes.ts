@@ -2,7 +2,9 @@
  * Watches, signals and ends the processes that exec started in a container. The engine can only start them. So this
  * file uses the process numbers of the host, after it has checked that a process belongs to the container.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { CommandProcesses } from './command-processes.ts';
+import { constants } from 'node:os';
+import { isInContainer, readProc, sessionOf, signalPid } from './host-processes.ts';
 import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -41,137 +43,20 @@ export function hasStarted({ Pid: pid, ExitCode: status, CanRemove: isOver }: Ex
 
 type ExecState = Pick<Docker.ExecInspectInfo, 'Pid' | 'ExitCode'> & { readonly CanRemove?: boolean };
 
-// All processes of one command belong to the process session that its first process began; see setsid(2).
-
-/** How often, and how many times, it checks whether the processes have ended. */
-const stepMs = 20;
-const stepsMax = 25;
-
-interface ProcessSession {
-  /** Sends the signal to all processes of it. */
-  signal(name: string): void;
-  /**
-   * Kills the last children first, so that each parent can still clean up after its child. Otherwise zombies could
-   * remain in the container.
-   */
-  end(clock: Pick<Clock, 'sleep'>): Promise<void>;
-}
-
-interface Member {
-  readonly pid: number;
-  readonly parent: number;
-  readonly session: number;
-  readonly isZombie: boolean;
-}
-
-/** @param leader the number of the first process on this host. It may have ended */
-function processSession(leader: number, containerId: string): ProcessSession {
-  const listFile = listFileOf(leader, containerId);
-  // Under Podman 4 a command without a terminal begins no session. Its descendants count then.
-  const hasSession = (memberOf(leader)?.session ?? leader) === leader;
-
-  function members(): Member[] {
-    const all = pidsIn(listFile).flatMap((pid) => memberOf(pid) ?? []);
-    const found = hasSession ? all.filter(({ session }) => session === leader) : familyOf(leader, all);
-    const inContainer =
-      listFile === undefined ? found.filter(({ pid }) => isInContainer(pid, containerId)) : found;
-    const pids = new Set(inContainer.map(({ pid }) => pid));
-    // A zombie counts while its parent can still clean it up.
-    return inContainer.filter(({ isZombie, parent }) => !isZombie || pids.has(parent));
-  }
-
-  const signalAll = (name: string): void => {
-    for (const { pid } of members()) signalPid(pid, name);
-  };
-  return {
-    signal: signalAll,
-    async end(clock) {
-      for (let step = 0; step < stepsMax; step++) {
-        const living = members();
-        if (living.length === 0) return;
-        const parents = new Set(living.map(({ parent }) => parent));
-        for (const { pid } of living) if (!parents.has(pid)) signalPid(pid, 'SIGKILL');
-        await clock.sleep(stepMs, new AbortController().signal);
-      }
-      signalAll('SIGKILL');
-    },
-  };
-}
-
-/** Does nothing when the process has ended. Throws `InvalidRequest` for an unknown signal. */
-function signalPid(pid: number, name: string): void {
-  try {
-    process.kill(pid, name as NodeJS.Signals);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ESRCH') return;
-    throw new SkepError('InvalidRequest', `cannot send ${name} to the command: ${messageOf(error)}`, {
-      hint: 'name a signal such as SIGTERM',
-      cause: error,
-    });
-  }
-}
-
-/** Also false when the process has just ended, or the engine runs on another host. */
-function isInContainer(pid: number, containerId: string): boolean {
-  return readProc(`${pid}/cgroup`).includes(containerId);
-}
-
-/**
- * The file in which the kernel lists the processes of the container. Undefined when the first process has ended. Then
- * all processes of the host are read.
- */
-function listFileOf(leader: number, containerId: string): string | undefined {
-  const paths = parseCgroupPaths(readProc(`${leader}/cgroup`));
-  const folder = cgroupDirectories(parseCgroupMounts(readProc('self/mountinfo')), paths)?.pids;
-  return folder?.includes(containerId) === true ? `${folder}/cgroup.procs` : undefined;
-}
-
-function pidsIn(listFile: string | undefined): number[] {
-  const names = listFile === undefined ? readdirSync('/proc') : read(listFile).split('\n');
-  return names.map(Number).filter((pid) => Number.isInteger(pid) && pid > 0);
-}
-
-/** Undefined when the process has ended. */
-function memberOf(pid: number): Member | undefined {
-  const stat = readProc(`${pid}/stat`);
-  if (stat === '') return undefined;
-  const [parent, session] = [Number(statField(stat, 'parent')), Number(statField(stat, 'session'))];
-  return { pid, parent, session, isZombie: statField(stat, 'state') === 'Z' };
-}
-
-function familyOf(first: number, all: readonly Member[]): Member[] {
-  const family = new Set(all.filter(({ pid }) => pid === first));
-  for (const { pid } of family) for (const one of all) if (one.parent === pid) family.add(one);
-  return [...family];
-}
-
-const readProc = (name: string): string => read(`/proc/${name}`);
-
-/** '' when the file is gone. The kernel makes these files when they are read, so it is cheaper to read them at once. */
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
-}
-
 export interface ExecSignaller {
   /**
-   * Sends a signal to the process, if it still runs. SIGKILL and the signals of Ctrl-C and Ctrl-\ go to all processes
-   * of its process session, even when the first one has ended, because a shell only waits for its child.
-   * @throws InvalidRequest for a signal that does not exist; Unavailable when this host cannot see the process
+   * Sends a signal to the process, if it still runs. Those that end a command go to all its processes, even when the
+   * first one has ended. SIGKILL returns when they have ended.
+   * @throws InvalidRequest for a signal that does not exist; Unavailable when a process is out of reach
    */
   send(signalName: string): Promise<void>;
-  /** Kills all these processes, and leaves as few zombies as possible. */
-  end(): Promise<void>;
+  /** The exit status that counts in place of the engine's, because a signal has cut the command short. */
+  forcedStatus(): number | undefined;
 }
-
-const toSession: readonly string[] = ['SIGKILL', 'SIGINT', 'SIGQUIT'];
 
 export function execSignaller(engine: Engine, exec: Docker.Exec, id: string): ExecSignaller {
   const { signal } = new AbortController();
-  let known: { readonly pid: number; readonly session: ProcessSession } | undefined;
+  let known: { readonly pid: number; readonly processes: CommandProcesses } | undefined;
 
   /** Undefined when the process has ended. */
   async function find(signalName: string): Promise<typeof known> {
@@ -182,17 +67,24 @@ export function execSignaller(engine: Engine, exec: Docker.Exec, id: string): Ex
       await refuseIfRunning(engine, exec, signalName);
       return undefined;
     }
-    known = { pid, session: processSession(pid, id) };
+    known ??= { pid, processes: new CommandProcesses(engine, sessionOf(pid, id)) };
     return known;
   }
 
   return {
     async send(signalName) {
       const found = await find(signalName);
-      if (toSession.includes(signalName)) found?.session.signal(signalName);
-      else if (found !== undefined && isInContainer(found.pid, id)) signalPid(found.pid, signalName);
+      if (found === undefined) return;
+      const { pid, processes } = found;
+      if (signalName === 'SIGKILL') await processes.kill();
+      else if (['SIGTERM', 'SIGHUP'].includes(signalName)) processes.askToEnd(signalName);
+      else if (['SIGINT', 'SIGQUIT'].includes(signalName)) processes.signalAll(signalName);
+      else if (isInContainer(pid, id)) signalPid(pid, signalName);
     },
-    end: async () => (await find('SIGKILL'))?.session.end(engine.clock),
+    forcedStatus() {
+      const name = known?.processes.endedBy as NodeJS.Signals | undefined;
+      return name && 128 + constants.signals[name];
+    },
   };
 }
 
@@ -215,23 +107,28 @@ async function refuseIfRunning(engine: Engine, exec: Docker.Exec, signalName: st
 
 /** The time for a shell to save its history. */
 const hangUpGraceMs = 1_000;
+/** How often, and how many times, it looks for the variables of a process. */
+const stepMs = 20;
+const stepsMax = 25;
 
 type Options = Parameters<Runtime['endExecs']>[1];
 
 export async function endLeftExecs(engine: Engine, id: string, options: Options): Promise<EndedExecs> {
   const { variable, signal } = options;
-  const left: ProcessSession[] = [];
+  const left: CommandProcesses[] = [];
   let unknown = 0;
   for (const pid of await execPids(engine, id, signal)) {
     const environment = pid > 0 ? await readEnvironment(pid, id, engine.clock, signal) : undefined;
     if (environment === undefined) unknown++;
     const value = environment?.find((line) => line.startsWith(`${variable}=`))?.slice(variable.length + 1);
-    if (value !== undefined && options.matches(value)) left.push(processSession(pid, id));
+    if (value !== undefined && options.matches(value)) left.push(new CommandProcesses(engine, sessionOf(pid, id)));
   }
 
-  for (const session of left) session.signal('SIGHUP');
+  for (const processes of left) processes.askToEnd('SIGHUP');
   if (left.length > 0) await engine.clock.sleep(hangUpGraceMs, signal);
-  for (const session of left) session.signal('SIGKILL');
+  const warn = (error: unknown): void =>
+    engine.log.warn('exec.left_running', { container: id, reason: messageOf(error) });
+  await Promise.all(left.map((processes) => processes.kill().catch(warn)));
   return { ended: left.length, unknown };
 }
 

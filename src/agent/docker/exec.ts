@@ -92,7 +92,7 @@ export async function execIn(engine: Engine, id: string, options: ExecOptions): 
       return sized;
     },
     kill: signaller.send,
-    exitCode: async () => refusal.statusOf(await exitCode(engine, exec, signal)),
+    exitCode: async () => signaller.forcedStatus() ?? refusal.statusOf(await exitCode(engine, exec, signal)),
     onLeft: () =>
       void endExec(engine, signaller, id, tty).then((isEnded) => {
         if (!isEnded && options.isRepeated === true) noteLeft(id, options.args, exec);
@@ -179,9 +179,10 @@ async function exitCode(engine: Engine, exec: Docker.Exec, signal: AbortSignal):
  */
 async function endExec(engine: Engine, signaller: ExecSignaller, id: string, tty: boolean): Promise<boolean> {
   try {
-    if (!tty) return await signaller.end().then(() => true);
+    if (tty) {
     await signaller.send('SIGHUP');
     await engine.clock.sleep(hangUpGraceMs, new AbortController().signal);
+}
     await signaller.send('SIGKILL');
     return true;
   } catch (error) {

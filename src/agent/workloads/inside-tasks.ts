@@ -40,7 +40,7 @@ interface Attempt {
   isRefused?: boolean;
 }
 
-/** The host cannot signal a process in gVisor. */
+/** The host cannot signal a process in gVisor, and spares one whose end might harm the service. */
 const leftText = (error: unknown): string =>
   error instanceof SkepError && error.code === 'Unavailable'
     ? `, but Skep could not end the command, so it may still run: ${error.message}`

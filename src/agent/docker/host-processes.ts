@@ -1,0 +1,123 @@
+/** The processes of containers, by their numbers on this host. */
+import { execFile } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { constants } from 'node:os';
+import { basename } from 'node:path';
+import { promisify } from 'node:util';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { statField } from '../../base/core/proc-stat.ts';
+import { cgroupDirectories, parseCgroupMounts, parseCgroupPaths } from '../core/cgroup-directories.ts';
+import { type CommandProcess, type ProcessTraits, withDescendants } from '../core/command-ending.ts';
+
+/** The processes of a command belong to the process session that its first one began; see setsid(2). */
+export interface ProcessSession {
+  /** The first process. It may have ended. */
+  readonly leader: number;
+  /** With the dead ones that a member has yet to collect. */
+  list(): CommandProcess[];
+  /** Process 1 of the container. */
+  init(): number | undefined;
+}
+
+export function sessionOf(leader: number, containerId: string): ProcessSession {
+  const listFile = listFileOf(leader, containerId);
+  const isInside = (pid: number): boolean => isInContainer(pid, containerId);
+  // Under Podman 4 a command without a terminal begins no session. Its descendants count in any case.
+  const isFirst = ({ pid, session, state }: Member): boolean =>
+    (session === leader || pid === leader) && state !== 'Z' && isInside(pid);
+  return {
+    leader,
+    list() {
+      // A control group does not list the dead, and some kernels keep no lists of children.
+      const isListed = listFile !== undefined && existsSync('/proc/thread-self/children');
+      const pids = isListed ? pidsIn(listFile).flatMap((pid) => [pid, ...childrenOf(pid)]) : pidsIn(undefined);
+      const all = [...new Set(pids)].flatMap((pid) => memberOf(pid) ?? []);
+      return withDescendants(all.filter(isFirst), all);
+    },
+    init: () => pidsIn(listFile).find((pid) => isInside(pid) && /^NSpid:.*\s1$/m.test(readProc(`${pid}/status`))),
+  };
+}
+
+interface Member extends CommandProcess {
+  readonly session: number;
+}
+
+/** Undefined when the process is gone. */
+function memberOf(pid: number): Member | undefined {
+  const stat = readProc(`${pid}/stat`);
+  if (stat === '') return undefined;
+  const [parent, session] = [Number(statField(stat, 'parent')), Number(statField(stat, 'session'))];
+  return { pid, parent, session, state: statField(stat, 'state') };
+}
+
+const childrenOf = (pid: number): number[] =>
+  orElse(() => readdirSync(`/proc/${pid}/task`), []).flatMap((thread) =>
+    numbers(readProc(`${pid}/task/${thread}/children`).split(' ')),
+  );
+
+export function traitsOf(pid: number): ProcessTraits {
+  const status = readProc(`${pid}/status`);
+  const signalsIn = (field: string): string[] => {
+    const mask = BigInt(`0x${new RegExp(`^${field}:\\s*(\\w+)`, 'm').exec(status)?.[1] ?? 0}`);
+    return Object.entries(constants.signals).flatMap(([name, number]) =>
+      (mask >> BigInt(number - 1)) & 1n ? name : [],
+    );
+  };
+  const program = basename(orElse(() => readlinkSync(`/proc/${pid}/exe`), ''));
+  return { program, catches: signalsIn('SigCgt'), ignores: signalsIn('SigIgn') };
+}
+
+export const waitsForChild = (pid: number): boolean => readProc(`${pid}/wchan`) === 'do_wait';
+
+/** Sets these limits to 0. For a process of another user that needs CAP_SYS_RESOURCE. */
+export async function confine(pid: number, names: readonly string[]): Promise<void> {
+  const limits = names.map((name) => `--${name}=0`);
+  await promisify(execFile)('prlimit', [`--pid=${pid}`, ...limits], { timeout: 10_000 });
+}
+
+/** Does nothing when the process has ended. Throws `InvalidRequest` for an unknown signal. */
+export function signalPid(pid: number, name: string): void {
+  try {
+    process.kill(pid, name as NodeJS.Signals);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ESRCH') return;
+    throw new SkepError('InvalidRequest', `cannot send ${name} to the command: ${messageOf(error)}`, {
+      hint: 'name a signal such as SIGTERM',
+      cause: error,
+    });
+  }
+}
+
+/** Also false when the process has just ended, or the engine runs on another host. */
+export function isInContainer(pid: number, containerId: string): boolean {
+  return readProc(`${pid}/cgroup`).includes(containerId);
+}
+
+/**
+ * The file in which the kernel lists the processes of the container. Undefined when the first process has ended. Then
+ * all processes of the host are read.
+ */
+function listFileOf(leader: number, containerId: string): string | undefined {
+  const paths = parseCgroupPaths(readProc(`${leader}/cgroup`));
+  const folder = cgroupDirectories(parseCgroupMounts(readProc('self/mountinfo')), paths)?.pids;
+  return folder?.includes(containerId) === true ? `${folder}/cgroup.procs` : undefined;
+}
+
+const pidsIn = (listFile: string | undefined): number[] =>
+  numbers(listFile === undefined ? readdirSync('/proc') : read(listFile).split('\n'));
+
+const numbers = (words: readonly string[]): number[] =>
+  words.map(Number).filter((pid) => Number.isInteger(pid) && pid > 0);
+
+export const readProc = (name: string): string => read(`/proc/${name}`);
+
+/** '' when the file is gone. The kernel makes these files when they are read, so it is cheaper to read them at once. */
+const read = (path: string): string => orElse(() => readFileSync(path, 'utf8'), '');
+
+function orElse<T>(get: () => T, whenGone: T): T {
+  try {
+    return get();
+  } catch {
+    return whenGone;
+  }
+}
