@@ -38,6 +38,7 @@ import type { Copier } from './volumes/copier.ts';
 import type { VolumeDirectories } from './volumes/directories.ts';
 import type { HostPaths } from './volumes/host-paths.ts';
 import type { ImageFiles } from './volumes/image-files.ts';
+import type { Watchdog } from './volumes/watchdog.ts';
 import type { CellDevices } from './workloads/cell-devices.ts';
 import type { HealthChecks } from './workloads/health-monitor.ts';
 import type { HostPorts, PortRange } from './workloads/host-ports.ts';
@@ -98,6 +99,8 @@ export interface CellOptions {
   readonly secretFolder?: SecretDirectory | undefined;
   /** Absent: this cell refuses containers with volumes. */
   readonly volumeFolders?: VolumeDirectories | undefined;
+  /** Absent: only the next agent ends a pause that this one leaves. */
+  readonly watchdog?: Watchdog | undefined;
   /** Absent: its volumes cannot move, and have no standby copies. */
   readonly copier?: Copier | undefined;
   /** Absent: the bytes of its copies go through the leader. */

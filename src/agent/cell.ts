@@ -38,6 +38,7 @@ import { volumeAsks } from './volumes/asks.ts';
 import { VolumeKeeper } from './volumes/keeper.ts';
 import { startConfirmer } from './workloads/confirmer.ts';
 import { Instances } from './workloads/instances.ts';
+import { prepareStart } from './workloads/prepare.ts';
 import { Tasks } from './workloads/tasks.ts';
 
 export type { CellConfig, CellOptions } from './cell-parts.ts';
@@ -284,6 +285,7 @@ class RunningCell implements Cell {
       find,
       copyForward: () => (copyForward ??= load()),
       callback: async (...asked) => (await import('./steps/callback.ts')).sendCallback(this.#cell, ...asked),
+      prepare: (...asked) => prepareStart(this.#cell, this.#options.hostPaths, ...asked),
       clientOf: (attempt) => this.#tasks.clientOf(attempt),
       outputs: this.#tasks.inside,
       endOf: (container) => this.#instances.endOf(container),

@@ -46,7 +46,7 @@ const messageSchema = z.discriminatedUnion('kind', [
     sets: each(z.object({ fingerprint: z.string().max(100), proof, bytes: size, since: size })),
   }),
   /** The sender gave up at the limit of the pause. */
-  z.object({ kind: z.literal('late') }),
+  z.object({ kind: z.literal('late'), pausedMs: z.number().optional() }),
   /** To the receiver: compare, write to the disk, and mark as complete. */
   z.object({
     kind: z.literal('complete'),

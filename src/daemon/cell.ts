@@ -14,13 +14,14 @@ import { hostDevices } from '../agent/host/host-devices.ts';
 import { hostFacts } from '../agent/host/host-facts.ts';
 import { hostPaths } from '../agent/host/host-paths.ts';
 import { hostRebooter } from '../agent/host/host-rebooter.ts';
+import { hostWatchdog } from '../agent/host/host-watchdog.ts';
 import { imageFiles } from '../agent/host/image-files.ts';
 import { imageMemory } from '../agent/host/image-memory.ts';
 import { layerSpool } from '../agent/host/layer-spool.ts';
 import { metricFiles } from '../agent/host/metric-files.ts';
 import { procMeter, procWitness } from '../agent/host/proc-meter.ts';
 import { ptyShell } from '../agent/host/pty-shell.ts';
-import { releaseInstaller } from '../agent/host/release-installer.ts';
+import { isUnderSystemd, releaseInstaller } from '../agent/host/release-installer.ts';
 import { resticRepositories } from '../agent/host/restic.ts';
 import { rsyncCopier } from '../agent/host/rsync-copier.ts';
 import { secretDirectory } from '../agent/host/secret-directory.ts';
@@ -161,6 +162,16 @@ function mountParts({ config, clock, log }: AgentContext, live: Reloadable) {
   const own = [dataDir, folders.root, config.socket];
   return {
     volumeFolders: folders,
+    watchdog: hostWatchdog({
+      notes: secretDirectory({ socket: config.socket, dataDir: join(dataDir, 'watchdog') }),
+      async program() {
+        const { watchdogProgram } = await import('./watchdog-program.ts');
+        return [process.execPath, '--no-warnings', watchdogProgram, ...(dockerHost ? [dockerHost] : [])];
+      },
+      hasSystemd: isUnderSystemd(),
+      agentPid: process.pid,
+      log,
+    }),
     foreign: foreignEngine({ dockerHost: config.dockerHost || undefined, clock, log }),
     imageFiles: imageFiles(dataDir, clock, log),
     copier: rsyncCopier(clock),

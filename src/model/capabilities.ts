@@ -323,6 +323,14 @@ export const capabilities = {
     format: 1,
     fields: { presence: ['rootless', 'remappedTo'] },
   },
+  // Without them, an old instance stops before its cell has the new image.
+  preparations: {
+    servers: 'preparations',
+    cells: 'preparations',
+    what: 'preparing a start before the old instance stops',
+    format: 1,
+    fields: { rollout: ['turns.preparation'], definition: ['failed.neverRan'] },
+  },
   // An older cell would run the command without them.
   execOptions: { cells: 'exec-options', what: '-e and -w of skep exec', format: 1 },
   // An older cell would start a container for it.

@@ -88,8 +88,8 @@ export const definitionSchema = z.object({
   by: z.string(),
   /** What its author said about it. */
   message: z.string().default(''),
-  /** Why the LRP returned from it to the one before. This is not part of what runs. */
-  failed: z.object({ at: z.number(), text: z.string() }).optional(),
+  /** Why the LRP returned from it to the one before. This is not part of what runs. `neverRan`: it had no container. */
+  failed: z.object({ at: z.number(), text: z.string(), neverRan: z.boolean().optional() }).optional(),
 });
 export type Definition = Readonly<z.infer<typeof definitionSchema>>;
 

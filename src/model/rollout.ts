@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import type { ActualLrp } from './actual-lrp.ts';
 import { definitionNumberSchema } from './definition.ts';
-import { cellIdSchema, processGuidSchema, taskGuidSchema } from './ids.ts';
+import { type CellId, cellIdSchema, processGuidSchema, taskGuidSchema } from './ids.ts';
 
 export const rolloutAtOnceMax = 50;
 /** One record must stay well below the size that the store accepts in one write. */
@@ -29,11 +29,13 @@ export type RolloutProblem = Readonly<z.infer<typeof rolloutProblemSchema>>;
 /**
  * Why a rollout ends, returns or pauses before everything is replaced. `aborted`: an operator rolled back. `before`: the
  * command that runs first has failed. `canary`: the first instances are new, and an operator decides.
+ * `unprepared`: a cell cannot get what the replacement needs, so the old instance has not stopped.
  */
 export type RolloutProblemCode =
   | 'crashed'
   | 'late'
   | 'no-place'
+  | 'unprepared'
   | 'stopped'
   | 'earlier'
   | 'older-server'
@@ -126,6 +128,10 @@ export const rolloutSchema = z.object({
       since: z.number(),
       /** It had no place when its turn began. So it may have none with the new definition either. */
       hadNone: z.boolean().optional(),
+      /** The old instance must stop first. Before that, this cell gets what the replacement needs. */
+      preparation: z
+        .object({ cellId: cellIdSchema, isDone: z.boolean().optional(), failure: z.string().optional() })
+        .optional(),
     }),
   ),
   /** Since when no replacement has found a place, although nothing else is stopping. */
@@ -188,6 +194,27 @@ export function isBroken(rollout: Rollout, lrp: ActualLrp): boolean {
 
 export const hasTurn = ({ turns }: Rollout, index: number): boolean =>
   turns.some((turn) => turn.index === index);
+
+/** The cells that still prepare for a replacement. */
+export const openPreparations = ({ turns }: Rollout): CellId[] =>
+  turns.flatMap(({ preparation }) =>
+    preparation === undefined || preparation.isDone ? [] : preparation.cellId,
+  );
+
+/** The time of these turns begins again, because a long download says nothing about the new definition. */
+export function withPrepared(
+  rollout: Rollout,
+  cellId: CellId,
+  failure: string | undefined,
+  now: number,
+): Rollout {
+  const turns = rollout.turns.map((turn) =>
+    turn.preparation?.cellId === cellId && turn.preparation.isDone !== true
+      ? { ...turn, since: now, preparation: { cellId, isDone: true, failure } }
+      : turn,
+  );
+  return { ...rollout, turns };
+}
 
 /** Ends it. What has been replaced stays so, and the rest stays as it is. */
 export function endRollout(

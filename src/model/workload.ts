@@ -35,7 +35,7 @@ export const runActionSchema = z.object({
 export const actionSchema = z.discriminatedUnion('kind', [runActionSchema]);
 export type Action = Readonly<z.infer<typeof actionSchema>>;
 
-const pullPolicySchema = z.enum(['missing', 'always', 'never']);
+export const pullPolicySchema = z.enum(['missing', 'always', 'never']);
 export type PullPolicy = z.infer<typeof pullPolicySchema>;
 
 export const workloadShape = {

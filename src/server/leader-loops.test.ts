@@ -21,6 +21,7 @@ import {
   desiredKey,
   leaderKey,
   presenceKey,
+  rolloutKey,
   routeCertificateKey,
   taskKey,
   volumeKey,
@@ -67,6 +68,13 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const none = { pauseLimitMs: 1_000, volumes: [], secrets: [], services: [], notes: [] };
     const times = { at: 0, since: -600_000, phase: 'preparing' } as const;
     return seed(context, call, rehearsalKey(names), { v: 1, ...names, ...times, ...none });
+  },
+  // Its LRP is gone, so there is nothing to get.
+  preparations: (context, call) => {
+    const { guid } = buildDesired();
+    const turns = [{ index: 0, since: 0, preparation: { cellId: 'a' as CellId } }];
+    const policy = { kind: 'update', by: 'ann', at: 0, atOnce: 1, timeoutMs: 1_000 } as const;
+    return seed(context, call, rolloutKey(guid), { v: 1, guid, id: 'r1', ...policy, turns });
   },
   // No route needs it, so it is deleted.
   certificates: (context, call) =>

@@ -12,12 +12,14 @@ import { certificateKeeper } from './routes/https/keeper.ts';
 import type { Issuing } from './routes/https/obtain.ts';
 import { scheduleRunner } from './schedules/loop.ts';
 import { secretUpdater } from './secrets/updater.ts';
+import { preparer } from './updates/preparer.ts';
 import { jobKinds } from './volumes/job-kinds.ts';
 import { volumeJobs } from './volumes/jobs.ts';
 
 export const leaderLoops: readonly LeaderLoop<Issuing>[] = [
   volumeJobs(jobKinds),
   applier,
+  preparer,
   rehearser,
   certificateKeeper,
   autoscaler,

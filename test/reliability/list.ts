@@ -53,6 +53,7 @@ import { badUpdates, replaced } from './rows/updates.ts';
 import { withCluster } from './session.ts';
 import { sinksRow } from './sinks/rows.ts';
 import * as testbeds from './testbeds.ts';
+import { healthyDatabase } from './upkeep/healthy-database.ts';
 import { upgradeFromRelease } from './upkeep/last-release.ts';
 import { recovered, restoredElsewhere } from './upkeep/recovery.ts';
 import { hostReboot, hostRemoval } from './upkeep/rows.ts';
@@ -120,6 +121,7 @@ export const rows: readonly ListedRow[] = [
     hostAddRow,
     hostReboot,
     hostRemoval,
+    healthyDatabase,
     meshUpkeepRow,
     recovered,
     restoredElsewhere,

@@ -1,11 +1,13 @@
 /** Scenes with volumes that chance would seldom draw, and the proof that the ledger notices a loss. */
-
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { VolumeLeases } from '../../src/agent/volumes/lease.ts';
+import { routes } from '../../src/api/endpoints.ts';
 import { messageOf } from '../../src/base/core/errors.ts';
 import { seededRng } from '../../src/base/core/rng.ts';
 import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
 import type { CellId } from '../../src/model/ids.ts';
 import type { Volume } from '../../src/model/volume.ts';
+import type { VolumeJob } from '../../src/model/volume-job.ts';
 import type { ApiContext, Call } from '../../src/server/context.ts';
 import { operations } from '../../src/server/http/operations.ts';
 import { encode } from '../../src/store/core/codec.ts';
@@ -182,6 +184,79 @@ describe('a server with an old copy of the state', () => {
     const before = scenario.volume();
     expect(await scenario.ask(work, scenario.follower)).toMatch(/^nothing was changed/);
     expect(scenario.volume()).toEqual(before);
+  });
+});
+
+describe('the service runs on', () => {
+  const instanceOf = ({ home }: Scenario) =>
+    home.engine.running().find(({ spec }) => spec.identity.guid === 'db')?.id;
+  const backup = { id: 'aaaaaaaa', at: 0, volume: 'data', bytes: 1, writers: [] };
+  /** Each has its data ready, and needs only the stop. */
+  const jobs: Record<string, (to: CellId) => object> = {
+    restore: (to) => ({ to, backup, isForeign: false, set: 'next' }),
+    import: (to) => ({ to, set: 'next', ifNew: false }),
+    switch: (cellId) => ({ set: { id: 'next', cellId }, leastEpoch: 1 }),
+    move: (to) => ({ from: 'c1', to }),
+  };
+  const begin = ({ put, volume, second }: Scenario, kind: string) =>
+    put({
+      ...volume(),
+      job: { kind, id: 'j1', since: 0, by: 'ann', ...jobs[kind]?.(second.cellId) } as VolumeJob,
+    });
+
+  test.each(Object.keys(jobs))('while the %s waits for a task, and then for skep cp', async (kind) => {
+    const scenario = await volumeScenario();
+    const { stage, until, volume, home } = scenario;
+    await scenario.run();
+    const before = instanceOf(scenario);
+    const body = routes.desireTask.body.parse({
+      guid: 'dump',
+      image: 'long-job',
+      mounts: [{ ...mounts[0], readOnly: true }],
+    });
+    await scenario.must((context, call) => operations.desireTask(context, { body }, call));
+    await until(() => home.engine.running().length === 2);
+    begin(scenario, kind);
+    await stage.advance(30_000);
+    expect([instanceOf(scenario), volume().job?.progress?.text]).toEqual([
+      before,
+      'waiting for the task dump to end',
+    ]);
+    const copying = vi.spyOn(VolumeLeases.prototype, 'isCopying').mockReturnValue(true);
+    onTestFinished(() => copying.mockRestore());
+    await stage.advance(30_000);
+    expect([instanceOf(scenario), volume().job?.progress?.text]).toEqual([
+      before,
+      'waiting for skep cp to end',
+    ]);
+    copying.mockRestore();
+    await until(() => instanceOf(scenario) !== before);
+  });
+
+  test.each(Object.keys(jobs))('when the target of the %s cannot get the image', async (kind) => {
+    const scenario = await volumeScenario();
+    await scenario.run();
+    const before = instanceOf(scenario);
+    const { images } = scenario.cluster.world;
+    Object.assign(images, { web: images['missing'] });
+    begin(scenario, kind);
+    await scenario.stage.advance(10_000);
+    expect(JSON.stringify(scenario.volume().ended)).toMatch(/was not stopped: pull access denied/);
+    expect(instanceOf(scenario)).toBe(before);
+  });
+
+  test('while its cell pulls the image of an update, and when that fails', async () => {
+    const scenario = await volumeScenario();
+    await scenario.run();
+    const before = instanceOf(scenario);
+    for (const image of ['missing', 'slow']) {
+      const input = { params: { guid: db.guid }, body: routes.startUpdate.body.parse({ change: { image } }) };
+      Object.assign(scenario.cluster.world.images[image] ?? {}, { digest: `sha256:${'c'.repeat(64)}` });
+      await scenario.must((context, call) => operations.startUpdate(context, input, call));
+      await scenario.stage.advance(10_000);
+      expect(instanceOf(scenario)).toBe(before);
+    }
+    await scenario.until(() => ![before, undefined].includes(instanceOf(scenario)));
   });
 });
 

@@ -18,20 +18,23 @@ $first = fork or do { setsid; open STDOUT, '>/dev/null'; exec @ARGV }; print $fi
 while (($pid = wait) > 0) { print " $?" if $pid != $first }`;
 
 const lacks = (...programs: string[]) =>
-  because(programs.map((one) => (spawnSync(one, ['--help']).error ? `no ${one}` : undefined)).find(Boolean));
+  programs.map((one) => (spawnSync(one, ['--help']).error ? `no ${one}` : undefined)).find(Boolean);
 
 /** Resolves when a `sleep` of the script runs. `%` stands for that. */
 async function start(shell: string, script: string, isTolerant = false) {
   const cwd = mkdtempSync(join(tmpdir(), 'skep-ending-'));
   const words = [...shell.split(' '), '-c', script.replaceAll('%', '/bin/sleep 600')];
-  const child = spawn('perl', ['-e', `${isTolerant ? '' : '$SIG{CHLD} = sub {};'} ${adopter}`, ...words], { cwd, stdio: ['ignore', 'pipe', 'ignore'] });
+  const child = spawn('perl', ['-e', `${isTolerant ? '' : '$SIG{CHLD} = sub {};'} ${adopter}`, ...words], {
+    cwd,
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
   const closed = once(child, 'close');
   let said = '';
   child.stdout.on('data', (chunk: Buffer) => (said += chunk.toString()));
   await once(child.stdout, 'data');
   const leader = Number(said);
   const session = { ...sessionOf(leader, ''), init: () => child.pid };
- const list = () => session.list();
+  const list = () => session.list();
   onTestFinished(() => {
     for (const { pid } of list()) signalPid(pid, 'SIGKILL');
     rmSync(cwd, { recursive: true });
@@ -44,7 +47,7 @@ async function start(shell: string, script: string, isTolerant = false) {
 }
 
 for (const shell of ['dash', 'bash', 'busybox sh']) {
-  describe.skipIf(lacks('perl', 'prlimit', shell.split(' ')[0] ?? ''))(shell, () => {
+  describe.skipIf(because(lacks('perl', 'prlimit', shell.split(' ')[0] ?? '')))(shell, () => {
     test.each([
       '% | cat',
       '% | cat; /bin/mkdir next',
@@ -75,7 +78,10 @@ for (const shell of ['dash', 'bash', 'busybox sh']) {
     });
 
     test('SIGKILL follows for a child that ignores SIGTERM', async () => {
-      const { processes, names, result } = await start(shell, `(trap '' TERM; exec %) | cat; /bin/mkdir next`);
+      const { processes, names, result } = await start(
+        shell,
+        `(trap '' TERM; exec %) | cat; /bin/mkdir next`,
+      );
       processes.askToEnd('SIGTERM');
       expect(names()).toContain('sleep');
       await processes.kill();

@@ -119,7 +119,9 @@ export class CommandProcesses {
   /** Stops parents first, so that none notices a stopped child. Returns all processes. */
   async #stopAll(round: Round): Promise<CommandProcess[]> {
     for (let look = 0; ; look++) {
-      const running = untold(this.#reachable(), round).filter(({ pid, state }) => state !== 'T' || !this.#stopped.has(pid));
+      const running = untold(this.#reachable(), round).filter(
+        ({ pid, state }) => state !== 'T' || !this.#stopped.has(pid),
+      );
       for (const { pid, state } of running) {
         const collecting = round.collecting.get(pid);
         if (collecting !== undefined && state === 'S' && look === 0) collecting.idleSteps += 1;

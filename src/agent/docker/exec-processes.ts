@@ -2,16 +2,15 @@
  * Watches, signals and ends the processes that exec started in a container. The engine can only start them. So this
  * file uses the process numbers of the host, after it has checked that a process belongs to the container.
  */
-import { CommandProcesses } from './command-processes.ts';
+
 import { constants } from 'node:os';
-import { isInContainer, readProc, sessionOf, signalPid } from './host-processes.ts';
 import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { statField } from '../../base/core/proc-stat.ts';
-import { cgroupDirectories, parseCgroupMounts, parseCgroupPaths } from '../core/cgroup-directories.ts';
 import type { EndedExecs, Runtime } from '../runtime.ts';
+import { CommandProcesses } from './command-processes.ts';
 import type { Engine } from './engine.ts';
+import { isInContainer, readProc, sessionOf, signalPid } from './host-processes.ts';
 
 /** The engine opens the streams before the process has started, and closes them before it knows the exit status. */
 const settleDeadlineMs = 5_000;
@@ -121,7 +120,8 @@ export async function endLeftExecs(engine: Engine, id: string, options: Options)
     const environment = pid > 0 ? await readEnvironment(pid, id, engine.clock, signal) : undefined;
     if (environment === undefined) unknown++;
     const value = environment?.find((line) => line.startsWith(`${variable}=`))?.slice(variable.length + 1);
-    if (value !== undefined && options.matches(value)) left.push(new CommandProcesses(engine, sessionOf(pid, id)));
+    if (value !== undefined && options.matches(value))
+      left.push(new CommandProcesses(engine, sessionOf(pid, id)));
   }
 
   for (const processes of left) processes.askToEnd('SIGHUP');

@@ -180,9 +180,9 @@ async function exitCode(engine: Engine, exec: Docker.Exec, signal: AbortSignal):
 async function endExec(engine: Engine, signaller: ExecSignaller, id: string, tty: boolean): Promise<boolean> {
   try {
     if (tty) {
-    await signaller.send('SIGHUP');
-    await engine.clock.sleep(hangUpGraceMs, new AbortController().signal);
-}
+      await signaller.send('SIGHUP');
+      await engine.clock.sleep(hangUpGraceMs, new AbortController().signal);
+    }
     await signaller.send('SIGKILL');
     return true;
   } catch (error) {

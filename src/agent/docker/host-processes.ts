@@ -30,11 +30,14 @@ export function sessionOf(leader: number, containerId: string): ProcessSession {
     list() {
       // A control group does not list the dead, and some kernels keep no lists of children.
       const isListed = listFile !== undefined && existsSync('/proc/thread-self/children');
-      const pids = isListed ? pidsIn(listFile).flatMap((pid) => [pid, ...childrenOf(pid)]) : pidsIn(undefined);
+      const pids = isListed
+        ? pidsIn(listFile).flatMap((pid) => [pid, ...childrenOf(pid)])
+        : pidsIn(undefined);
       const all = [...new Set(pids)].flatMap((pid) => memberOf(pid) ?? []);
       return withDescendants(all.filter(isFirst), all);
     },
-    init: () => pidsIn(listFile).find((pid) => isInside(pid) && /^NSpid:.*\s1$/m.test(readProc(`${pid}/status`))),
+    init: () =>
+      pidsIn(listFile).find((pid) => isInside(pid) && /^NSpid:.*\s1$/m.test(readProc(`${pid}/status`))),
   };
 }
 

@@ -40,10 +40,9 @@ export function copyForwardStreams(
     if (files === undefined || spoolDirectory === undefined)
       throw new SkepError('InvalidConfig', `cell ${config.cellId} cannot copy files`);
     const { remappedTo } = cell.engine.status;
-    await serveCopy(
-      { files, socket, clock, spoolDirectory, remappedTo, signal, agentSignal: cell.signal },
-      request,
-    );
+    const copy = { files, socket, clock, spoolDirectory, remappedTo, signal, agentSignal: cell.signal };
+    const volumeIds = (container.identity.volumes ?? []).map(({ volumeId }) => volumeId);
+    await cell.volumes.leases.whileCopying(volumeIds, signal, () => serveCopy(copy, request));
   }
 
   return {

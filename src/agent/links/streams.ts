@@ -7,6 +7,7 @@ import type { CallbackAnswer, CallbackRequest } from '../../api/cells/callback-s
 import { cellStreamPath, type StreamRequest } from '../../api/cells/cell-protocol.ts';
 import type { CopyForwardRequest } from '../../api/cells/copy-forward.ts';
 import type { LogEnd } from '../../api/cells/log-end.ts';
+import type { Prepared, PrepareRequest } from '../../api/cells/preparation.ts';
 import { controlSchema, packFrame, unpackFrame } from '../../api/cells/stream-frames.ts';
 import type { InstanceActivity } from '../../api/lrps/instance-activity.ts';
 import type { WantedPort } from '../../api/services/listener-shapes.ts';
@@ -68,6 +69,7 @@ export interface StreamsOptions extends RebootParts {
   /** The logs of tasks that have no container. */
   readonly outputs?: { outputOf(attempt: string): StreamService<LogsRequest> | undefined };
   callback?(request: CallbackRequest, signal: AbortSignal): Promise<CallbackAnswer>;
+  prepare?(request: PrepareRequest, signal: AbortSignal): Promise<Prepared>;
   readonly cellId: string;
   find(query: StreamTarget, previous: boolean): Container | undefined;
   /** Undefined unless it is the attempt of an interactive task. */
@@ -196,6 +198,8 @@ async function serveKind(
       return await options.volumes?.serve(socket, request.ask, signal);
     case 'callback':
       return await sendData(socket, await options.callback?.(request, signal));
+    case 'prepare':
+      return await sendData(socket, await options.prepare?.(request, signal));
     case 'connections':
       return await sendData(socket, await routerOf(options).connections({ signal }));
     case 'requests':

@@ -32,6 +32,8 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
           return await sendData(socket, await cell.imageVolumes.answer(ask.kept, signal));
         case 'joined':
           return await sendData(socket, { owner: await cell.imageVolumes.ownerOf(ask) });
+        case 'copying':
+          return await sendData(socket, cell.volumes.leases.isCopying(ask.volumeIds));
         case 'ready':
           return await serveReady(cell, socket, ask, signal);
       }

@@ -3,13 +3,15 @@ import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { SpecOwner } from '../core/container-spec.ts';
-import { type Limit, limit } from '../limit.ts';
 import type { Container, Runtime } from '../runtime.ts';
 import type { VolumeDirectories } from './directories.ts';
+import { VolumeLeases } from './lease.ts';
 import { type Paused, type PauseLimit, Pauses } from './pauses.ts';
+import type { Watchdog } from './watchdog.ts';
 
 interface Options {
   readonly volumeFolders?: VolumeDirectories | undefined;
+  readonly watchdog?: Watchdog | undefined;
   readonly runtime: Runtime;
   readonly clock: Clock;
   readonly log: Log;
@@ -21,13 +23,16 @@ interface Options {
 
 export class CellVolumes {
   readonly pauses: Pauses;
+  readonly leases: VolumeLeases;
+  readonly watchdog: Watchdog | undefined;
   readonly #options: Options;
-  readonly #turns = new Map<string, Limit>();
   /** How many jobs work on each set. */
   readonly #users = new Map<string, number>();
 
   constructor(options: Options) {
     this.#options = options;
+    this.leases = new VolumeLeases(options.clock);
+    this.watchdog = options.watchdog;
     this.pauses = new Pauses({ ...options, folders: options.volumeFolders });
   }
 
@@ -47,16 +52,20 @@ export class CellVolumes {
   }
 
   /**
-   * Runs the work while all containers that mount the volume are paused, and none starts. Throws `Timeout` at the limit.
+   * Runs the work while all containers that mount the volumes are paused, and none starts. Throws `PauseTooLong`.
    * There is no limit when no container runs.
    */
   whilePaused<T>(
-    volumeId: string,
+    volumeIds: readonly string[],
     pauseLimit: PauseLimit,
     work: (signal: AbortSignal, containers: readonly Container[]) => Promise<T>,
   ): Promise<Paused<T>> {
-    const running = () => this.mounting(volumeId, pauseLimit.signal);
-    return this.inTurn(volumeId, pauseLimit.signal, () => this.pauses.during(running, pauseLimit, work));
+    const { signal } = pauseLimit;
+    const running = async (): Promise<Container[]> => {
+      const all = await Promise.all(volumeIds.map((id) => this.mounting(id, signal)));
+      return [...new Map(all.flat().map((container) => [container.id, container])).values()];
+    };
+    return this.leases.alone(volumeIds, signal, () => this.pauses.during(running, pauseLimit, work));
   }
 
   /** Runs the work while no container that mounts the volume starts. Throws `ResourceConflict` when one still runs. */
@@ -72,9 +81,7 @@ export class CellVolumes {
 
   /** Pauses, starts of containers and changes of labels happen one after the other for each volume. */
   inTurn<T>(volumeId: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-    const turn = this.#turns.get(volumeId) ?? limit(1);
-    this.#turns.set(volumeId, turn);
-    return turn.run(work, signal);
+    return this.leases.inTurn([volumeId], signal, work);
   }
 
   /** The cell removes no set while a job reads or writes it. */

@@ -5,11 +5,11 @@ import type { CopyMessageOf, CopyWire } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { CellContext } from '../cell-context.ts';
-import type { Container } from '../runtime.ts';
 import type { Copier, Prover } from './copier.ts';
 import { isWorthAnotherPass, runsFor, type Survey } from './core/copy-survey.ts';
 import type { DirectLines, SendingLine } from './direct-line.ts';
 import type { ImageFiles } from './image-files.ts';
+import { PauseTooLong } from './pauses.ts';
 
 export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> {
   readonly images: Pick<CellContext['images'], 'ensure'>;
@@ -141,8 +141,8 @@ class Sender {
       else if (bySnapshot) last = await this.#bySnapshot(limitMs);
       else last = await this.#whilePaused(limitMs, (signal, pids) => this.#rest(pids, signal));
     } catch (error) {
-      if (limitMs === undefined || !(error instanceof SkepError && error.code === 'Timeout')) throw error;
-      return await wire.send({ kind: 'late' });
+      if (!(error instanceof PauseTooLong)) throw error;
+      return await wire.send({ kind: 'late', pausedMs: error.pausedMs });
     }
     // After a move, this data is the source of no other copy.
     if (limitMs !== undefined) await this.#each(({ prover }) => prover.remember());
@@ -191,18 +191,12 @@ class Sender {
     work: (signal: AbortSignal, pids: number[]) => Promise<T>,
   ): Promise<Last<T>> {
     const { volumes, signal } = this.#copying;
-    const running = async (): Promise<Container[]> => {
-      const all = await Promise.all(this.#volumeIds.map((id) => volumes.mounting(id, signal)));
-      return [...new Map(all.flat().map((container) => [container.id, container])).values()];
-    };
-    const paused = () =>
-      volumes.pauses.during(running, { limitMs, signal }, (inTime, all) =>
-        work(
-          inTime,
-          all.map(({ pid }) => pid),
-        ),
-      );
-    return inAll(this.#volumeIds, (id, inner) => volumes.inTurn(id, signal, inner), paused);
+    return volumes.whilePaused(this.#volumeIds, { limitMs, signal }, (inTime, all) =>
+      work(
+        inTime,
+        all.map(({ pid }) => pid),
+      ),
+    );
   }
 
   /** The snapshots stay incomplete, so the cell removes those that a crash leaves behind. */

@@ -130,6 +130,11 @@ async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked[
   if ((await onDisk(() => folders.read(record.data)))?.docker?.isApart === true) return 'none';
   const id = randomName(cell.rng);
   const text = volumeText(record);
+  if (
+    volumes.leases.isCopying([record.volumeId]) &&
+    (await volumes.mounting(record.volumeId, signal)).length > 0
+  )
+    throw new MountWait(`the snapshot of volume ${text} waits until skep cp has ended`);
   opening.onWait(`the cell makes a snapshot of volume ${text} first`);
   try {
     return await volumes.using(id, async () => {

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { buildContainerSpec } from '../../../test/kit/cells/container-spec.ts';
 import { fakeRuntime } from '../../../test/kit/cells/fake-runtime.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
@@ -11,6 +11,7 @@ import { startHealth } from '../core/health.ts';
 import type { Container } from '../runtime.ts';
 import { healthChecks, monitorHealth } from '../workloads/health-monitor.ts';
 import { CellVolumes } from './cell-volumes.ts';
+import { type Duty, doDuty } from './watchdog.ts';
 
 async function fixture() {
   const clock = virtualClock();
@@ -33,8 +34,15 @@ async function fixture() {
       { signal },
     );
   }
+  const duties = new Set<Duty>();
+  const watchdog = {
+    async arm(duty: Duty) {
+      duties.add(duty);
+      return () => void duties.delete(duty);
+    },
+  };
   const agent = () =>
-    new CellVolumes({ runtime, volumeFolders, clock, log: silentLog, signal, owner: () => owner });
+    new CellVolumes({ runtime, volumeFolders, watchdog, clock, log: silentLog, signal, owner: () => owner });
   const volumes = agent();
   const paused = () =>
     runtime
@@ -42,8 +50,8 @@ async function fixture() {
       .filter(({ isPaused }) => isPaused)
       .map(({ id }) => id);
   const during = (work: (signal: AbortSignal) => Promise<unknown>, limitMs = 5_000) =>
-    volumes.whilePaused('v1', { limitMs, signal }, work).then(({ result }) => result, messageOf);
-  return { clock, signal, runtime, volumes, agent, paused, during };
+    volumes.whilePaused(['v1'], { limitMs, signal }, work).then(({ result }) => result, messageOf);
+  return { clock, signal, runtime, volumes, agent, paused, during, duties };
 }
 
 const never = () => new Promise(() => undefined);
@@ -74,6 +82,57 @@ test('the next agent continues what a dead one paused, but not what an operator 
   agent();
   await clock.advance(1);
   expect(paused()).toEqual(['c2']);
+});
+
+test('the watchdog ends the pause of a dead agent, and then runs the command after the backup', async () => {
+  const { clock, signal, runtime, paused, during, duties } = await fixture();
+  await during(async () => undefined);
+  expect(duties.size).toBe(0);
+  void during(never, 3_600_000);
+  await clock.advance(1);
+  const exec = vi.spyOn(runtime, 'exec');
+  const after = { kind: 'after', containerIds: ['c1'], volumeId: 'v1', command: 'unlock' } as const;
+  void doDuty({ runtime, clock }, after, signal);
+  await clock.advance(5_000);
+  expect(exec).not.toHaveBeenCalled();
+  runtime.failNext('unpause', new SkepError('Unavailable', 'away'));
+  for (const duty of duties) void doDuty({ runtime, clock }, duty, signal);
+  await clock.advance(5_000);
+  expect([paused(), exec.mock.calls]).toMatchObject([[], [['c1', { args: ['sh', '-c', 'unlock'] }]]]);
+});
+
+test('a pause and a copy of files wait for each other, and a start waits for no copy', async () => {
+  const { clock, signal, volumes, paused, during } = await fixture();
+  const copy = <T>(work: () => Promise<T>) => volumes.leases.whileCopying(['v1'], signal, work);
+  void copy(() => clock.sleep(20_000, signal));
+  const pause = during(() => clock.sleep(3_000, signal).then(paused));
+  await clock.advance(1_000);
+  expect(await volumes.inTurn('v1', signal, async () => paused())).toEqual([]);
+  await clock.advance(20_000);
+  const second = copy(async () => paused());
+  await clock.advance(5_000);
+  expect([await pause, await second]).toEqual([['c1', 'c2'], []]);
+
+  void copy(never);
+  const refused = during(never);
+  await clock.advance(11 * 60_000);
+  expect(await refused).toContain('skep cp has used');
+});
+
+test('a container that the engine has locked holds no other beyond the limit, and the true time is told', async () => {
+  const { clock, signal, runtime, volumes, paused } = await fixture();
+  const pause = runtime.pause.bind(runtime);
+  runtime.pause = (id, options) =>
+    clock.sleep(id === 'c1' ? 28_000 : 0, signal).then(() => pause(id, options));
+  const failure = volumes
+    .whilePaused(['v1'], { limitMs: 2_000, signal }, never)
+    .catch((error: unknown) => error);
+  await clock.advance(1_000);
+  expect(paused()).toEqual(['c2']);
+  await clock.advance(2_000);
+  expect(paused()).toEqual([]);
+  await clock.advance(30_000);
+  expect([paused(), await failure]).toMatchObject([[], { pausedMs: 28_000 }]);
 });
 
 test('work during which a container ran does not count', async () => {

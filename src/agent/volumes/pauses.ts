@@ -1,9 +1,10 @@
-/** Pauses containers for a moment, so that a copy of their volume is whole. They always continue, also after a crash of the agent. */
+/** Pauses containers for a moment, so that a copy of their volume is whole. They always continue, also without the agent. */
 import { type Clock, pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { Container, Runtime } from '../runtime.ts';
 import type { VolumeDirectories } from './directories.ts';
+import type { Watchdog } from './watchdog.ts';
 
 const retryMs = 1_000;
 /** An answer of the engine that is this old may still show a pause that is over. */
@@ -14,6 +15,7 @@ const always = new AbortController().signal;
 interface Options {
   readonly runtime: Pick<Runtime, 'pause' | 'unpause' | 'inspect'>;
   readonly folders: Pick<VolumeDirectories, 'notePause' | 'notedPauses'> | undefined;
+  readonly watchdog?: Watchdog | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;
@@ -30,6 +32,16 @@ export interface Paused<T> {
   readonly at: number;
   /** 0: no container ran. */
   readonly pausedMs: number;
+}
+
+export class PauseTooLong extends SkepError {
+  /** More than the limit, when the engine was slow to continue a container. */
+  readonly pausedMs: number;
+
+  constructor(limitMs: number, pausedMs: number) {
+    super('Timeout', `the pause reached its limit of ${limitMs / 1_000} s`);
+    this.pausedMs = pausedMs;
+  }
 }
 
 /** By the monotonic clock. */
@@ -80,26 +92,34 @@ export class Pauses {
     { limitMs, signal }: PauseLimit,
     work: (signal: AbortSignal, containers: readonly Container[]) => Promise<T>,
   ): Promise<Paused<T>> {
-    const { clock } = this.#options;
+    const { clock, watchdog } = this.#options;
     await this.#recovered;
     const containers = await running();
     if (containers.length === 0) return { at: clock.now(), result: await work(signal, []), pausedMs: 0 };
-    if (containers.some(({ id }) => this.isPausing(id)))
-      throw new SkepError('Busy', 'a container that mounts the volume is still paused for another copy');
     // What an operator has paused stays paused.
-    const ours = containers.filter(({ isPaused }) => isPaused !== true).map(({ id }) => id);
+    const ours = containers
+      .filter(({ id, isPaused }) => isPaused !== true || this.isPausing(id))
+      .map(({ id }) => id);
+    const disarm = await watchdog?.arm({ kind: 'unpause', containerIds: ours, limitMs }, signal);
+    if (ours.some((id) => this.isPausing(id))) {
+      disarm?.();
+      throw new SkepError('Busy', 'a container that mounts the volume is still paused for another copy');
+    }
     const late = new AbortController();
     const within = AbortSignal.any([signal, late.signal]);
     const startedAt = clock.monotonic();
-    const tooLong = new SkepError('Timeout', `the pause reached its limit of ${limitMs / 1_000} s`);
-    const timer = clock.after(limitMs, () => late.abort(tooLong));
+    const timer = clock.after(limitMs, () => late.abort(new PauseTooLong(limitMs, limitMs)));
+    const pausing = ours.map((id) => ({ id, paused: this.#pause(id) }));
+    // Each continues by itself, so one that the engine has locked holds up no other.
+    const resumeOne = ({ id, paused }: (typeof pausing)[number]) =>
+      paused.catch(() => undefined).then(() => this.#resume(id));
     let resuming: Promise<unknown> | undefined;
-    const resume = () => (resuming ??= Promise.all(ours.map((id) => this.#resume(id))));
+    const resume = () => (resuming ??= Promise.all(pausing.map(resumeOne)));
     const resumeNow = (): void => void resume();
+    within.addEventListener('abort', resumeNow, { once: true });
     try {
-      await this.#pauseAll(ours);
+      await Promise.all(pausing.map(({ paused }) => paused));
       within.throwIfAborted();
-      within.addEventListener('abort', resumeNow, { once: true });
       const at = clock.now();
       const result = await work(within, containers);
       within.throwIfAborted();
@@ -107,21 +127,22 @@ export class Pauses {
       await resume();
       return { result, at, pausedMs: clock.monotonic() - startedAt };
     } catch (error) {
-      throw within.aborted ? within.reason : error;
+      const cause: unknown = within.aborted ? within.reason : error;
+      await resume();
+      throw cause instanceof PauseTooLong ? new PauseTooLong(limitMs, clock.monotonic() - startedAt) : cause;
     } finally {
       timer.cancel();
       within.removeEventListener('abort', resumeNow);
-      await resume();
+      if (!ours.some((id) => this.isPausing(id))) disarm?.();
     }
   }
 
   /** No call is cancelled, because the engine might then pause a container after it was told to continue. */
-  async #pauseAll(ids: readonly string[]): Promise<void> {
+  async #pause(id: string): Promise<void> {
     const { runtime, folders } = this.#options;
-    for (const id of ids) this.#begin(id);
-    for (const id of ids) await folders?.notePause(id, true);
-    const all = await Promise.allSettled(ids.map((id) => runtime.pause(id, { signal: always })));
-    for (const one of all) if (one.status === 'rejected') throw one.reason;
+    this.#begin(id);
+    await folders?.notePause(id, true);
+    await runtime.pause(id, { signal: always });
   }
 
   /** The engine continues a container that it must stop. That one may have written during the work. */

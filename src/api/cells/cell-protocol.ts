@@ -31,6 +31,7 @@ import { callbackRequestSchema } from './callback-shapes.ts';
 import { consoleSessionSchema, sizeSchema } from './console-shapes.ts';
 import { copyForwardRequests } from './copy-forward.ts';
 import { execProcessSchema } from './exec-process.ts';
+import { prepareRequest } from './preparation.ts';
 import { usageRowsMax } from './usage-shapes.ts';
 
 export const cellProtocolVersion = 1;
@@ -307,6 +308,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   callbackRequestSchema,
   sinkTestRequest,
   rebootRequest,
+  prepareRequest,
   /** `list`: one frame that says which of the images the cell has. The others move one image: see base/image-wire.ts. */
   z.object({
     kind: z.literal('imageCopy'),

@@ -23,6 +23,7 @@ import type { VolumeAsk } from '../volumes/volume-asks.ts';
 import { callbackAnswerSchema } from './callback-shapes.ts';
 import type { StreamRequest } from './cell-protocol.ts';
 import { consoleListSchema } from './console-shapes.ts';
+import { preparedSchema } from './preparation.ts';
 import { statsSampleSchema } from './stats-shapes.ts';
 import { keptUsageSchema } from './usage-shapes.ts';
 
@@ -97,12 +98,18 @@ export const cellQuestions = {
   /** The cell refuses an order that it cannot obey. */
   reboot: { request: ownKind('reboot'), answer: rebootAnswerSchema },
 
+  prepare: { request: ownKind('prepare'), answer: preparedSchema },
+
   sinkTest: { request: ownKind('sinkTest'), answer: sinkTestAnswerSchema },
 
   /** The cell refuses when it cannot use the set. */
   setReady: {
     request: (set: ActionFields<VolumeAsk, 'ready'>) => aboutVolume({ action: 'ready', ...set }),
     answer: z.object({}),
+  },
+  isCopying: {
+    request: (of: ActionFields<VolumeAsk, 'copying'>) => aboutVolume({ action: 'copying', ...of }),
+    answer: z.boolean(),
   },
   /** Whose data a directory of a volume holds. */
   dataOwner: {

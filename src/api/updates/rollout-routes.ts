@@ -38,6 +38,8 @@ export const rolloutViewSchema = z.object({
   to: definitionNumberSchema.optional(),
   /** The task that runs before any instance is replaced. */
   before: z.string().optional(),
+  /** The cells that get the new images now, while the old instances run on. */
+  preparingOn: z.array(z.string()).optional(),
   /** While the new instances are watched: when that ends. */
   until: z.number().optional(),
   /** When it ended. Absent while it is in progress. */

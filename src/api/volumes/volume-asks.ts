@@ -25,6 +25,8 @@ export const volumeAskSchema = z.discriminatedUnion('action', [
     setId: drawnIdSchema,
     isIdle: z.boolean(),
   }),
+  /** Answers whether `skep cp` uses a container that mounts one of the volumes. */
+  z.object({ action: z.literal('copying'), volumeIds: z.array(drawnIdSchema) }),
   sendAskSchema,
   receiveAskSchema,
 ]);

@@ -27,7 +27,7 @@ const toldVolumeSchema = z.object({
 export type AssignedVolume = Readonly<z.infer<typeof toldVolumeSchema>>;
 
 /** The directories that the users of an application may name. `domain` is that application, or a rehearsal of it. */
-const directoryGrantsSchema = z.object({
+export const directoryGrantsSchema = z.object({
   domain: domainNameSchema,
   application: z.string(),
   granted: z.array(z.string()),

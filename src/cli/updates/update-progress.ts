@@ -1,5 +1,6 @@
 /** Describes an update in lines while somebody watches it, and judges how it ended. */
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
+import { preparingText } from '../../api/updates/rollout-text.ts';
 import { plural } from '../../base/core/text.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { escapeText } from '../core/escape.ts';
@@ -21,10 +22,12 @@ export function updateNews(
   const mayHaveFailed = now.problem !== undefined && !isSamePhase;
   const ended = mayHaveFailed ? [] : known.filter((index) => !now.turns.includes(index));
   const begun = now.turns.filter((index) => !known.includes(index));
+  const preparing = (now.preparingOn ?? []).filter((cell) => before?.preparingOn?.includes(cell) !== true);
   return [
     ...ended.map((index) => `${instanceName(guid, index)} is ${word} (${now.done} of ${now.of})`),
     ...(isSamePhase || (skipsWatch && now.phase === 'watching') ? [] : phaseNews(guid, now, at)),
     ...begun.map((index) => `${instanceName(guid, index)} is being replaced`),
+    ...(preparing.length === 0 ? [] : [`${guid}: ${preparingText(preparing)}`]),
   ];
 }
 

@@ -7,11 +7,12 @@ import type {
 } from '../../api/applications/application-shapes.ts';
 import type { RouteView } from '../../api/routes/edge-routes.ts';
 import { routeProblemText } from '../../api/routes/route-text.ts';
+import { preparingText } from '../../api/updates/rollout-text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { withPort } from '../../model/address.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { phaseOf, watchEndOf } from '../../model/rollout.ts';
+import { openPreparations, phaseOf, watchEndOf } from '../../model/rollout.ts';
 import { volumeMounts, type WithMounts } from '../../model/volume-use.ts';
 import { activeRollout, rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -236,6 +237,8 @@ function doingOf(applying: Applying, step: Step): string | undefined {
     const doing = isUp && lrp.completes !== 'must' ? `runs, but has yet ${next}` : counted;
     return why === '' || why === counted ? doing : `${doing}; ${why}`;
   }
+  const preparing = openPreparations(rollout);
+  if (preparing.length > 0) return preparingText(preparing);
   const { done, of } = rolloutCounts(state, rollout);
   const progress = `${done} of ${of} instances are new`;
   const steer = `skep update --continue ${guid}, or skep update --abort ${guid}`;

@@ -2,7 +2,7 @@
 
 import type { RunningChange } from '../../api/status/status-shapes.ts';
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
-import { phaseOf, type Rollout } from '../../model/rollout.ts';
+import { openPreparations, phaseOf, type Rollout } from '../../model/rollout.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { dataAfterReturn } from '../volumes/undo-plan.ts';
@@ -14,6 +14,7 @@ export function rolloutView(state: ClusterState, rollout: Rollout): RolloutView 
   const phase = phaseOf(rollout);
   const until =
     phase === 'watching' && change !== undefined ? (change.replacedAt ?? at) + change.watchMs : undefined;
+  const preparingOn = [...new Set(openPreparations(rollout))];
   const data = dataAfterReturn(state, rollout);
   return {
     kind,
@@ -26,6 +27,7 @@ export function rolloutView(state: ClusterState, rollout: Rollout): RolloutView 
     skipped,
     turns: turns.map(({ index }) => index),
     phase,
+    ...(preparingOn.length > 0 && { preparingOn }),
     ...(change === undefined ? {} : { from: change.from, to: change.to }),
     ...(change?.before === undefined ? {} : { before: change.before.task }),
     ...(until === undefined ? {} : { until }),

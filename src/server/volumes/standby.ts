@@ -161,8 +161,8 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
     await transfer.live();
     return await transfer.last(limitMs);
   });
-  if (arrival === undefined) {
-    const pause = { at: clock.now(), ms: limitMs, ranOut: true };
+  if ('lateMs' in arrival) {
+    const pause = { at: clock.now(), ms: Math.round(arrival.lateMs ?? limitMs), ranOut: true };
     await job.save((volume) => ({ ...volume, standby: volume.standby && { ...volume.standby, pause } }));
     throw new SkepError('Timeout', `the pause reached its limit of ${limitMs / 1_000} s`, {
       hint: `to allow a longer one: skep volume standby ${volumeText(lead)} --pause-limit ${Math.min(600, Math.ceil((limitMs * 3) / 1_000))}s --now`,

@@ -124,15 +124,15 @@ export class Transfer {
   }
 
   /**
-   * Copies the rest, and waits until it is on the disk of the receiver. Undefined: the pause reached its limit.
+   * Copies the rest, and waits until it is on the disk of the receiver. `lateMs`: the pause reached its limit.
    *
    * @param pauseLimitMs absent: the containers have stopped
    */
-  async last(pauseLimitMs?: number): Promise<Arrival | undefined> {
+  async last(pauseLimitMs?: number): Promise<Arrival | { readonly lateMs: number | undefined }> {
     const { to } = this.#route;
     this.#text = 'copying the rest';
     const sent = await this.#order({ kind: 'last', pauseLimitMs }, ['sent', 'late']);
-    if (sent.kind === 'late') return undefined;
+    if (sent.kind === 'late') return { lateMs: sent.pausedMs };
     const proofs = sent.sets.flatMap(({ proof }) => proof ?? []);
     await this.#toReceiver({
       kind: 'complete',

@@ -4,31 +4,24 @@
  */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { spanOf } from '../../base/core/words.ts';
-import { requestWaitMsOf } from '../../model/cell-spec.ts';
-import { defaults } from '../../model/defaults.ts';
 import { definedBy } from '../../model/definition.ts';
 import { redefineLrp } from '../../model/desired-lrp.ts';
-import type { CellId, ProcessGuid } from '../../model/ids.ts';
-import { stopTimeMs } from '../../model/sidecar-use.ts';
+import type { CellId } from '../../model/ids.ts';
 import { switchData, type Volume } from '../../model/volume.ts';
 import type { JobOf } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { lrpAt } from '../../store/core/definitions.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
-import { mountersOf } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
 import { livingLrp } from '../lrps/lrps.ts';
 import { put, putEvent } from '../write.ts';
 import type { Alongside } from './change.ts';
 import { foundSets } from './found.ts';
 import type { JobKind } from './jobs.ts';
+import { takeLease } from './lease.ts';
 import type { RunningJob } from './running-job.ts';
 import { refuseBeforeTask } from './undo-plan.ts';
 
-/** On top of the time that the instances get to stop. */
-const stopWaitMs = 60_000;
-const lookEveryMs = 100;
 const askDeadlineMs = 60_000;
 
 type Job = RunningJob<'undo'> | RunningJob<'switch'>;
@@ -92,30 +85,9 @@ function switched(volume: Volume, set: JobOf<'switch'>['set'], stoppedAt: number
   return { ...next, sets, bytes: volume.sets.find(({ id }) => id === set.id)?.bytes };
 }
 
-/** Returns when the last one had stopped. Tasks are never killed. A cell that is away stops its containers when it returns. */
-async function stopUsers(job: Job, text: string): Promise<number> {
-  const { replica, clock } = job.context;
-  const hold = { text, since: clock.now() };
-  await job.save((volume) => ({ ...volume, hold }));
-  job.progress('stopping its instances');
-  const startedAt = clock.monotonic();
-  for (; ; await clock.sleep(lookEveryMs, job.signal)) {
-    const { state } = replica;
-    const left = job.volumes
-      .flatMap((volume) => mountersOf(state, volume))
-      .filter(({ cellId }) => state.cells.has(cellId));
-    const [first] = left;
-    if (first === undefined) return clock.now();
-    const graces = left.map(({ guid }) => stopTimeMs(state.desired.get(guid as ProcessGuid)?.value));
-    const waitMs =
-      Math.max(defaults.stopGraceMs, ...graces) + requestWaitMsOf(state.settings?.value) + stopWaitMs;
-    if (clock.monotonic() - startedAt < waitMs) continue;
-    const hint = first.instance
-      ? `see: skep why ${first.guid}`
-      : `wait for it, or end it: skep task cancel ${first.guid}`;
-    throw new SkepError('Timeout', `${first.guid} still uses the volume after ${spanOf(waitMs)}`, { hint });
-  }
-}
+/** Returns when the last one had stopped. */
+const stopUsers = (job: Job, text: string): Promise<number> =>
+  takeLease(job, { text }).then(() => job.context.clock.now());
 
 async function requireReady(
   { context, signal }: Job,

@@ -6,6 +6,7 @@ import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { fullImageName, imagesToRun } from '../../model/image-name.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
 import { lrpOf } from './definitions.ts';
+import { nextStartsOn } from './next-starts.ts';
 import type { ClusterState } from './state.ts';
 import { usersOf, volumesOn } from './volumes.ts';
 
@@ -49,14 +50,16 @@ export function imagesForMove(state: ClusterState, volumes: readonly VolumeId[])
   return [...new Set(lrps.flatMap(imagesToRun))];
 }
 
-/** The images that the instances and tasks of a cell name, and those of instances that come with a volume. */
+/** The images that the instances and tasks of a cell name, and those of instances that it will start. */
 export function imagesOfCell(state: ClusterState, cellId: CellId): string[] {
   const lrps = [...(state.claimsByCell.get(cellId)?.values() ?? [])].map(({ record }) =>
     lrpOf(state, record.value),
   );
   const tasks = [...(state.tasksByCell.get(cellId) ?? [])].map((guid) => state.tasks.get(guid)?.value);
   const coming = volumesOn(state, cellId).filter(({ job }) => job?.kind === 'move' && job.to === cellId);
-  const named = [...lrps, ...tasks].filter((work) => work !== undefined).flatMap(imagesToRun);
+  const named = [...lrps, ...tasks, ...nextStartsOn(state, cellId)]
+    .filter((work) => work !== undefined)
+    .flatMap(imagesToRun);
   return [...new Set([...named, ...imagesForMove(state, coming)])];
 }
 

@@ -43,7 +43,7 @@ const nextRound = ({ round = 0 }: Pick<RolloutChange, 'round'>) => ({ round: rou
  * who asks for it again lets it try again.
  */
 export function returnUpdate(
-  state: Pick<ClusterState, 'definitions'>,
+  state: Pick<ClusterState, 'definitions' | 'actual'>,
   desired: DesiredLrp,
   rollout: Rollout & { readonly change: RolloutChange },
   { now, problem, by }: Back,
@@ -73,9 +73,26 @@ export function returnUpdate(
   const lrp = redefineLrp(desired, definedBy(before), change.from, now);
   const record = state.definitions.get(desired.guid)?.get(change.to);
   if (record === undefined) return { next, lrp };
-  return {
-    next,
-    lrp,
-    failed: { record, value: { ...record.value, failed: { at: now, text: problem.text } } },
+  const failed = {
+    at: now,
+    text: problem.text,
+    ...(neverRan(state, rollout, problem) && { neverRan: true }),
   };
+  return { next, lrp, failed: { record, value: { ...record.value, failed } } };
+}
+
+/** Whether it is certain that no container of the new definition has touched any data. */
+function neverRan(
+  { actual }: Pick<ClusterState, 'actual'>,
+  rollout: Rollout,
+  { code }: RolloutProblem,
+): boolean {
+  const { kind, guid, change } = rollout;
+  if (kind !== 'update' || change?.before !== undefined || !['unprepared', 'no-place'].includes(code))
+    return false;
+  return [...(actual.get(guid)?.values() ?? [])].every(({ ordinary, suspect, evacuating }) => {
+    const lrp = ordinary?.value;
+    const hasNoPlace = lrp?.state === 'UNCLAIMED' && evacuating !== undefined;
+    return suspect === undefined && lrp !== undefined && (hasNoPlace || lrp.definition !== change?.to);
+  });
 }

@@ -37,6 +37,7 @@ import { imageWatcher } from '../../../src/server/images/watch/loop.ts';
 import { rehearser } from '../../../src/server/rehearsals/loop.ts';
 import { scheduleRunner } from '../../../src/server/schedules/loop.ts';
 import { secretUpdater } from '../../../src/server/secrets/updater.ts';
+import { preparer } from '../../../src/server/updates/preparer.ts';
 import { encode } from '../../../src/store/core/codec.ts';
 import { lrpOf } from '../../../src/store/core/definitions.ts';
 import { leaderKey, presenceKey } from '../../../src/store/core/keys.ts';
@@ -103,6 +104,8 @@ export class ApplicationWorld {
   readonly registry = new Map<string, ImageNews>();
   /** The image of each question for a newer one. */
   readonly newsQuestions: string[] = [];
+  /** Why no cell can pull the image of an update. */
+  pullFailure: string | undefined;
   /** Their containers exit with 1. */
   readonly badImages = new Set<string>();
   /** So many of the next questions about an image get no answer. */
@@ -165,6 +168,7 @@ export class ApplicationWorld {
   #fromRegistry(request: StreamRequest): object | undefined {
     if (request.kind === 'image' && request.inRegistry)
       return { ...this.registry.get(request.image), platforms: [] };
+    if (request.kind === 'prepare') return { failure: this.pullFailure };
     if (request.kind !== 'imageNews') return undefined;
     this.newsQuestions.push(request.image);
     return this.registry.get(request.image) ?? { failure: 'manifest unknown' };
@@ -245,6 +249,7 @@ export class ApplicationWorld {
       raftTerm,
     });
     void applier.run(this.#context, signal);
+    void preparer.run(this.#context, signal);
     void secretUpdater.run(this.#context, signal);
     void scheduleRunner.run(this.#context, signal);
     void imageWatcher.run(this.#context, signal);

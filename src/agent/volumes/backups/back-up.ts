@@ -1,19 +1,16 @@
 /** Makes one backup of a volume whose home this cell is. */
 
 import type { AskOf, Made } from '../../../api/volumes/backup-asks.ts';
-import { withDeadline } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { commandHider } from '../../core/hide-options.ts';
 import { backupsAmong, type Snapshot } from '../core/restic-text.ts';
 import type { Paused } from '../pauses.ts';
+import { runBackupCommand } from './command.ts';
 import type { OpenRepository, Pass, PassOptions } from './ports.ts';
 import { type BackupCell, inPasses, type Work, withSnapshot } from './work.ts';
 
 type Ask = AskOf<'backUp'>;
-
-const commandDeadlineMs = 3_600_000;
-const outputMaxChars = 4_096;
 
 /** Undefined: there is no repository. */
 export const snapshotsIfAny = (repository: OpenRepository): Promise<Snapshot[] | undefined> =>
@@ -33,6 +30,9 @@ export async function backUp(work: Work, repository: OpenRepository, ask: Ask): 
       () => undefined,
       (error: unknown) => `the command ${when} the backup failed: ${messageOf(error)}`,
     );
+  const disarm = await armAfter(work, ask);
+  // An agent that stops leaves the command to the watchdog.
+  const runAfter = () => run('after', cell.signal).finally(() => cell.signal.aborted || disarm?.());
   let paused: Paused<Pass>;
   try {
     const failure = await run('before', signal);
@@ -40,10 +40,10 @@ export async function backUp(work: Work, repository: OpenRepository, ask: Ask): 
     paused = await cell.volumes.using(ask.volume.data, () => read(work, repository, ask, known ?? []));
   } catch (error) {
     // It runs also when nobody waits any more, because it may have to undo what the first one did.
-    const failure = await run('after', cell.signal);
+    const failure = await runAfter();
     throw failure === undefined ? error : new SkepError('Unavailable', `${messageOf(error)}; ${failure}`);
   }
-  const afterFailure = await run('after', cell.signal);
+  const afterFailure = await runAfter();
   work.tell('finishes the backup');
   await repository.finish(paused.result);
   const before = new Set(backupsAmong(known ?? []).map(({ id }) => id));
@@ -51,7 +51,8 @@ export async function backUp(work: Work, repository: OpenRepository, ask: Ask): 
     ({ id, volume }) => volume === volumeText(ask.volume) && !before.has(id),
   );
   if (made === undefined) throw new SkepError('Unavailable', 'the repository does not list the new backup');
-  const backup = { ...made, addedBytes: paused.result.addedBytes, pauseMs: Math.round(paused.pausedMs) };
+  const pauseMs = Math.round(Math.max(paused.pausedMs, ...work.failedPausesMs));
+  const backup = { ...made, addedBytes: paused.result.addedBytes, pauseMs };
   return { backup, isLocal: await repository.isLocal(), afterFailure };
 }
 
@@ -116,26 +117,15 @@ async function read(
   });
 }
 
-async function runCommand(
-  work: Work,
-  { volume, commands }: Ask,
-  when: 'before' | 'after',
-  signal: AbortSignal,
-) {
+async function runCommand(work: Work, ask: Ask, when: 'before' | 'after', signal: AbortSignal) {
   const { cell } = work;
+  const { volume, commands } = ask;
   const command = commands?.[when];
   if (commands === undefined || !command) return;
   work.tell(`runs the command ${when} the backup`);
-  const containers = await cell.volumes.mounting(volume.id, signal);
-  const container = containers.find(
-    ({ identity }) =>
-      identity.instanceGuid === commands.instanceGuid && identity.sidecar === commands.sidecar,
-  );
-  if (container === undefined) throw new SkepError('NotRunning', 'its instance no longer runs');
-  const late = () => new SkepError('Timeout', 'it did not end within an hour');
-  const { status, output } = await withDeadline(cell.clock, commandDeadlineMs, signal, late, (within) =>
-    exec(cell, container.id, command, within),
-  );
+  const id = await containerOf(cell, ask, signal);
+  if (id === undefined) throw new SkepError('NotRunning', 'its instance no longer runs');
+  const { status, output } = await runBackupCommand(cell, id, { command, volumeId: volume.id }, signal);
   const words = commandHider(command)(cell.secrets.hider(commands.instanceGuid)(output))
     .trim()
     .split('\n')
@@ -146,27 +136,18 @@ async function runCommand(
     throw new SkepError('Unavailable', `status ${status ?? 'unknown'}${words && `: ${words}`}`);
 }
 
-async function exec({ runtime }: BackupCell, containerId: string, command: string, signal: AbortSignal) {
-  const life = new AbortController();
-  const process = await runtime.exec(containerId, {
-    args: ['sh', '-c', command],
-    tty: false,
-    stdin: false,
-    signal: life.signal,
-  });
-  const kill = (): void =>
-    void process
-      .kill('SIGKILL')
-      .catch(() => undefined)
-      .finally(() => life.abort());
-  if (signal.aborted) kill();
-  signal.addEventListener('abort', kill, { signal: life.signal });
-  try {
-    let output = '';
-    for await (const { data } of process.output)
-      output = `${output}${Buffer.from(data).toString()}`.slice(-outputMaxChars);
-    return { status: await process.exitCode, output };
-  } finally {
-    life.abort();
-  }
+async function armAfter({ cell, signal }: Work, ask: Ask): Promise<(() => void) | undefined> {
+  const command = ask.commands?.after;
+  const id = command && (await containerOf(cell, ask, signal));
+  if (!command || !id) return undefined;
+  const duty = { kind: 'after', containerIds: [id], volumeId: ask.volume.id, command } as const;
+  return await cell.volumes.watchdog?.arm(duty, signal);
+}
+
+async function containerOf({ volumes }: BackupCell, { volume, commands }: Ask, signal: AbortSignal) {
+  const containers = await volumes.mounting(volume.id, signal);
+  return containers.find(
+    ({ identity }) =>
+      identity.instanceGuid === commands?.instanceGuid && identity.sidecar === commands.sidecar,
+  )?.id;
 }

@@ -81,15 +81,6 @@ function inOnePause(
   { copies, pauseLimitMs }: Ask,
   use: (signal: AbortSignal) => Promise<void>,
 ): Promise<Paused<void>> {
-  // In this order, so that two jobs never wait for each other.
-  const ids = [...new Set(copies.map(({ volume }) => volume.id))].sort();
-  const running = async () => {
-    const all = (await Promise.all(ids.map((id) => volumes.mounting(id, signal)))).flat();
-    return [...new Map(all.map((one) => [one.id, one])).values()];
-  };
-  return inAll(
-    ids,
-    (id, next) => volumes.inTurn(id, signal, next),
-    () => volumes.pauses.during(running, { limitMs: pauseLimitMs, signal }, use),
-  );
+  const ids = copies.map(({ volume }) => volume.id);
+  return volumes.whilePaused(ids, { limitMs: pauseLimitMs, signal }, use);
 }

@@ -58,7 +58,8 @@ export class BackupService implements StreamService<BackupAsk> {
     })();
     if (ask.action !== 'import') void drain(socket);
     try {
-      const answer = await this.#answer({ ...this.#tools, cell: this.#cell, signal, tell }, socket, ask);
+      const work = { ...this.#tools, cell: this.#cell, signal, tell, failedPausesMs: [] };
+      const answer = await this.#answer(work, socket, ask);
       if (ask.action !== 'export') await sendData(socket, answer ?? {});
       await sendControl(socket, { kind: 'exit' });
     } catch (error) {

@@ -4,7 +4,7 @@ import { SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import type { CellContext } from '../../cell-context.ts';
 import type { SetNames } from '../core/set-label.ts';
-import type { Paused } from '../pauses.ts';
+import { type Paused, PauseTooLong } from '../pauses.ts';
 import type { BackupTools } from './ports.ts';
 
 export type BackupCell = Pick<CellContext, 'volumes' | 'clock' | 'rng' | 'log' | 'signal'> & {
@@ -17,6 +17,8 @@ export interface Work extends BackupTools {
   readonly cell: BackupCell;
   /** Aborts when nobody waits for the answer any more. */
   readonly signal: AbortSignal;
+  /** How long each pause took that reached its limit. */
+  readonly failedPausesMs: number[];
   /** Says what the cell is doing now. */
   tell(text: string): void;
 }
@@ -78,16 +80,17 @@ export async function withSnapshot<T>(
 
 /** Undefined: the pause has reached its limit. */
 async function inPause<T>(
-  { cell, signal }: Work,
+  { cell, signal, failedPausesMs }: Work,
   { id }: HomeVolume,
   limitMs: number,
   use: (signal: AbortSignal) => Promise<T>,
 ): Promise<Paused<T> | undefined> {
   try {
-    return await cell.volumes.whilePaused(id, { limitMs, signal }, use);
+    return await cell.volumes.whilePaused([id], { limitMs, signal }, use);
   } catch (error) {
-    if (error instanceof SkepError && error.code === 'Timeout') return undefined;
-    throw error;
+    if (!(error instanceof PauseTooLong)) throw error;
+    failedPausesMs.push(error.pausedMs);
+    return undefined;
   }
 }
 

@@ -126,11 +126,19 @@ export function refusalInsteadOf(state: ClusterState, old: ActualLrp, work: LrpW
   // The usual case, and it spares a look at all cells.
   const mayStay = work.storage !== undefined || isOpen(state, old.cellId);
   if (mayStay && lackInPlaceOf(state, old, work) === undefined) return undefined;
+  return auctionWithout(state, old, work).unplaced[0]?.refusal;
+}
+
+/** The cell that would take the work if the old instance were gone. */
+export const cellInsteadOf = (state: ClusterState, old: ActualLrp, work: LrpWork): CellId | undefined =>
+  auctionWithout(state, old, work).placements[0]?.cellId;
+
+function auctionWithout(state: ClusterState, old: ActualLrp, work: LrpWork) {
   const home = work.storage?.home?.cellId;
   const cells = [...state.cells.values()]
     .filter(({ value }) => (home ?? value.cellId) === value.cellId)
     .map(({ value }) => cellWithout(state, value, old));
-  return auction(cells, [work], settledOptions(state)).unplaced[0]?.refusal;
+  return auction(cells, [work], settledOptions(state));
 }
 
 /** Whether some cell could take the work if it were empty, and nobody had cordoned or drained it. */

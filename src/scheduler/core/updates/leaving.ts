@@ -27,7 +27,7 @@ import {
   stopGently,
 } from './replacement.ts';
 import { turnOf } from './rollout.ts';
-import { mayStopFirst } from './stop-first.ts';
+import { mayStopNow } from './stop-first.ts';
 
 /** What the evacuating record of a wanted index needs. */
 export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp): ReplacementHealth {
@@ -70,7 +70,7 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
     // Whoever has begun to turn clients away goes.
     const givesWay =
       record.value.turnedAwayAt !== undefined || isNextToGo(state, rollout, record.value.index);
-    if (!givesWay || !mayStopFirst({ state, rollout, desired }, record.value)) return {};
+    if (!givesWay || !mayStopNow({ state, rollout, desired }, record.value)) return {};
     return stopGently(moment, record, { code: 'gives-way' });
   }
   if (moveOf(state, record.value.instanceGuid) !== undefined) return {};

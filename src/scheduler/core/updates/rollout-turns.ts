@@ -13,7 +13,6 @@ import {
   isBroken,
   isOutdated,
   markOf,
-  type Rollout,
   type RolloutChange,
   type RolloutProblem,
 } from '../../../model/rollout.ts';
@@ -26,9 +25,14 @@ import { lrpToPlace } from '../volumes/storage.ts';
 import { isReady } from './replacement.ts';
 import { commandOf } from './rollout-command.ts';
 import { lacksImage, mayStopFirst } from './stop-first.ts';
-import { noPlace, problemOf, type TurnProgress, turnProgress, type Work } from './turn-progress.ts';
-
-type Turn = Rollout['turns'][number];
+import {
+  noPlace,
+  problemOf,
+  type Turn,
+  type TurnProgress,
+  turnProgress,
+  type Work,
+} from './turn-progress.ts';
 
 interface Next {
   readonly turns: readonly Turn[];
@@ -55,7 +59,9 @@ export function nextTurns(work: Work): Next | RolloutProblem {
   for (const turn of rollout.turns) {
     const fate = turnProgress(work, turn);
     if (fate.kind === 'failed') return fate.problem;
-    if (fate.kind !== 'over') going.push({ turn, fate });
+    if (fate.kind === 'preparing')
+      going.push({ turn: { ...turn, preparation: { cellId: fate.cellId } }, fate });
+    else if (fate.kind !== 'over') going.push({ turn, fate });
   }
   const hasEnded = going.length < rollout.turns.length;
   const late = hasEnded ? undefined : crowdedOut(work, going);

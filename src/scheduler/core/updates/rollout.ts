@@ -29,7 +29,7 @@ import type { DecisionOf, LrpDecision } from '../decision.ts';
 import { isReady, type Moment, type ReplacementHealth, stopGently } from './replacement.ts';
 import { stepCommand } from './rollout-command.ts';
 import { nextTurns } from './rollout-turns.ts';
-import { mayStopFirst, mustStopFirst } from './stop-first.ts';
+import { mayStopNow, mustStopFirst } from './stop-first.ts';
 import type { Work } from './turn-progress.ts';
 
 interface RolloutVerdict {
@@ -196,7 +196,7 @@ export function renewal(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   }
   const work = { state, rollout, desired };
   if (!mustStopFirst(work, record.value)) return { decision: { kind: 'evacuate', record, because } };
-  return mayStopFirst(work, record.value) ? stopGently(moment, record, because) : {};
+  return mayStopNow(work, record.value) ? stopGently(moment, record, because) : {};
 }
 
 /** The cell of a suspect is back during its turn. It serves on, and its replacement need not begin again. */

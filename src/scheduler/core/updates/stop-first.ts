@@ -1,12 +1,14 @@
 /** When the old instance stops before its replacement starts, because both cannot or must not run at once. */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
+import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import { type DesiredLrp, wantedInstances } from '../../../model/desired-lrp.ts';
 import { cellWithData } from '../../../model/image-data.ts';
 import type { Rollout } from '../../../model/rollout.ts';
 import { allMounts } from '../../../model/volume-use.ts';
 import { isOpen } from '../../../store/core/claims.ts';
 import { lrpOf, runsOnce } from '../../../store/core/definitions.ts';
+import { olderServer } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { lackInPlaceOf, refusalInsteadOf } from '../plan/plan-cells.ts';
 import { lrpToPlace } from '../volumes/storage.ts';
@@ -54,3 +56,20 @@ export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp):
   const isAllowed = change.stopFirst || change.noOverlap === true || change.back !== undefined;
   return (!isAlone || isAllowed || runsOnce(state, old)) && fits();
 }
+
+/**
+ * Whether the old instance runs on, because no cell has all that its replacement needs yet. A restart needs nothing new,
+ * and the return from a failed update must not wait.
+ */
+export function awaitsPreparation({ state, rollout }: Work, old: ActualLrp): boolean {
+  const { change, turns } = rollout;
+  if (change === undefined || change.back !== undefined || old.turnedAwayAt !== undefined) return false;
+  const cell = old.cellId && state.cells.get(old.cellId)?.value;
+  const { preparations } = capabilities;
+  if (!cellKnows(cell, preparations) || olderServer(state, preparations) !== undefined) return false;
+  const { isDone, failure } = turns.find(({ index }) => index === old.index)?.preparation ?? {};
+  return isDone !== true || failure !== undefined;
+}
+
+export const mayStopNow = (work: Work, old: ActualLrp): boolean =>
+  !awaitsPreparation(work, old) && mayStopFirst(work, old);

@@ -4,7 +4,7 @@ import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { requestWaitMsOf } from '../../../model/cell-spec.ts';
 import { defaults } from '../../../model/defaults.ts';
 import { type DesiredLrp, wantedInstances } from '../../../model/desired-lrp.ts';
-import { instanceName, type Millis } from '../../../model/ids.ts';
+import { type CellId, instanceName, type Millis } from '../../../model/ids.ts';
 import {
   isOutdated,
   markOf,
@@ -18,11 +18,11 @@ import { lrpOf, runsOnce } from '../../../store/core/definitions.ts';
 import { hasNoPlace, takesPart } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import type { ActualSlots } from '../../../store/core/versioned.ts';
-import { lackInPlaceOf, refusalInsteadOf } from '../plan/plan-cells.ts';
+import { cellInsteadOf, lackInPlaceOf, refusalInsteadOf } from '../plan/plan-cells.ts';
 import { pausedCells } from '../storm.ts';
 import { lrpToPlace } from '../volumes/storage.ts';
 import { progressOf } from './replacement.ts';
-import { lacksImage, mayStopFirst, mustStopFirst } from './stop-first.ts';
+import { awaitsPreparation, lacksImage, mayStopFirst, mustStopFirst } from './stop-first.ts';
 
 /** What everything about a rollout needs to know. */
 export interface Work {
@@ -35,13 +35,18 @@ export interface Work {
 export type TurnProgress =
   | { readonly kind: 'over' }
   | { readonly kind: 'going'; readonly dueAt?: Millis }
+  /** The old instance runs on while this cell gets what the replacement needs. That has a deadline of its own. */
+  | { readonly kind: 'preparing'; readonly cellId: CellId; readonly dueAt?: undefined }
   /** The replacement finds no place while the old instance runs. `dueAt` may be over: others may still make room. */
   | { readonly kind: 'crowded'; readonly old: ActualLrp; readonly why: string; readonly dueAt: Millis }
   | { readonly kind: 'failed'; readonly problem: RolloutProblem };
 
+export type Turn = Rollout['turns'][number];
+
 const noSlots: ActualSlots = {};
 
-export function turnProgress(work: Work, { index, since, hadNone }: Rollout['turns'][number]): TurnProgress {
+export function turnProgress(work: Work, turn: Turn): TurnProgress {
+  const { index, since, hadNone } = turn;
   const { state, now, rollout, desired } = work;
   if (!takesPart(state, desired, index)) return { kind: 'over' };
   const slots = state.actual.get(rollout.guid)?.get(index) ?? noSlots;
@@ -61,8 +66,33 @@ export function turnProgress(work: Work, { index, since, hadNone }: Rollout['tur
   const begunAt = Math.max(since, led, madeAt, freeAt);
   const dueAt = begunAt + timeoutOf(work, lrp);
   const crowded = crowdedBy(work, slots);
+  const preparing = preparationOf(work, turn, crowded?.old ?? stoppingFirst(work, lrp));
+  if (preparing !== undefined) return preparing;
   if (crowded !== undefined) return { kind: 'crowded', ...crowded, dueAt };
   return dueAt <= now ? { kind: 'failed', problem: lateOf(work, index, lrp) } : { kind: 'going', dueAt };
+}
+
+/** The instance, if it is an old one that runs and must stop before its replacement starts. */
+function stoppingFirst(work: Work, lrp: ActualLrp | undefined): ActualLrp | undefined {
+  const isOld = lrp?.state === 'RUNNING' && isOutdated(work.rollout, lrp) && lrp.retire === undefined;
+  return isOld && mustStopFirst(work, lrp) ? lrp : undefined;
+}
+
+function preparationOf(
+  work: Work,
+  { index, preparation }: Turn,
+  old: ActualLrp | undefined,
+): TurnProgress | undefined {
+  const { state, desired } = work;
+  if (old?.cellId === undefined || !awaitsPreparation(work, old) || !mayStopFirst(work, old))
+    return undefined;
+  const cellId =
+    preparation?.cellId ??
+    cellInsteadOf(state, old, lrpToPlace(state, desired, index, old.home)) ??
+    old.cellId;
+  if (preparation?.failure === undefined) return { kind: 'preparing', cellId };
+  const text = `${instanceName(old.guid, index)} was not stopped, because its replacement could not start on ${cellId}: ${preparation.failure}`;
+  return { kind: 'failed', problem: problemOf('unprepared', text, index) };
 }
 
 /** A one-shot instance may work for as long as the command before an update. */
@@ -108,10 +138,9 @@ function crowdedBy(
   { ordinary, evacuating }: ActualSlots,
 ): { readonly old: ActualLrp; readonly why: string } | undefined {
   const lrp = ordinary?.value;
-  if (lrp?.state === 'RUNNING' && isOutdated(work.rollout, lrp) && lrp.retire === undefined) {
-    if (!mustStopFirst(work, lrp) || mayStopFirst(work, lrp)) return undefined;
-    return { old: lrp, why: whyKept(work, lrp) };
-  }
+  const first = stoppingFirst(work, lrp);
+  if (first !== undefined)
+    return mayStopFirst(work, first) ? undefined : { old: first, why: whyKept(work, first) };
   // What was refused for another definition says nothing about this one.
   const isTried = lrp?.state === 'UNCLAIMED' && !isOutdated(work.rollout, lrp);
   const why = isTried ? lrp.placementError?.message : undefined;

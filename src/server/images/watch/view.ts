@@ -82,9 +82,10 @@ function newerProblem(state: ClusterState, watched: Watched, now: Millis): Found
   ];
 }
 
-function dataText(state: ClusterState, lrp: DesiredLrp, { mounts = [], number }: Definition) {
+function dataText(state: ClusterState, lrp: DesiredLrp, { mounts = [], number, failed }: Definition) {
   const written = mounts.filter(({ readOnly }) => readOnly !== true).map(({ path }) => path);
   const history = `skep history ${lrp.guid}`;
+  if (failed?.neverRan === true) return { text: '. It never ran, so it has changed no data', hint: history };
   if (written.length === 0)
     return { text: '. Any data that it wrote elsewhere did not return', hint: history };
   return {

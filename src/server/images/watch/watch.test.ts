@@ -113,6 +113,17 @@ test('a bad version is rolled back, is reported with its data, and is never trie
   expect([world.lrp('db')?.image, problems(world)]).toEqual(['db:17.5', []]);
 });
 
+test('an image that cannot be pulled stops nothing, and its alert casts no doubt on the data', async () => {
+  const world = await running(always, { mounts: [data] });
+  world.pullFailure = 'no matching manifest';
+  publish(world);
+  await world.pass(5 * minute);
+  expect([world.lrp('db')?.image, world.stopped]).toEqual(['db:17.2', []]);
+  expect(incidents(world)).toMatchObject([
+    { text: expect.stringMatching(/changed no data.*no matching manifest/) },
+  ]);
+});
+
 test('a rollback is one alert, which says that the data did not return', async () => {
   const world = await running(always, { mounts: [data] });
   world.badImages.add('db:17.4');

@@ -9,11 +9,13 @@ export function directoryGrantsFor(
 ): DirectoryGrants[] | undefined {
   if (state.grants.size === 0) return undefined;
   const domains = new Set(Array.from(work, (item) => ('lrp' in item ? item.lrp.desired : item.task).domain));
-  const all = [...domains].flatMap((domain) => {
-    const application = state.rehearsals.get(domain)?.value.application ?? domain;
-    const { hostFolders: granted = [], revokedFolders: revoked = [] } =
-      state.grants.get(application)?.value ?? {};
-    return granted.length + revoked.length === 0 ? [] : { domain, application, granted, revoked };
-  });
+  const all = [...domains].flatMap((domain) => directoryGrantsOf(state, domain) ?? []);
   return all.length === 0 ? undefined : all;
+}
+
+export function directoryGrantsOf(state: ClusterState, domain: string): DirectoryGrants | undefined {
+  const application = state.rehearsals.get(domain)?.value.application ?? domain;
+  const { hostFolders: granted = [], revokedFolders: revoked = [] } =
+    state.grants.get(application)?.value ?? {};
+  return granted.length + revoked.length === 0 ? undefined : { domain, application, granted, revoked };
 }

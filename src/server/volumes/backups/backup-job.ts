@@ -78,7 +78,7 @@ function whoRuns(state: ClusterState, volume: Volume, settings: BackupSettings) 
   return { writers, commands: { instanceGuid, sidecar, before, after }, note: '' };
 }
 
-/** An agent that ends in the middle cannot run the last command. So the backup is made again when the next one is there. */
+/** When the agent ends in the middle, the next one makes the backup again. */
 async function overRestart<T>(
   { context, signal }: RunningJob<'backup'>,
   home: CellId,

@@ -18,20 +18,19 @@ import { backupKeysKey, discardKey, volumeKey } from '../../../store/core/keys.t
 import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { cellForData } from '../../../store/core/volume-ways.ts';
-import { linkedVolumes, mountersOf, volumeOf } from '../../../store/core/volumes.ts';
+import { linkedVolumes, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { noSuchCell } from '../../lookup.ts';
 import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { joinedDirectories } from '../image-data.ts';
 import type { JobKind } from '../jobs.ts';
+import { takeLease } from '../lease.ts';
 import type { RunningJob } from '../running-job.ts';
 import { askAboutBackups, refuseDriver, storedRepository } from './repository.ts';
 
 type Kind = 'restore' | 'import';
 type Running = RunningJob<'restore'> | RunningJob<'import'>;
 
-const stopDeadlineMs = 15 * 60_000;
-const pollMs = 200;
 /** `lacks`: directories that have joined the old data. `owners`: why they may be wrong. An older cell does not say. */
 const completedSchema = z.object({
   lacks: z.array(z.string()).optional(),
@@ -200,11 +199,9 @@ async function forgetKeys({ context, call }: RunningJob<'restore'>, volume: Volu
 
 async function activateRestoredCopy(running: Running, set: string): Promise<void> {
   const { context, job } = running;
-  const since = context.clock.now();
   const joined = joinedDirectories(context.replica.state, running.volumes[0]);
-  await running.save((one) => ({ ...one, hold: one.hold ?? { text: holdText(job), since } }));
+  await takeLease(running, { text: holdText(job) });
   const [volume] = running.volumes;
-  await untilStopped(running);
   const ask = {
     action: 'completeSet',
     set: setOf(volume, set),
@@ -232,18 +229,4 @@ async function activateRestoredCopy(running: Running, set: string): Promise<void
     `${sourceText(job)} counts now on ${job.to}${kept}${warning}${owners === undefined ? '' : `. Warning: ${owners}`}`,
     'volume.restored',
   );
-}
-
-/** A cell that is away stops its containers when it learns of the new epoch. */
-async function untilStopped(job: Running): Promise<void> {
-  const { replica, clock } = job.context;
-  for (const giveUpAt = clock.monotonic() + stopDeadlineMs; ; await clock.sleep(pollMs, job.signal)) {
-    const one = mountersOf(replica.state, job.volumes[0]).find(({ cellId }) =>
-      replica.state.cells.has(cellId),
-    );
-    if (one === undefined) return;
-    if (clock.monotonic() > giveUpAt)
-      throw new SkepError('Timeout', `${one.guid} did not end within 15 minutes`);
-    job.progress(`waits until ${one.guid} has ended`);
-  }
 }

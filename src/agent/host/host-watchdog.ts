@@ -1,0 +1,97 @@
+/** A shell for each duty watches the agent. It starts Node only when the duty is due, so a pause costs little. */
+import { execFile, spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { promisify } from 'node:util';
+import { untilAborted } from '../../base/clock.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import type { Log } from '../../base/log.ts';
+import type { SecretDirectory } from '../secrets/directory.ts';
+import type { Duty, Watchdog } from '../volumes/watchdog.ts';
+
+/** The lock keeps it apart from the next agent, which does the duties that it finds. */
+const script = `note=$1 agent=$2 seconds=$3; shift 3
+while [ -e "$note" ] && [ -e "/proc/$agent/exe" ] && [ "$seconds" != 0 ]; do sleep 1; seconds=$((seconds - 1)); done
+{ command exec <"$note"; } 2>/dev/null || exit 0
+flock 0
+[ ! -e "$note" ] || { "$@" && rm -f "$note"; }`;
+
+const noteName = 'duty.json';
+const systemdDeadlineMs = 10_000;
+const run = promisify(execFile);
+
+interface Options {
+  /** In memory: a command may hold a password, the disk may be full, and a reboot ends every pause. */
+  readonly notes: SecretDirectory;
+  /** The words of the program that reads a duty from its standard input, and does it. */
+  readonly program: () => Promise<readonly string[]>;
+  readonly agentPid: number;
+  readonly hasSystemd: boolean;
+  readonly log: Log;
+}
+
+export function hostWatchdog(options: Options): Watchdog {
+  const { notes, program, agentPid, log } = options;
+  /** @param seconds -1: only the end of the agent counts */
+  const shellWords = async (id: string, seconds: number): Promise<string[]> => [
+    '-c',
+    script,
+    'skep-watchdog',
+    notes.pathOf(id, noteName),
+    String(agentPid),
+    String(seconds),
+    ...(await program()),
+  ];
+
+  /** Its watchdog may have failed, or died with the agent. */
+  async function finish(id: string): Promise<void> {
+    try {
+      await run('sh', await shellWords(id, 0)).finally(() => notes.remove(id));
+    } catch (error) {
+      log.warn('volume.duty_failed', {
+        reason: (error as { stderr?: string }).stderr?.trim() || messageOf(error),
+      });
+    }
+  }
+
+  const left = notes.owners().map((id) => ({
+    note: new TextDecoder().decode(notes.read(id, noteName)),
+    finished: finish(id),
+  }));
+  return {
+    async arm(duty: Duty, signal) {
+      const earlier = left.filter(({ note }) => duty.containerIds.some((one) => note.includes(one)));
+      for (const { finished } of earlier) await Promise.race([finished, untilAborted(signal)]);
+      const id = randomUUID();
+      notes.write(id, noteName, Buffer.from(JSON.stringify(duty)));
+      const disarm = (): void => notes.remove(id);
+      try {
+        // An agent that lives gets there first.
+        const seconds = duty.kind === 'unpause' ? Math.ceil(duty.limitMs / 1_000) + 1 : -1;
+        await startApart(id, await shellWords(id, seconds), options);
+      } catch (error) {
+        disarm();
+        throw error;
+      }
+      return disarm;
+    },
+  };
+}
+
+/** systemd may kill every process of the agent's unit, so the shell gets a unit of its own. */
+async function startApart(id: string, words: readonly string[], { hasSystemd, log }: Options): Promise<void> {
+  if (hasSystemd) {
+    const settings = ['OOMScoreAdjust=-900', 'CPUWeight=2000', 'LogLevelMax=notice', 'SyslogLevel=warning'];
+    const unit = [`--unit=skep-watchdog-${id}`, '--description=Skep: ends a pause if the agent cannot'];
+    const flags = ['--quiet', '--collect', ...unit, ...settings.map((one) => `--property=${one}`)];
+    try {
+      await run('systemd-run', [...flags, 'sh', ...words], { timeout: systemdDeadlineMs });
+      return;
+    } catch (error) {
+      log.warn('volume.watchdog_without_unit', { reason: messageOf(error) });
+    }
+  }
+  const child = spawn('sh', words, { cwd: '/', detached: true, stdio: 'ignore' });
+  await once(child, 'spawn');
+  child.unref();
+}

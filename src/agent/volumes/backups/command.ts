@@ -1,0 +1,32 @@
+/** Runs the command before or after a backup in a container. */
+import { type Clock, withDeadline } from '../../../base/clock.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import type { Runtime } from '../../runtime.ts';
+
+/** The command has the id of its volume in this variable. So the watchdog finds one that an agent has left. */
+export const backupVariable = 'SKEP_BACKUP_OF';
+const deadlineMs = 3_600_000;
+const outputMaxChars = 4_096;
+
+/** The command is killed when the signal aborts. */
+export function runBackupCommand(
+  { runtime, clock }: { readonly runtime: Pick<Runtime, 'exec'>; readonly clock: Clock },
+  containerId: string,
+  { command, volumeId }: { readonly command: string; readonly volumeId: string },
+  signal: AbortSignal,
+): Promise<{ readonly status: number | undefined; readonly output: string }> {
+  const late = () => new SkepError('Timeout', 'it did not end within an hour');
+  return withDeadline(clock, deadlineMs, signal, late, async (within) => {
+    const process = await runtime.exec(containerId, {
+      args: ['sh', '-c', command],
+      env: [{ name: backupVariable, value: volumeId }],
+      tty: false,
+      stdin: false,
+      signal: within,
+    });
+    let output = '';
+    for await (const { data } of process.output)
+      output = `${output}${Buffer.from(data).toString()}`.slice(-outputMaxChars);
+    return { status: await process.exitCode, output };
+  });
+}

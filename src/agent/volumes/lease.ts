@@ -1,0 +1,60 @@
+/** Who may touch the volumes of this cell now. Starts of containers, pauses, switches and copies of files all ask here. */
+import type { Clock } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Limit, limit } from '../limit.ts';
+
+const copyWaitMs = 10 * 60_000;
+const lookMs = 200;
+
+export class VolumeLeases {
+  readonly #clock: Clock;
+  readonly #turns = new Map<string, Limit>();
+  /** The volumes of the container of each `skep cp`. */
+  readonly #copies = new Set<{ readonly volumeIds: readonly string[] }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** One after the other for each volume. Always in the same order, so that two never wait for each other. */
+  inTurn<T>(volumeIds: readonly string[], signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    return [...new Set(volumeIds)].sort().reduce((inner, id) => {
+      const turn = this.#turns.get(id) ?? limit(1);
+      this.#turns.set(id, turn);
+      return () => turn.run(inner, signal);
+    }, work)();
+  }
+
+  /** The engine locks a container while it copies files, so it could neither pause nor continue it in time. */
+  async whileCopying<T>(
+    volumeIds: readonly string[],
+    signal: AbortSignal,
+    work: () => Promise<T>,
+  ): Promise<T> {
+    const copy = { volumeIds };
+    await this.inTurn(volumeIds, signal, async () => this.#copies.add(copy));
+    try {
+      return await work();
+    } finally {
+      this.#copies.delete(copy);
+    }
+  }
+
+  isCopying(volumeIds: readonly string[]): boolean {
+    return [...this.#copies].some((copy) => copy.volumeIds.some((id) => volumeIds.includes(id)));
+  }
+
+  /** A turn without a copy of files. Containers may start while it waits. Throws `Busy` when the copies do not end. */
+  async alone<T>(volumeIds: readonly string[], signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const clock = this.#clock;
+    const attempt = async () => (this.isCopying(volumeIds) ? undefined : { result: await work() });
+    for (const giveUpAt = clock.monotonic() + copyWaitMs; ; await clock.sleep(lookMs, signal)) {
+      const done = await this.inTurn(volumeIds, signal, attempt);
+      if (done !== undefined) return done.result;
+      if (clock.monotonic() >= giveUpAt)
+        throw new SkepError('Busy', 'skep cp has used a container of the volume for 10 minutes', {
+          hint: 'try again when that copy has ended',
+        });
+    }
+  }
+}

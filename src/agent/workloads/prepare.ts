@@ -1,0 +1,43 @@
+/** Gets the images of an instance that this cell will start, and looks at its host directories. It changes no data. */
+import type { Prepared, PrepareRequest } from '../../api/cells/preparation.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { hostMountRefusal } from '../../model/host-mounts.ts';
+import type { CellContext } from '../cell-context.ts';
+import { StartError } from '../core/start-error.ts';
+import { requireGranted } from '../volumes/granted-directories.ts';
+import type { HostPaths } from '../volumes/host-paths.ts';
+
+export async function prepareStart(
+  { images, engine }: Pick<CellContext, 'images' | 'engine'>,
+  paths: HostPaths | undefined,
+  request: PrepareRequest,
+  signal: AbortSignal,
+): Promise<Prepared> {
+  try {
+    if (paths !== undefined) await requirePaths(paths, request);
+    for (const { image, pull } of request.images) await images.ensure(image, { signal, pull });
+    return {};
+  } catch (error) {
+    // Such as a server that was away when the cell asked for the login.
+    const mayPass = error instanceof SkepError && error.retryable && !(error instanceof StartError);
+    if (mayPass || signal.aborted || (await engine.isAwayAfter(error))) throw error;
+    return { failure: messageOf(error) };
+  }
+}
+
+async function requirePaths(paths: HostPaths, { hostPaths, grants }: PrepareRequest): Promise<void> {
+  for (const { source, readOnly, isMade } of hostPaths) {
+    const { path, inode } = await paths.resolve(source);
+    await requireGranted(paths, grants, { source, readOnly }, path);
+    const allowed = await paths.allowed();
+    const refusal = hostMountRefusal({ source: path, readOnly }, allowed);
+    if (refusal !== undefined)
+      throw new SkepError('InvalidRequest', `the cell ${refusal.text}; ${refusal.hint}`);
+    const willBeMade = isMade && hostMountRefusal({ source: path, readOnly: false }, allowed) === undefined;
+    if (inode === undefined && !willBeMade)
+      throw new SkepError(
+        'ResourceNotFound',
+        `${source} does not exist on the host. Create it, or mount its disk`,
+      );
+  }
+}

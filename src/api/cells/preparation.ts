@@ -1,0 +1,18 @@
+/** Asks a cell to get what an instance will need, while the instance before it still runs. */
+import { z } from 'zod';
+import { pullPolicySchema } from '../../model/workload.ts';
+import { imageMaxChars } from '../images/image-shapes.ts';
+import { directoryGrantsSchema } from '../volumes/volume-protocol.ts';
+
+export const prepareRequest = z.object({
+  kind: z.literal('prepare'),
+  images: z.array(z.object({ image: z.string().max(imageMaxChars), pull: pullPolicySchema.optional() })),
+  /** `isMade`: the start makes it when it is missing. */
+  hostPaths: z.array(z.object({ source: z.string(), readOnly: z.boolean(), isMade: z.boolean() })),
+  grants: directoryGrantsSchema.optional(),
+});
+export type PrepareRequest = z.infer<typeof prepareRequest>;
+
+/** `failure`: why the instance could not start there. A cell that cannot tell now refuses the question. */
+export const preparedSchema = z.object({ failure: z.string().optional() });
+export type Prepared = z.infer<typeof preparedSchema>;

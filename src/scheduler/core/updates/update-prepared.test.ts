@@ -1,0 +1,65 @@
+/** An instance that stops first does so only when a cell has all that its replacement needs. */
+import { describe, expect, test } from 'vitest';
+import { buildCell } from '../../../../test/kit/builders.ts';
+import { LrpPlay } from '../../../../test/kit/cli/lrp-play.ts';
+import { finish, problem, running, stops, web } from '../../../../test/kit/updates/update-play.ts';
+import { capabilities } from '../../../model/capabilities.ts';
+import { openPreparations, type Rollout, type RolloutChange, withPrepared } from '../../../model/rollout.ts';
+import { rolloutKey } from '../../../store/core/keys.ts';
+
+function waiting(change: Partial<RolloutChange>, containers: number, on = ['c1']): LrpPlay {
+  const cell = {
+    ...buildCell('c1', { capacity: { containers } }),
+    alsoKnows: [capabilities.preparations.cells],
+  };
+  const play = new LrpPlay({ room: { c1: containers }, on, records: { cells: [cell] } });
+  play.update(change);
+  return wait(play);
+}
+
+/** For longer than the time of a turn. */
+function wait(play: LrpPlay): LrpPlay {
+  for (let round = 0; round < 40; round++) play.decide().work().after(10_000);
+  return play;
+}
+
+function answer(play: LrpPlay, failure?: string): LrpPlay {
+  const rollout = play.rollout as Rollout;
+  expect(openPreparations(rollout)).toEqual(['c1']);
+  for (const cellId of openPreparations(rollout))
+    play.put(rolloutKey(web), withPrepared(rollout, cellId, failure, play.now));
+  return play;
+}
+
+const failedOf = (play: LrpPlay) => play.state.definitions.get(web)?.get(2)?.value.failed;
+
+describe.each([
+  ['by its policy', { noOverlap: true }, 9],
+  ['for lack of room', { stopFirst: true }, 1],
+])('an only instance that stops first %s', (_, change, room) => {
+  test('serves during a long download', () => {
+    const play = waiting(change, room);
+    expect([play.ready, stops(play)]).toEqual([1, []]);
+    finish(answer(play));
+    expect([running(play), problem(play)]).toEqual([[2], undefined]);
+  });
+
+  test('never stops when the cell cannot get the image', () => {
+    const play = finish(answer(waiting(change, room), 'no matching manifest'), { least: 1 });
+    expect([running(play), stops(play), problem(play)?.code]).toEqual([[1], [], 'unprepared']);
+    expect(failedOf(play)).toMatchObject({
+      neverRan: true,
+      text: expect.stringContaining('no matching manifest'),
+    });
+  });
+});
+
+test('a definition has run when only its second instance is not prepared', () => {
+  const play = wait(answer(waiting({ noOverlap: true }, 9, ['c1', 'c1'])));
+  finish(answer(play, 'the disk is full'));
+  expect([running(play), problem(play)?.code, failedOf(play)?.neverRan]).toEqual([
+    [1, 1],
+    'unprepared',
+    undefined,
+  ]);
+});

@@ -1,0 +1,48 @@
+/** Lets a cell get what an LRP needs there, before the instance that runs now stops. */
+import { messageOf } from '../../base/core/errors.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { CellId } from '../../model/ids.ts';
+import { imageToRun } from '../../model/image-name.ts';
+import { allMounts } from '../../model/volume-use.ts';
+import { clipReason } from '../../model/workload.ts';
+import { hostDirectoriesOf } from '../../store/core/volumes.ts';
+import { askCell } from '../ask-cell.ts';
+import type { ApiContext } from '../context.ts';
+import { directoryGrantsOf } from '../limits/core/directory-grants.ts';
+
+/** The cell itself gives up a pull that stalls. */
+const deadlineMs = 6 * 3_600_000;
+/** Its agent or its engine may restart, and a new leader may not have its link yet. */
+const [triesMax, retryMs] = [60, 2_000];
+
+/** Returns why the LRP could not start there. Undefined: it can, or the cell is too old to tell. */
+export async function prepareCell(
+  context: ApiContext,
+  cellId: CellId,
+  lrp: DesiredLrp,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { replica, clock } = context;
+  const presence = replica.state.cells.get(cellId)?.value;
+  if (presence !== undefined && !cellKnows(presence, capabilities.preparations)) return undefined;
+  const images = [lrp, ...(lrp.sidecars ?? [])].map((one) => ({ image: imageToRun(one), pull: one.pull }));
+  const made = allMounts(lrp).flatMap((mount) => (mount.kind === 'host' && mount.create ? mount.source : []));
+  const hostPaths = hostDirectoriesOf(replica.state, lrp).map(({ source, readOnly = false }) => ({
+    source,
+    readOnly,
+    isMade: made.includes(source),
+  }));
+  const needs = { images, hostPaths, grants: directoryGrantsOf(replica.state, lrp.domain) };
+  const giveUpAt = clock.monotonic() + deadlineMs;
+  for (let tries = 1; ; tries++) {
+    try {
+      const { failure } = await askCell(context, cellId, 'prepare', needs, signal, deadlineMs);
+      return failure && clipReason(failure);
+    } catch (error) {
+      signal.throwIfAborted();
+      if (tries >= triesMax || clock.monotonic() >= giveUpAt) return clipReason(messageOf(error));
+    }
+    await clock.sleep(retryMs, signal);
+  }
+}

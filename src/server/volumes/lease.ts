@@ -1,0 +1,181 @@
+/**
+ * How a job gets its volumes for itself: a move, a restore, an import, an undo or a switch. The instances run on until
+ * every task and every copy of files has ended, and until their next cell is prepared. Only then the hold stops them.
+ */
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { spanOf } from '../../base/core/words.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import { requestWaitMsOf } from '../../model/cell-spec.ts';
+import { defaults } from '../../model/defaults.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { stopTimeMs } from '../../model/sidecar-use.ts';
+import type { Volume } from '../../model/volume.ts';
+import { startsAfterJob } from '../../store/core/next-starts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { type Mounter, mountersOf } from '../../store/core/volumes.ts';
+import { askCells, toEach } from '../ask-cell.ts';
+import { jobInside } from '../schedules/inside.ts';
+import { prepareCell } from '../updates/prepare-cell.ts';
+import { latestState } from '../write.ts';
+import type { RunningJob } from './running-job.ts';
+
+type Job = Pick<RunningJob, 'context' | 'signal' | 'volumes' | 'save' | 'progress'>;
+
+const workWaitMs = 3_600_000;
+/** The cells give up a transfer that is silent for too long. */
+const catchUpEveryMs = 300_000;
+const copyLookMs = 1_000;
+const askDeadlineMs = 10_000;
+/** On top of the time that the instances get to stop. */
+const stopWaitMs = 60_000;
+
+interface Lease {
+  /** Why the volumes are held. */
+  readonly text: string;
+  /** The job fails when one of them is lost. */
+  readonly cells?: readonly CellId[];
+  /** Runs before each try, so that little is left to do while the instances are away. */
+  catchUp?(): Promise<void>;
+  /** What else must end first. */
+  waitsFor?(state: ClusterState): string | undefined;
+  /** Runs just before the hold, and may refuse it. */
+  check?(): void;
+}
+
+/** Resolves when nothing mounts the volumes any more, with the time at which the hold began. Tasks are never killed. */
+export async function takeLease(job: Job, lease: Lease): Promise<number> {
+  const { context } = job;
+  const { replica, clock } = context;
+  for (const giveUpAt = clock.monotonic() + workWaitMs; ; ) {
+    await lease.catchUp?.();
+    await prepareNextStarts(job);
+    const work = await workBefore(job, lease);
+    if (work !== undefined) {
+      if (clock.monotonic() >= giveUpAt)
+        throw new SkepError('Timeout', `after ${spanOf(workWaitMs)} it still waited for ${work}`, {
+          hint: 'nothing was stopped, so try again later',
+        });
+      job.progress(`waiting for ${work}`);
+      await awaitEnd(job, lease, work);
+      continue;
+    }
+    lease.check?.();
+    const hold = { text: lease.text, since: clock.now() };
+    const before = job.volumes;
+    await job.save((volume) => ({
+      ...volume,
+      hold: volume.hold ?? hold,
+      job: volume.job && { ...volume.job, progress: { text: 'stopping its instances' } },
+    }));
+    // An old copy of the state would not show a task that has just got its place.
+    await latestState(context, job.signal);
+    if (taskOf(replica.state, job) === undefined) return await awaitStop(job, lease).then(() => hold.since);
+    await job.save((volume) => ({ ...volume, hold: before.find(({ id }) => id === volume.id)?.hold }));
+  }
+}
+
+/** Throws when a cell cannot get what the instances need there after the job. */
+export async function prepareNextStarts(job: Job): Promise<void> {
+  const { context, signal } = job;
+  const starts = job.volumes.flatMap((volume) => startsAfterJob(context.replica.state, volume));
+  for (const { cellId, lrp } of new Map(starts.map((one) => [one.lrp.guid, one])).values()) {
+    job.progress(`preparing ${cellId} for ${lrp.guid}`);
+    const failure = await prepareCell(context, cellId, lrp, signal);
+    if (failure !== undefined)
+      throw new SkepError(
+        'InvalidStateTransition',
+        `${lrp.guid} could not start on ${cellId}, so it was not stopped: ${failure}`,
+      );
+  }
+}
+
+/** It leaves out cells that are away. They stop their containers when they learn of the new epoch. */
+export function mounters(state: ClusterState, volumes: readonly Volume[]): Mounter[] {
+  const all = volumes
+    .flatMap((volume) => mountersOf(state, volume))
+    .filter(({ cellId }) => state.cells.has(cellId));
+  return [...new Map(all.map((one) => [one.instance?.guid ?? one.guid, one])).values()];
+}
+
+/** A task that mounts a volume, or that runs inside an instance which does. */
+const taskOf = (state: ClusterState, { volumes }: Job): { readonly guid: string } | undefined =>
+  mounters(state, volumes).flatMap((one) =>
+    one.instance === undefined ? one : (jobInside(state, one.cellId, one.instance.guid) ?? []),
+  )[0];
+
+function storedWork(state: ClusterState, job: Job, lease: Lease): string | undefined {
+  const task = taskOf(state, job);
+  return task ? `the task ${task.guid} to end` : lease.waitsFor?.(state);
+}
+
+/** What the job waits for before it stops anything. Only the cells know of copies. */
+async function workBefore(job: Job, lease: Lease): Promise<string | undefined> {
+  const { context, volumes, signal } = job;
+  const { state } = context.replica;
+  const cells = mounters(state, volumes)
+    .map(({ cellId }) => cellId)
+    .filter((cellId) => cellKnows(state.cells.get(cellId)?.value, capabilities.preparations));
+  const questions = toEach(new Set(cells), { volumeIds: volumes.map(({ id }) => id) });
+  const { answers } = await askCells(context, 'isCopying', questions, signal, askDeadlineMs);
+  const copy = answers.some(({ answer }) => answer) ? 'skep cp to end' : undefined;
+  return storedWork(context.replica.state, job, lease) ?? copy;
+}
+
+/** Returns when that work has ended, or when it is time to catch up. */
+async function awaitEnd(job: Job, lease: Lease, work: string): Promise<void> {
+  const { clock } = job.context;
+  const endsAt = clock.monotonic() + catchUpEveryMs;
+  await until(job, catchUpEveryMs, (state) => storedWork(state, job, lease) !== work, lease.cells);
+  while (clock.monotonic() < endsAt && (await workBefore(job, lease)) === work)
+    await clock.sleep(copyLookMs, job.signal);
+}
+
+async function awaitStop(job: Job, { cells }: Lease): Promise<void> {
+  const { state } = job.context.replica;
+  const graces = mounters(state, job.volumes).map(({ guid }) =>
+    stopTimeMs(state.desired.get(guid as ProcessGuid)?.value),
+  );
+  const waitMs =
+    Math.max(defaults.stopGraceMs, ...graces) + requestWaitMsOf(state.settings?.value) + stopWaitMs;
+  if (await until(job, waitMs, (now) => mounters(now, job.volumes).length === 0, cells)) return;
+  const [one] = mounters(job.context.replica.state, job.volumes);
+  throw new SkepError('Timeout', `${one?.guid} did not stop within ${spanOf(waitMs)}`, {
+    hint: `see: skep why ${one?.guid}`,
+  });
+}
+
+/** False when the time is up. Throws when one of the cells is lost. */
+export async function until(
+  job: Job,
+  deadlineMs: number,
+  isTrue: (state: ClusterState) => boolean,
+  cells: readonly CellId[] = [],
+): Promise<boolean> {
+  const { replica, clock } = job.context;
+  const { promise, resolve, reject } = Promise.withResolvers<boolean>();
+  const look = (): void => {
+    const lost = cells.find((cellId) => !replica.state.cells.has(cellId));
+    if (lost !== undefined) reject(new SkepError('Unavailable', `cell ${lost} is away`));
+    else if (isTrue(replica.state)) resolve(true);
+  };
+  const late = new SkepError('Timeout', 'the time is up');
+  const unsubscribe = replica.subscribe(look);
+  try {
+    return await withDeadline(
+      clock,
+      deadlineMs,
+      job.signal,
+      () => late,
+      () => {
+        look();
+        return promise;
+      },
+    );
+  } catch (error) {
+    if (error === late) return false;
+    throw error;
+  } finally {
+    unsubscribe();
+  }
+}

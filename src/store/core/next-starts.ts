@@ -1,0 +1,44 @@
+/** What a cell will start once an instance that runs now has stopped. The cell prepares for it before that stop. */
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { openPreparations } from '../../model/rollout.ts';
+import type { Volume } from '../../model/volume.ts';
+import { lrpAt } from './definitions.ts';
+import type { ClusterState } from './state.ts';
+import { mountersOf } from './volumes.ts';
+
+export interface NextStart {
+  readonly cellId: CellId;
+  readonly lrp: DesiredLrp;
+}
+
+/** The LRPs that the job of a volume stops, and then starts on another cell or with another definition. */
+export function startsAfterJob(state: ClusterState, volume: Volume): NextStart[] {
+  const { job } = volume;
+  const to = homeAfterJob(volume);
+  if (to === undefined) return [];
+  return mountersOf(state, volume).flatMap(({ guid, cellId, instance }) => {
+    const desired = instance && state.desired.get(guid as ProcessGuid)?.value;
+    if (desired === undefined || !state.cells.has(cellId)) return [];
+    const lrp = job?.kind === 'undo' && job.lrp === guid ? lrpAt(state, desired, job.to) : desired;
+    return lrp === undefined || (lrp === desired && cellId === to) ? [] : { cellId: to, lrp };
+  });
+}
+
+/** Undefined: no job stops its instances. */
+function homeAfterJob({ job, home }: Volume): CellId | undefined {
+  if (job?.kind === 'move' || job?.kind === 'restore' || job?.kind === 'import') return job.to;
+  if (job?.kind === 'switch') return job.set.cellId;
+  return job?.kind === 'undo' ? home : undefined;
+}
+
+/** The LRPs for which a cell may get images although it has no instance of that definition yet. */
+export function nextStartsOn(state: ClusterState, cellId: CellId): DesiredLrp[] {
+  const updated = [...state.rollouts.values()]
+    .filter(({ value }) => openPreparations(value).includes(cellId))
+    .flatMap(({ value }) => state.desired.get(value.guid)?.value ?? []);
+  const moved = [...state.volumes.all.values()]
+    .filter(({ value }) => homeAfterJob(value) === cellId)
+    .flatMap(({ value }) => startsAfterJob(state, value));
+  return [...updated, ...moved.map(({ lrp }) => lrp)];
+}
