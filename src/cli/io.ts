@@ -53,6 +53,8 @@ export interface Io {
   readonly stdout: OutStream;
   readonly stderr: OutStream;
   readonly stdin: InStream;
+  /** Whether standard input is a pipe or a file. It reads nothing. */
+  hasPipedInput(): boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Calls `run` on each such signal instead of the default action. Returns a function that stops this. */
   onSignal(name: SignalName, run: () => void): () => void;

@@ -3,7 +3,7 @@
  * an exit status. Only this file knows the process; everything else gets `Io`.
  */
 
-import { existsSync } from 'node:fs';
+import { existsSync, fstatSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { didYouMean } from '../base/core/words.ts';
@@ -200,6 +200,7 @@ function processIo(): Io {
     get stdin() {
       return process.stdin;
     },
+    hasPipedInput: () => !fstatSync(0).isCharacterDevice(),
     env: process.env,
     onSignal(name, run) {
       process.on(name, run);

@@ -35,6 +35,8 @@ import { testVault } from './secrets/vault.ts';
 import { socketPair } from './socket-pair.ts';
 
 export interface ApiServer {
+  /** For a test that runs a leader loop. */
+  readonly context: ApiContext;
   readonly bbs: MemoryBbs;
   readonly replica: Replica;
   readonly client: Client;
@@ -122,7 +124,7 @@ export async function startApiServer({
     rng: systemRng,
     log: silentLog,
   });
-  const api = createApi({
+  const context: Parameters<typeof createApi>[0] = {
     tickets,
     vault: testVault(),
     identify: identifier({
@@ -149,7 +151,8 @@ export async function startApiServer({
     ready: () => state.notReady,
     accept: wsAccept,
     ...more,
-  });
+  };
+  const api = createApi(context);
   const metrics = metricRegistry(new Set(['server']));
   serveMetrics(api, { metrics, log: silentLog });
   const listening = await listenApi(api, {
@@ -162,6 +165,7 @@ export async function startApiServer({
   const own = { dial: wsDial, clock };
   await replica.waitFor(0, 5_000, abort.signal);
   return {
+    context,
     bbs,
     replica,
     client: createClient({ ...own, socketPath, prove: proveUser }),

@@ -8,9 +8,10 @@ import { pickAnyContainer } from '../console/pick-instance.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { wrongValue } from '../core/quantity.ts';
+import { parseTarget } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { listInstances } from '../lookup.ts';
+import { findLrp, listInstances } from '../lookup.ts';
 import { type Owner, parseOwner, parseRemote, type Remote } from './core/paths.ts';
 import { Tally, withProgress } from './progress.ts';
 import { copyIn, copyOut } from './transfer.ts';
@@ -109,7 +110,9 @@ async function copy(cli: Cli, source: string, target: string, flags: Flags): Pro
     followLink: flags.followLink === true,
   };
   const path = await withProgress(cli, tally, () => (isIn ? copyIn : copyOut)(transfer)).catch(
-    (error: unknown) => {
+    async (error: unknown) => {
+      if (container.task !== true && container.sidecar === undefined)
+        await refuseStopped(cli, container.target, error);
       const isMissing = error instanceof SkepError && error.code === 'ResourceNotFound';
       if (isIn || !isMissing || !/[*?]/.test(remote.path)) throw error;
       throw new SkepError(error.code, error.message, {
@@ -124,6 +127,16 @@ async function copy(cli: Cli, source: string, target: string, flags: Flags): Pro
   else cli.note(escapeText(`Copied ${plural(files, 'file')} (${formatBytes(bytes)}) from ${from} to ${to}`));
   if (isIn && container.task !== true && !remote.name.includes('/')) await tellOthers(cli, container.target);
   return tally.isPartial ? exitCodes.partial : exitCodes.done;
+}
+
+/** A file in a volume often needs mending just when its service cannot run. */
+async function refuseStopped(cli: Cli, instance: string, error: unknown): Promise<void> {
+  if (!(error instanceof SkepError) || !['NotRunning', 'ResourceNotFound'].includes(error.code)) return;
+  const { desired } = await findLrp(cli, parseTarget(instance).name);
+  if (!desired.mounts?.length || (error.code !== 'NotRunning' && desired.instances > 0)) return;
+  throw new SkepError(error.code, error.message, {
+    hint: `for a shell with its volumes: skep task run -it --like ${instance} --entrypoint sh`,
+  });
 }
 
 /** The copy is done, so a failure here is none of the command. */

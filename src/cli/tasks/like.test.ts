@@ -306,3 +306,23 @@ test('a task gets network rules from flags, unless it has those of a service', a
     'with its network rules',
   );
 });
+
+test('input from a pipe gets a warning without -i', async () => {
+  await service();
+  const args = 'task run -dq --like db -- psql'.split(' ');
+  expect((await skep(args, { isPiped: true })).err).toMatch(/does not get your input.*-i/);
+  expect((await skep(args)).err).toBe('');
+});
+
+test('skep cp names a task as the way to the volumes of a service that is stopped or has crashed', async () => {
+  const hintOf = async () => (await skep(['cp', 'db:/data/x', '-'])).err;
+  await service({ mounts: [data], instances: 0 }, []);
+  expect(await hintOf()).toContain('skep task run -it --like db/0 --entrypoint sh');
+  await service({ mounts: [data] }, []);
+  await fixture.api.seed({ puts: [runningPut(db, 0, { state: 'CRASHED', cellId: undefined })] });
+  expect(await hintOf()).toContain('skep task run -it --like db/0 --entrypoint sh');
+  expect(await like('--like', 'db/0', '--entrypoint', 'sh')).toMatchObject({
+    mounts: [data],
+    action: { args: [] },
+  });
+});

@@ -24,6 +24,7 @@ import { uploadsOf, withUploadFlag } from '../lrps/step-flags.ts';
 import { confirm } from '../prompt.ts';
 import { checkInteractive, joinTask } from './interactive.ts';
 import { passOn, TaskOutput } from './output.ts';
+import { prepareTool } from './tool-service.ts';
 import { type WatchOptions, watchTask } from './watch.ts';
 
 interface RunFlags extends SpecFlags, PlacementFlags, WaitFlags, Pick<ServiceFlags, 'mayReach' | 'egress'> {
@@ -45,7 +46,8 @@ waiting, not the task.
 With --like, the task gets the image, entrypoint, user, environment variables, secrets,
 files, volumes, networks and limits that a service has now, but no ports, checks or sidecars.
 Flags change them. Without a command it runs that of the service. It waits however long it
-runs. If the task would bypass a sidecar such as a VPN, Skep asks first.
+runs. If the task would bypass a sidecar such as a VPN, Skep asks first. In the directory of
+a Compose file, it also takes a service whose profile is off.
 
 With -i, the command gets your input, and you get its output byte for byte. -it adds a
 terminal. Such a task has no log, ends when you disconnect, and needs the right console.
@@ -170,7 +172,8 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
   }
   const [target, sidecar] = splitSidecar(source.like);
   if (sidecar !== undefined) throw likeSidecar(source.like);
-  const { name: service, index } = parseTarget(target);
+  const { name: typed, index } = parseTarget(target);
+  const service = await prepareTool(cli, typed);
   const desire = async (allowed: Record<string, true>): Promise<RouteOutput<'desireTaskLike'>> => {
     const input = { params: { guid: service }, body: { guid: name, index, change: fields, ...allowed } };
     return await client.call('desireTaskLike', input, { signal }).catch(async (error: unknown) => {
@@ -190,6 +193,11 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
 async function run(cli: Cli, input: Input): Promise<number> {
   const { flags } = input;
   if (flags.interactive === true) checkInteractive(cli, flags);
+  // People expect it of --like, because Compose's `run` passes the input on.
+  else if (flags.like !== undefined && cli.io.hasPipedInput())
+    cli.warn(
+      'Warning: the task does not get your input. To pass it on, add -i. If there is none, add </dev/null.',
+    );
   const task = await create(cli, input);
   if (flags.interactive === true) return await joinTask(cli, task, flags.timeout);
   if (cli.format === 'name') cli.print(task.guid);

@@ -294,3 +294,13 @@ test('a cell searches no faster than the client reads, and stops when it leaves'
   await done.promise;
   expect(sent).toBeLessThan(10);
 });
+
+test('the answer says when an older cell ignores the wish for lines around a match', async () => {
+  const older: RunSearch = (job, options) => searchHere({ ...job, query: { grep: 'line' } }, options);
+  for (const search of [searchHere, older]) {
+    const { b, context } = cluster(search);
+    b.add(logSource(), lines(1));
+    const [begun] = await Array.fromAsync(searchLogs(context, { grep: 'line', after: 1 }, signal));
+    expect(begun?.type === 'begun' && begun.hasContext === true).toBe(search !== older);
+  }
+});

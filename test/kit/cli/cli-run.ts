@@ -25,6 +25,7 @@ export interface CliOptions {
   readonly server?: string | undefined;
   readonly env?: Readonly<Record<string, string>> | undefined;
   readonly terminal?: boolean | undefined;
+  readonly isPiped?: boolean | undefined;
   readonly files?: Readonly<Record<string, string>> | undefined;
   readonly contexts?: ContextFiles | undefined;
   /** What the command writes, by path. */
@@ -101,6 +102,7 @@ export function runCli(args: readonly string[], options: CliOptions = {}): CliRu
     stdout: stream(out),
     stderr: stream(err),
     stdin,
+    hasPipedInput: () => options.isPiped === true,
     env: { ...(options.server === undefined ? {} : { SKEP_SERVER: options.server }), ...options.env },
     onSignal(name, run) {
       signals.on(name, run);
