@@ -296,11 +296,17 @@ test('a cell searches no faster than the client reads, and stops when it leaves'
 });
 
 test('the answer says when an older cell ignores the wish for lines around a match', async () => {
-  const older: RunSearch = (job, options) => searchHere({ ...job, query: { grep: 'line' } }, options);
+  const older: RunSearch = (job, options) =>
+    searchHere(job, {
+      ...options,
+      onOutput: (chunk) => options.onOutput(Buffer.from(String(chunk).replace(',"hasContext":true', ''))),
+    });
   for (const search of [searchHere, older]) {
     const { b, context } = cluster(search);
     b.add(logSource(), lines(1));
-    const [begun] = await Array.fromAsync(searchLogs(context, { grep: 'line', after: 1 }, signal));
-    expect(begun?.type === 'begun' && begun.hasContext === true).toBe(search !== older);
+    const said: boolean[] = [];
+    for await (const message of searchLogs(context, { grep: 'line', after: 1 }, signal))
+      if (message.type === 'begun') said.push(message.hasContext === true);
+    expect(said).toEqual([search !== older]);
   }
 });

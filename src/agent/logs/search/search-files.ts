@@ -60,7 +60,7 @@ export async function* searchFiles(job: SearchJob, filter: LineFilter): AsyncGen
     if (log.present) present.push({ ...log.present, last });
     all.push({ log, end, taken: new Map(), count: 0 });
   }
-  yield { type: 'begun', present, ...(wantsContext(query) && { hasContext: true }) };
+  yield { type: 'begun', present, hasContext: true };
   const filled = query.tail === undefined ? [] : await takeTails(job, all, filter);
   for (const missing of deletedOf(job, filled)) yield { type: 'missing', missing };
   const parts = query.tail === undefined ? all : all.filter(({ taken }) => taken.size > 0);

@@ -61,7 +61,8 @@ export function searchService(options: SearchOptions, search: RunSearch = search
     };
     try {
       const { job, missing } = await jobOf(options, request);
-      if (job.logs.length + job.deleted.length === 0) await send({ type: 'begun', present: [] });
+      if (job.logs.length + job.deleted.length === 0)
+        await send({ type: 'begun', present: [], hasContext: true });
       else await places.run(() => work(job), either);
       for (const each of missing) await send({ type: 'missing', missing: each });
       await send({ type: 'end' });
