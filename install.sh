@@ -284,7 +284,7 @@ places() {
 
 load() {
   # parts: begin (a built install.sh has them here)
-  for part in say disk journal check release packages engine choices join program agent service services mesh demo rollback volumes uninstall; do
+  for part in say disk journal check release packages engine choices join program agent service services shells mesh demo rollback volumes uninstall; do
     if [ ! -r "$HERE/packaging/install/$part.sh" ]; then
       echo "install.sh: $HERE/packaging/install/$part.sh is missing: run install.sh from a whole checkout" >&2
       exit 1

@@ -5,6 +5,8 @@
  *
  *     node scripts/build.ts [--entry FILE] [--out DIR]
  */
+
+import { execFileSync } from 'node:child_process';
 import {
   cpSync,
   mkdirSync,
@@ -23,7 +25,7 @@ import { blessedParts, copyBlessedFiles } from './build-blessed.ts';
 import { lazyBuiltins } from './build-builtins.ts';
 import { lighterPackages } from './build-lighter.ts';
 import { oneStartPart } from './build-start.ts';
-import { copyInstaller } from './install-script.ts';
+import { copyInstaller, writeShare } from './install-script.ts';
 
 const root = fileURLToPath(new URL('../', import.meta.url));
 // Resolved, because esbuild names files by where they really are.
@@ -75,10 +77,12 @@ const ptyFile = (arch: string): string => `@lydell/node-pty-linux-${arch}/pty.no
 const banner =
   "const require = (id) => process.getBuiltinModule('node:module').createRequire(import.meta.url)(id);";
 
+const program = join(root, 'src/cli/main.ts');
+
 async function main(): Promise<void> {
   const { values } = parseArgs({
     options: {
-      entry: { type: 'string', default: join(root, 'src/cli/main.ts') },
+      entry: { type: 'string', default: program },
       out: { type: 'string', default: join(root, 'dist') },
     },
   });
@@ -121,6 +125,11 @@ async function main(): Promise<void> {
   });
   copyBlessedFiles(modules, out);
   copyInstaller(root, out);
+  if (values.entry === program)
+    writeShare(
+      out,
+      execFileSync(process.execPath, [join(out, 'skep.mjs'), 'help', '--man'], { encoding: 'utf8' }),
+    );
   // Where src/agent/host/pty-shell.ts looks for it. A release for another processor gets another (release.ts).
   if (process.platform === 'linux')
     cpSync(join(modules, ptyFile(process.arch)), join(out, `pty-linux-${process.arch}.node`));

@@ -2,9 +2,11 @@
  * install.sh as one file: its parts in the place where a checkout loads them, and the public key that releases must
  * be signed with. Used by build.ts, which puts it beside the program, and by release.ts, whose files begin with it.
  */
+
 import { createPrivateKey, type KeyObject } from 'node:crypto';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { completionScripts } from '../src/cli/completion/scripts.ts';
 import { pinning } from '../src/cli/upgrade/release-bytes.ts';
 
 const begin = '  # parts: begin';
@@ -62,5 +64,16 @@ export function copyInstaller(root: string, out: string): void {
   writeFileSync(join(out, 'install.sh'), wholeInstallScript(root, releaseKey()), { mode: 0o755 });
   for (const name of templates) {
     cpSync(join(root, 'packaging', name), join(out, 'packaging', name), { recursive: true });
+  }
+}
+
+/** What install.sh puts into /usr/local/share: the completion, and the manual page. */
+export function writeShare(out: string, page: string): void {
+  for (const { file, text } of [
+    ...Object.values(completionScripts),
+    { file: 'man/man1/skep.1', text: page },
+  ]) {
+    mkdirSync(dirname(join(out, 'share', file)), { recursive: true });
+    writeFileSync(join(out, 'share', file), text);
   }
 }

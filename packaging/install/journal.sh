@@ -188,6 +188,7 @@ close_journal() {
     set -- "$@" "$file".skep-*
   done
   rm -f "$@" "${UNIT%/*}"/skep*.service.skep-* "$STATE"/*.skep-*
+  drop_shell_drafts
 }
 
 end_run() {

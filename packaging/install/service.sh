@@ -103,6 +103,7 @@ step_service() {
   if ! same_file "$WORK/skep" "$LAUNCHER" && change "write $LAUNCHER"; then
     put_file "$WORK/skep" "$LAUNCHER" 755
   fi
+  install_shell_files
   UNIT_SUM=none
   if [ "$ROLE" = cli ]; then
     remember_choices

@@ -130,6 +130,7 @@ remove_service() {
   remove_services
   remove_mesh
   remove_busybox
+  remove_shell_files
   if [ -e "$OPENRC_SCRIPT" ] && [ "$INIT" = openrc ] && change "disable and remove $OPENRC_SCRIPT"; then
     disable_service
     rm -f "$OPENRC_SCRIPT" "$OPENRC_SCRIPT.skep-before" "$OPENRC_SCRIPT.skep-new"

@@ -1,4 +1,5 @@
 /** The help text of every command, exactly as `skep COMMAND --help` prints it. */
+import { shownVerbs } from '../../src/cli/help/page.ts';
 import { verbs } from '../../src/cli/run/all-verbs.ts';
 import { runCli } from '../../test/kit/cli/cli-run.ts';
 
@@ -7,7 +8,7 @@ const shared = 'Options of every command:';
 
 /** The headings of `skep --help`, without their colons. Each gets a page. */
 const groups = [...new Set(verbs.map(({ group }) => group.slice(0, -1)))];
-const verbsOf = (group: string) => verbs.filter((verb) => verb.group === `${group}:`);
+const verbsOf = (group: string) => shownVerbs(verbs).filter((verb) => verb.group === `${group}:`);
 const fileOf = (group: string): string => `commands/${group.toLowerCase()}.md`;
 
 export const commandPages: Readonly<Record<string, () => Promise<string>>> = {

@@ -23,7 +23,7 @@ export const accessVerbs = [
     name: 'token',
     summary: 'let new hosts join: make, list and revoke tokens',
     group: access,
-    commands: ['create', 'ls', 'revoke'],
+    commands: ['add', 'ls', 'revoke'],
     reads: ['ls'],
     load: async () => (await import('./auth/token.ts')).tokenCommand,
   },
@@ -45,7 +45,7 @@ export const accessVerbs = [
   },
   {
     name: 'cert',
-    summary: 'list and revoke certificates',
+    summary: 'list and revoke the certificates of hosts and users; for routes: https',
     group: access,
     commands: ['ls', 'revoke', 'rotate-ca'],
     reads: ['ls'],

@@ -18,11 +18,11 @@ export const applicationVerbs = [
   },
   {
     name: 'app',
-    summary: 'let an application follow a git repository',
+    summary: 'list, show and remove applications; let them follow git',
     group: applications,
-    commands: ['follow', 'status', 'approve', 'sync', 'resume', 'pause', 'unfollow'],
-    reads: ['status'],
-    load: async () => (await import('./git/command.ts')).appCommand,
+    commands: ['ls', 'show', 'rm', 'follow', 'status', 'approve', 'sync', 'resume', 'pause', 'unfollow'],
+    reads: ['ls', 'show', 'status'],
+    load: async () => (await import('./applications/command.ts')).applicationCommand,
   },
   {
     name: 'rehearsal',

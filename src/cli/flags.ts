@@ -38,12 +38,12 @@ export interface GlobalFlags {
 export const valuedGlobals = ['--server', '--context', '-o', '--output', '--color'] as const;
 export const plainGlobals = ['--no-headers', '-q', '--quiet', '--no-input', '-y', '--yes'] as const;
 
-const formats = ['table', 'wide', 'json', 'yaml', 'name'] as const;
+export const formats = ['table', 'wide', 'json', 'yaml', 'name'] as const;
 export type Format = (typeof formats)[number] | 'jsonl';
 
 const colourModes: readonly ColourMode[] = ['auto', 'always', 'never'];
 
-const everyCommand = 'Options of every command:';
+export const everyCommand = 'Options of every command:';
 
 /** Adds the flags that every command has, as a group at the end of its help. */
 export function withGlobals(command: Command, more: readonly Format[] = []): Command {
@@ -66,8 +66,7 @@ export function withGlobals(command: Command, more: readonly Format[] = []): Com
       ).default('auto'),
     )
     .option('--no-input', 'never ask; SKEP_NO_INPUT=1 does the same')
-    .option('-y, --yes', 'answer yes to every question')
-    .addHelpOption(new Option('-h, --help', 'show this help').helpGroup(everyCommand));
+    .option('-y, --yes', 'answer yes to every question');
   return command;
 }
 

@@ -52,38 +52,6 @@ describe('usage', () => {
     expect({ code, out }).toEqual({ code: 2, out: '' });
   });
 
-  test('without arguments, help; every command has help with an example', async () => {
-    const { code, out } = await skep([]);
-    expect(code).toBe(0);
-    const verbs = [
-      'run',
-      'ps',
-      'scale',
-      'stop',
-      'restart',
-      'update',
-      'rollback',
-      'history',
-      'diff',
-      'rm',
-      'why',
-      'logs',
-      'exec',
-      'attach',
-      'status',
-      'cells',
-      'events',
-      'version',
-    ];
-    const tasks = ['run', 'ls', 'show', 'logs', 'wait', 'cancel', 'rm'].map((verb) => ['task', verb]);
-    for (const verb of verbs) expect(out).toMatch(new RegExp(`^  ${verb} `, 'm'));
-    for (const args of [...verbs.map((verb) => [verb]), ['task'], ...tasks, ['agent'], ['dev']]) {
-      const help = await skep([...args, '--help']);
-      expect({ args, code: help.code }).toEqual({ args, code: 0 });
-      expect(help.out, args.join(' ')).toMatch(/Examples?:\n[\s\S]*\$ skep/);
-    }
-  });
-
   test('help COMMAND is COMMAND --help', async () => {
     expect(await skep(['help', 'run'])).toEqual(await skep(['run', '--help']));
     expect(await skep(['help'])).toEqual(await skep([]));

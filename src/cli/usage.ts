@@ -12,6 +12,23 @@ export function pathOf(command: Command): string {
   return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
 }
 
+/** The same without the program: `task run`. */
+export const wordsOf = (command: Command): string => pathOf(command).slice('skep '.length);
+
+export const allCommands = (command: Command): Command[] => [
+  command,
+  ...command.commands.flatMap(allCommands),
+];
+
+export const subcommandOf = ({ commands }: Command, word: string): Command | undefined =>
+  commands.find((sub) => sub.name() === word || sub.aliases().includes(word));
+
+/** Makes `show NAME` of a list that shows one thing when it gets a name. */
+export function asShow(list: Command, what: string): Command {
+  list.registeredArguments[0]?.argRequired();
+  return list.name('show').summary(`show ${what}`).description(`Shows ${what}.`);
+}
+
 /** The usage as in manuals: `skep stop [OPTIONS] NAME`. */
 export function usageOf(command: Command): string {
   return `${pathOf(command)} ${command.usage()}`
@@ -28,7 +45,7 @@ export function wrongUse(command: Command, error: CommanderError): Error {
   const [said = '', suggestion = ''] = error.message.replace(/^error: /, '').split('\n');
   const meant = /^\(Did you mean (.*)\?\)$/.exec(suggestion)?.[1];
   const unknown = /^unknown option '(.*)'$/.exec(said)?.[1];
-  const way = unknown && wayForFlag(pathOf(command).slice('skep '.length), unknown);
+  const way = unknown && wayForFlag(wordsOf(command), unknown);
   if (way) return new SkepError('InvalidRequest', said, { hint: way });
   const hints = [
     ...(meant === undefined ? [] : [`did you mean ${meant}?`]),

@@ -2,9 +2,11 @@
  * The commands that talk to a cluster, in the order of the help. Each names its module, and only the module of the
  * typed command is loaded, so that `skep ps` starts fast.
  */
+
 import type { Command } from 'commander';
 import { accessVerbs } from './access-verbs.ts';
 import { applicationVerbs } from './application-verbs.ts';
+import { anyNameVerbs } from './grammar/verbs.ts';
 import type { Host } from './io.ts';
 
 export interface Verb {
@@ -20,15 +22,14 @@ export interface Verb {
   load(): Promise<(host: Host) => Command>;
 }
 
-/** Names from other tools, and our command for each. */
-export const otherNames: ReadonlyMap<string, string> = new Map([['delete', 'rm']]);
-
 const lrps = 'LRPs:';
 const inside = 'Instances:';
 const cluster = 'Cluster:';
+const cellVerbs = ['ls', 'show', 'label', 'cordon', 'uncordon', 'drain', 'undrain', 'forget', 'shell'];
 
 export const clusterVerbs: readonly Verb[] = [
   ...applicationVerbs,
+  ...anyNameVerbs,
   {
     name: 'run',
     summary: 'run an image as a long-running process (LRP)',
@@ -53,8 +54,8 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'route',
     summary: 'route a host name or a port to LRPs',
     group: lrps,
-    commands: ['add', 'set', 'ls', 'rm', 'edge', 'front'],
-    reads: ['ls'],
+    commands: ['add', 'set', 'ls', 'show', 'rm', 'edge', 'front'],
+    reads: ['ls', 'show'],
     load: async () => (await import('./routes/route.ts')).routeCommand,
   },
   {
@@ -116,16 +117,9 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'rm',
-    summary: 'remove LRPs; so does skep delete',
+    summary: 'remove LRPs',
     group: lrps,
     load: async () => (await import('./lrps/rm.ts')).rmCommand,
-  },
-  {
-    name: 'why',
-    summary: 'explain why something is as it is',
-    group: lrps,
-    reads: true,
-    load: async () => (await import('./lrps/why.ts')).whyCommand,
   },
   {
     name: 'secret',
@@ -150,7 +144,7 @@ export const clusterVerbs: readonly Verb[] = [
     commands: [
       'ls',
       'show',
-      'create',
+      'add',
       'rm',
       'rename',
       'kept',
@@ -269,7 +263,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'plan',
-    summary: 'show what a change or a lost host would do',
+    summary: 'show what the loss of a host would do',
     group: cluster,
     commands: ['scale', 'drain', 'lose', 'rebalance'],
     reads: true,
@@ -277,16 +271,17 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'host',
-    summary: 'set up hosts over SSH, and look after them',
+    summary: 'list, set up, drain, reboot and remove hosts',
     group: cluster,
-    commands: ['add', 'reboot', 'rm'],
+    commands: ['add', 'reboot', 'rm', ...cellVerbs],
+    reads: ['ls', 'show'],
     load: async () => (await import('./hosts/command.ts')).hostCommand,
   },
   {
     name: 'cell',
     summary: 'take hosts out of service and back',
     group: cluster,
-    commands: ['ls', 'show', 'label', 'cordon', 'uncordon', 'drain', 'undrain', 'forget', 'shell'],
+    commands: cellVerbs,
     reads: ['ls', 'show'],
     load: async () => (await import('./cells/cell.ts')).cellCommand,
   },
@@ -306,7 +301,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'brain',
-    summary: 'change how instances are placed; confirm that cells are lost',
+    summary: 'confirm that many cells are lost',
     group: cluster,
     commands: ['settings', 'confirm-loss'],
     load: async () => (await import('./cells/brain.ts')).brainCommand,

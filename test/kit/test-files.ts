@@ -50,6 +50,7 @@ export const slowFiles: readonly string[] = [
 /** The first row that fits counts, and a file without one needs nothing. `all`: root, Docker and every program. */
 export const fileNeeds: Readonly<Record<string, readonly string[] | 'all'>> = {
   'test/contract/alerts/': [],
+  'test/contract/completion': ['zsh', 'fish'],
   'test/contract/install/install-engine': [],
   'test/contract/install/install-role': [],
   'test/contract/install/install-services': [],

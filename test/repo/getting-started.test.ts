@@ -2,31 +2,21 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Command } from 'commander';
 import { expect, test } from 'vitest';
-import type { Host } from '../../src/cli/io.ts';
-import { verbs } from '../../src/cli/run/all-verbs.ts';
+import { parsedLine } from '../kit/cli/parsed-line.ts';
 import { commands, page, threeHosts } from '../reliability/getting-started/page.ts';
 import { root } from './sources.ts';
 
 const lines = commands.map(({ command }) => command);
 const startingWith = (word: string): string[] => lines.filter((line) => line.startsWith(`${word} `));
 
-/** The command then reads its arguments, and does nothing. */
-function disarm(command: Command): Command {
-  for (const sub of command.commands) disarm(sub);
-  return command
-    .exitOverride()
-    .configureOutput({ outputError: () => undefined })
-    .action(() => undefined);
-}
-
 async function parse(line: string): Promise<void> {
-  const [, name, ...words] = line.replace(/ > \S+$/, '').split(' ');
-  const verb = verbs.find((one) => one.name === name);
-  if (verb === undefined) throw new Error(`there is no command ${name}`);
-  // Only the actions use the host.
-  await disarm((await verb.load())({} as Host)).parseAsync(words, { from: 'user' });
+  await parsedLine(
+    line
+      .replace(/ > \S+$/, '')
+      .split(' ')
+      .slice(1),
+  );
 }
 
 test('the page has under 900 words', () => expect(page.trim().split(/\s+/).length).toBeLessThan(900));

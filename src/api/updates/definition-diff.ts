@@ -115,7 +115,7 @@ const rankOf = (field: string): number => {
  * Variables and labels are facts of their own, so that one can be added or removed. Everything else always has a text.
  * The values of secrets must never come in here.
  */
-function factsOf(defined: Defined): Facts {
+export function factsOf(defined: Defined): Facts {
   const { action, placement, image, imageDigest, cpuMilli, maxPids } = defined;
   return new Map([
     ['image', imageText(image, imageDigest)],

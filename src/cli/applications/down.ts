@@ -1,11 +1,13 @@
 /** `skep down`: removes the services and routes of an application. */
 
 import { Command, Option } from 'commander';
+import { type ApplicationView } from '../../api/applications/application-shapes.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { type Cli, runCli } from '../cli.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import { edgeInForce } from '../in-force.ts';
@@ -22,6 +24,7 @@ import { applicationHere, requireApplicationHere } from './here.ts';
 
 interface Flags extends Pick<ApplyFlags, 'detach' | 'timeout'> {
   readonly forget?: boolean;
+  readonly plan?: boolean;
 }
 
 const manual = `
@@ -39,6 +42,7 @@ export function downCommand(host: Host): Command {
     .description('Removes the services and routes of an application.')
     .argument('[name]', 'name of an application (default: that of this directory)')
     .addOption(new Option('--remove-orphans').hideHelp())
+    .option('--plan', 'show what would go, and change nothing; status 0 for nothing, 11 for changes')
     .option('--forget', 'also delete its history, secrets and files');
   withFollowFlags(command)
     .addHelpText('after', manual)
@@ -62,9 +66,10 @@ async function nameOf(cli: Cli, name = '.'): Promise<string> {
 async function down(
   cli: Cli,
   name: string,
-  { forget = false, detach = false, timeout = applyTimeoutMs }: Flags,
+  { plan, forget = false, detach = false, timeout = applyTimeoutMs }: Flags,
 ): Promise<number> {
-  const { state, services, wanted, volumes, addresses, follow } = await findApplication(cli, name);
+  const view = await findApplication(cli, name);
+  const { state, services, wanted, volumes, addresses, follow } = view;
   const runs = `${plural(services.length, 'service')} with ${plural(wanted, 'instance')}`;
   await tellImageData(cli, { domain: name }, { container: leavesText });
   const guids = services.map(({ guid }) => guid);
@@ -74,6 +79,7 @@ async function down(
     cli.note(
       `${name} follows a repository, and gets no commit after this. To end that for good: skep app unfollow ${name}`,
     );
+  if (plan === true) return await printPlan(cli, view, forget);
   if (state !== 'down')
     await confirm(cli, `Take ${name} down (${runs})${forget ? ', and delete its history and secrets' : ''}?`);
   else if (forget) await confirm(cli, `Delete the history and the secrets of ${name}?`);
@@ -88,4 +94,21 @@ async function down(
   if (code === exitCodes.done && names.length > 0)
     cli.note(`Its volumes stay: ${names.join(', ')}. To delete their data: skep volume rm VOLUME…`);
   return code === exitCodes.done && hasRoutes && !detach ? await edgeInForce(cli, { revokes: true }) : code;
+}
+
+async function printPlan(cli: Cli, view: ApplicationView, forget: boolean): Promise<number> {
+  const { name, state } = view;
+  const services = state === 'down' ? [] : view.services.map(({ guid }) => guid);
+  const addresses = state === 'down' ? [] : view.addresses;
+  const keptVolumes = view.volumes.map((volume) => volumeText({ domain: name, name: volume.name }));
+  const lines = [
+    ...(state === 'down' ? [`${name} is down already.`] : []),
+    ...addresses.map((address) => `closes   ${address}`),
+    ...services.map((guid) => `removes  ${guid}`),
+    `${forget ? 'deletes' : 'keeps  '}  its history, secrets and files`,
+    ...keptVolumes.map((volume) => `keeps    volume ${volume}`),
+  ];
+  if (isData(cli)) await printData(cli, { name, services, addresses, keptVolumes, forget });
+  else for (const line of lines) cli.print(escapeText(line));
+  return state === 'down' && !forget ? exitCodes.done : exitCodes.changes;
 }

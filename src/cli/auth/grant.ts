@@ -14,7 +14,7 @@ with *. What runs stays when you take a grant back, but such users can no longer
 
 Examples:
   $ skep user grant shop --host shop.example.com --port 8080
-  $ skep user grant shop --remove --port 8080
+  $ skep user grant shop --rm --port 8080
   $ skep user grant shop`;
 
 const optionOf = (kind: keyof GrantLists): Option => {

@@ -97,7 +97,7 @@ async function warnUsers({ client, signal, warn }: Cli): Promise<void> {
 }
 
 function abortCommand(host: Host): Command {
-  const command = new Command('abort')
+  const command = new Command('cancel')
     .summary('roll back to the old CAs')
     .description(
       'Rolls back to the old CAs. If the new ones have already signed something, type `finish` afterwards to drop them.',

@@ -14,8 +14,8 @@ expired or has been used. Skep prints it once and stores only a hash. The token 
 the cluster's CA. So a new host checks who it talks to before it sends the secret.
 
 Examples:
-  $ skep token create --role cell --ttl 30m --uses 5
-  $ skep token create --role server --print-join
+  $ skep token add --role cell --ttl 30m --uses 5
+  $ skep token add --role server --print-join
   $ skep token ls
   $ skep token revoke k3v9x2ab`;
 
@@ -38,7 +38,7 @@ interface CreateFlags {
 }
 
 function createCommand(host: Host): Command {
-  const command = new Command('create')
+  const command = new Command('add')
     .summary('make a token and print it')
     .description('Makes a join token and prints it; nobody can print it again.')
     .addOption(choiceOption('--role <role>', 'what the host becomes', tokenRoles).makeOptionMandatory())

@@ -120,7 +120,7 @@ function parseChange(text: string): readonly [Name, number | boolean | string | 
 }
 
 const manual = `
-'skep brain settings' is another name for 'skep settings'.
+'skep settings' is another name for 'skep settings'.
 
 Example:
   $ skep brain confirm-loss`;

@@ -9,12 +9,14 @@ import { cellShowCommand } from './show.ts';
 import { cellCordonCommand, cellForgetCommand, cellUncordonCommand, cellUndrainCommand } from './specs.ts';
 
 const manual = `
-For maintenance, drain the cell: everything on it moves to other cells. Then work on the
-host, and undrain the cell. Instances that have moved do not move back by themselves.
+For maintenance, drain the host: everything on it moves to other hosts. Then work on it,
+and undrain it. Instances that have moved do not move back by themselves.
 
-Example:
-  $ skep cell drain host-4 --reason "disk swap"
-  $ skep cell undrain host-4`;
+Examples:
+  $ skep host ls
+  $ skep host add root@host-4
+  $ skep host drain host-4 --reason "disk swap"
+  $ skep host undrain host-4`;
 
 export function cellCommand(host: Host): Command {
   return new Command('cell')

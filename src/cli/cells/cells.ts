@@ -16,14 +16,14 @@ CPU%, MEM% and DISK% show what the whole host uses now.
 MEMORY, DISK and CONTAINERS show what instances and tasks have reserved, and what the cell
 can give. Skep leaves a part of each host to the host itself. A cell that the servers no
 longer hear from is lost: Skep replaces its instances on other cells. It stays in the list
-until it is back, until 'skep cell forget', or for a week. A drained cell that is switched
+until it is back, until 'skep host forget', or for a week. A drained cell that is switched
 off also stays in the list. With -w, -o json and the like, cells that are away are missing.
 In a mesh, a second table shows the paths between the hosts. --no-headers leaves it out.
 
 Examples:
-  $ skep cells
-  $ skep cells -w
-  $ skep cells -o json | jq '.[].presence.cellId'`;
+  $ skep hosts
+  $ skep hosts -w
+  $ skep hosts -o json | jq '.[].presence.cellId'`;
 
 export const cellsCommand = (host: Host): Command => cellListCommand(host, 'cells');
 

@@ -33,10 +33,10 @@ interface Flags extends VolumeFlags {
 const manual = `
 Skep starts a replacement of each instance on another cell. It stops the old instance when
 the replacement is healthy. Tasks run to their end. At the deadline Skep stops whatever is
-still on the cell, and its tasks fail. The cell gets nothing new until 'skep cell undrain'.
+still on the cell, and its tasks fail. The cell gets nothing new until 'skep host undrain'.
 
 First the command checks that everything finds a place on other cells. Ctrl-C stops the
-watching, not the drain. --monitor watches a drain from any terminal.
+watching, not the drain. --watch watches a drain from any terminal.
 
 The drain begins when the updates that it could make fail have ended, with their watch.
 --anyway and --force do not wait for them.
@@ -48,9 +48,9 @@ Exit status: 0 drained; 5 something fits nowhere; 9 something was stopped withou
 replacement; 1 the drain was taken back.
 
 Examples:
-  $ skep cell drain host-4 --reason "disk swap"
-  $ skep cell drain --zone rack-7 --deadline 10m --max-parallel 2
-  $ skep cell drain --monitor host-4`;
+  $ skep host drain host-4 --reason "disk swap"
+  $ skep host drain --zone rack-7 --deadline 10m --max-parallel 2
+  $ skep host drain --watch host-4`;
 
 export function cellDrainCommand(host: Host): Command {
   const command = new Command('drain')

@@ -15,8 +15,8 @@ These labels win over those of the setting cell.labels. Instances that run stay 
 are, but an LRP with --every-cell follows the labels at once.
 
 Examples:
-  $ skep cell label host-4 disk=ssd rack=r7
-  $ skep cell label host-4 --rm rack`;
+  $ skep host label host-4 disk=ssd rack=r7
+  $ skep host label host-4 --rm rack`;
 
 export function cellLabelCommand(host: Host): Command {
   const command = new Command('label')

@@ -21,10 +21,10 @@ instances. Prints where everything would run and what would find no place. Chang
 nothing. The exit status is 5 if something would find no place.
 
 Examples:
-  $ skep plan scale hello 30
-  $ skep plan drain host-3
+  $ skep scale --plan hello 30
+  $ skep host drain --plan host-3
   $ skep plan lose zone-b
-  $ skep plan rebalance`;
+  $ skep rebalance --plan`;
 
 export function planCommand(host: Host): Command {
   return new Command('plan')

@@ -14,13 +14,13 @@ zones and cells. All rules of placement still hold. An instance stops only when 
 replacement runs, and at most five move at the same time. If a replacement finds no place
 or crashes, the old instance stays.
 
-The moves continue when this command ends: 'skep status' shows how many are left. --stop ends
+The moves continue when this command ends: 'skep status' shows how many are left. --cancel ends
 them. An instance whose replacement does not run yet then stays where it is.
 
 Examples:
   $ skep rebalance --plan
   $ skep rebalance --max-moves 20
-  $ skep rebalance --stop`;
+  $ skep rebalance --cancel`;
 
 interface Flags {
   readonly plan?: boolean;

@@ -13,7 +13,7 @@ login shell of root and ends with the agent, and so does everything that was sta
 Keys, leaving and coming back are as in 'skep console'.
 
 Examples:
-  $ skep cell shell host-4
+  $ skep host shell host-4
   $ skep console ls --cell host-4
   $ skep console --session host-4.x7f3k2`;
 

@@ -21,7 +21,7 @@ const manual = `
 Also shows a host that is lost: since when, what that broke, and the ways out.
 
 Example:
-  $ skep cell show host-4`;
+  $ skep host show host-4`;
 
 export function cellShowCommand(host: Host): Command {
   const command = new Command('show')

@@ -44,7 +44,7 @@ const cordonManual = `
 Skep places nothing new on the cell. What runs there stays.
 
 Example:
-  $ skep cell cordon host-4 --reason "strange noises"`;
+  $ skep host cordon host-4 --reason "strange noises"`;
 
 export function cellCordonCommand(host: Host): Command {
   const command = new Command('cordon')
@@ -65,7 +65,7 @@ export function cellCordonCommand(host: Host): Command {
 
 const uncordonManual = `
 Example:
-  $ skep cell uncordon host-4`;
+  $ skep host uncordon host-4`;
 
 export const cellUncordonCommand = (host: Host): Command =>
   plainCommand(host, {
@@ -82,7 +82,7 @@ An instance stays on the cell if its replacement does not run yet. Instances tha
 moved do not move back by themselves: 'skep rebalance' spreads them evenly again.
 
 Example:
-  $ skep cell undrain host-4`;
+  $ skep host undrain host-4`;
 
 export const cellUndrainCommand = (host: Host): Command =>
   plainCommand(host, {
@@ -99,7 +99,7 @@ A lost cell stays in the list until it is back, for a week at most. A forgotten 
 still come back. To keep it out, revoke its certificate: skep cert revoke CELL.
 
 Example:
-  $ skep cell forget host-4`;
+  $ skep host forget host-4`;
 
 export const cellForgetCommand = (host: Host): Command =>
   plainCommand(host, {

@@ -36,6 +36,7 @@ export const namePlaces: Readonly<Record<string, NamePlaces | undefined>> = {
   rm: whole,
   rollback: { ...whole, also: ['application'] },
   'route add': { argument: 1 },
+  'route ls': { flags: ['lrp'] },
   'route set': { argument: 1 },
   routes: { flags: ['lrp'] },
   scale: whole,

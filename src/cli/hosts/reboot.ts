@@ -45,7 +45,7 @@ export function hostRebootCommand(host: Host): Command {
   const command = new Command('reboot')
     .summary('reboot hosts one after the other; services run on')
     .description('Reboots hosts one after the other. Services move away first.')
-    .argument('[hosts...]', 'their names, as `skep cells` shows them')
+    .argument('[hosts...]', 'their names, as `skep hosts` shows them')
     .addOption(new Option('--all', 'every host').conflicts('needed'))
     .option('--needed', 'only hosts whose packages ask for a reboot')
     .option('--plan', 'show what would happen, and change nothing')

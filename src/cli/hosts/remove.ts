@@ -56,7 +56,7 @@ export function hostRmCommand(host: Host): Command {
   const command = new Command('rm')
     .summary('move everything off a host, and take it out of the cluster')
     .description('Moves everything off a host, takes it out of the cluster, and uninstalls Skep there.')
-    .argument('<host>', 'its name, as `skep cells` shows it, or a login for ssh')
+    .argument('<host>', 'its name, as `skep hosts` shows it, or a login for ssh')
     .option('--plan', 'show what would happen, and change nothing')
     .option(
       '--force',

@@ -19,6 +19,7 @@ import {
   listLrps,
   noSuchInstance,
 } from '../lookup.ts';
+import { namedIfAny } from '../named.ts';
 import { hasStored } from './stored-logs.ts';
 
 export interface TargetFlags {
@@ -89,7 +90,11 @@ const namesOrApplication: typeof namesOf = async (cli, names, app, cell) => {
     namesOf(cli, [], await orApplication(cli, only, error), cell),
   );
   const whole = found.isGone ? await wholeApplication(cli, names) : undefined;
-  return whole === undefined ? found : await namesOf(cli, [], whole.name, cell);
+  if (whole !== undefined) return await namesOf(cli, [], whole.name, cell);
+  // A volume often has the name of the LRP that it has outlived.
+  const kinds = only.includes(':') ? undefined : (['schedule', 'host', 'route'] as const);
+  if (!found.isGone || cell !== undefined || (await namedIfAny(cli, only, kinds)) === undefined) return found;
+  throw new SkepError('ResourceNotFound', `there is no LRP "${only}"`, { field: 'name' });
 };
 
 async function namesOf(

@@ -1,5 +1,5 @@
 /** `skep ps`: lists LRPs, or the instances of one. */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { LrpView } from '../../api/endpoints.ts';
 import { asleepWords, isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { sidecarsText } from '../../api/lrps/sidecar-text.ts';
@@ -18,6 +18,7 @@ import { findContainer, listInstances, listLrps, noSuchInstance } from '../looku
 interface Flags {
   readonly watch?: boolean;
   readonly app?: string;
+  readonly cell?: string;
 }
 
 const manual = `
@@ -43,20 +44,25 @@ export function psCommand(host: Host): Command {
   const command = new Command('ps')
     .summary('list LRPs, or the instances of one')
     .description('Lists LRPs, or the instances of one of them.')
-    .argument(
-      '[name]',
-      'NAME of an LRP or an application, or NAME/INDEX; . is the application of this directory',
-    )
+    .argument('[name]', 'an LRP, application or host, or NAME/INDEX; . is the application of this directory')
     .option('-w, --watch', 'keep running and show changes as they happen')
     .option('--app <name>', 'only the LRPs of this application')
+    .addOption(new Option('--cell <name>', 'the instances on this cell').conflicts('app'))
     .addHelpText('after', manual)
     .action((name: string | undefined, flags: Flags) =>
-      runCli(host, command, (cli) => list(cli, name ?? (cli.project && !flags.app ? '.' : undefined), flags)),
+      runCli(host, command, (cli) =>
+        list(cli, name ?? (cli.project && !flags.app && !flags.cell ? '.' : undefined), flags),
+      ),
     );
   return withGlobals(command);
 }
 
-async function list(cli: Cli, name: string | undefined, { watch = false, app }: Flags): Promise<undefined> {
+async function list(
+  cli: Cli,
+  name: string | undefined,
+  { watch = false, app, cell }: Flags,
+): Promise<undefined> {
+  if (cell !== undefined) return await (await import('./ps-cell.ts')).listOnCell(cli, cell, name, watch);
   if (name === undefined) return await listAll(cli, watch, app);
   const target = parseTarget(app === undefined ? name : lrpNameOf(app, name));
   const found = await findContainer(cli, target.name).catch((error: unknown) => {

@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { plural } from '../../base/core/text.ts';
 import { maxInstances } from '../../model/instance-name.ts';
-import { type Cli, runCli } from '../cli.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -30,12 +30,21 @@ export function scaleCommand(host: Host): Command {
     .argument('<name>', 'NAME of an LRP')
     .argument('<n>', 'how many instances to run', (text) => parseWhole('N', text, 0, maxInstances));
   withWaitFlags(command);
-  command
-    .addHelpText('after', manual)
-    .action((name: string, instances: number, flags: WaitFlags) =>
-      runCli(host, command, (cli) => scale(cli, name, instances, flags)),
-    );
+  command.addHelpText('after', manual).action((name: string, instances: number, flags: WaitFlags) =>
+    runCli(host, command, async (cli) => {
+      const code = await scale(cli, name, instances, flags);
+      if (isData(cli)) await printData(cli, await findLrp(cli, name));
+      return code;
+    }),
+  );
   return withGlobals(command);
+}
+
+/** For `-o json`: the LRPs after a change, as `skep ps` lists them. */
+export async function printChanged(cli: Cli, lrps: readonly { readonly guid: string }[]): Promise<void> {
+  if (!isData(cli)) return;
+  const guids = [...new Set(lrps.map(({ guid }) => guid))];
+  await printData(cli, await Promise.all(guids.map((guid) => findLrp(cli, guid))));
 }
 
 export async function scale(cli: Cli, name: string, instances: number, flags: WaitFlags): Promise<number> {

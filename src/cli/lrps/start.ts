@@ -12,7 +12,7 @@ import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
 import { awaitEveryCell } from './await-every-cell.ts';
-import { scale } from './scale.ts';
+import { printChanged, scale } from './scale.ts';
 
 const manual = `
 A service gets as many instances as the last 'skep up' gave it, and another LRP gets one. For
@@ -45,6 +45,12 @@ async function start(cli: Cli, names: readonly string[], flags: WaitFlags): Prom
     for (const one of [...(await stoppedNeeds(cli, desired)), desired])
       if (!lrps.some(({ guid }) => guid === one.guid)) lrps.push(one);
   }
+  const code = await startAll(cli, lrps, flags);
+  await printChanged(cli, lrps);
+  return code;
+}
+
+async function startAll(cli: Cli, lrps: readonly DesiredLrp[], flags: WaitFlags): Promise<number> {
   for (const [at, desired] of lrps.entries()) {
     const code = await startOne(cli, desired, flags);
     if (code === exitCodes.done) continue;

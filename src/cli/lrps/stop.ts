@@ -18,6 +18,7 @@ import { confirm } from '../prompt.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { awaitLrp } from './await-lrp.ts';
+import { printChanged } from './scale.ts';
 import { countAtStart } from './start.ts';
 
 const manual = `
@@ -54,6 +55,15 @@ interface Stop {
 
 async function stop(cli: Cli, names: readonly string[], flags: WaitFlags): Promise<number> {
   const stops = await stopsOf(cli, names);
+  const code = await stopAll(cli, stops, flags);
+  await printChanged(
+    cli,
+    stops.map(({ lrp }) => lrp),
+  );
+  return code;
+}
+
+async function stopAll(cli: Cli, stops: readonly Stop[], flags: WaitFlags): Promise<number> {
   for (const [at, one] of stops.entries()) {
     const code = await stopOne(cli, one, flags);
     if (code === exitCodes.done) continue;

@@ -14,6 +14,7 @@ import { edgeInForce, type SettledEdge, settleEdge } from '../in-force.ts';
 import type { Host } from '../io.ts';
 import { inFlags } from '../lrps/spec-flags.ts';
 import { confirm } from '../prompt.ts';
+import { asShow } from '../usage.ts';
 import { collectRanges, type RouteFlags, routeFieldsOf, withRouteFlags, withRouteResets } from './flags.ts';
 import { frontCommand } from './front.ts';
 import { tellEdge, tellRoute, warnAll } from './outcome.ts';
@@ -52,6 +53,7 @@ export function routeCommand(host: Host): Command {
     .addCommand(addCommand(host))
     .addCommand(setCommand(host))
     .addCommand(routesCommand(host).name('ls'))
+    .addCommand(asShow(routesCommand(host), 'one route, with its options and metrics'))
     .addCommand(removeCommand(host))
     .addCommand(edgeCommand(host))
     .addCommand(frontCommand(host))

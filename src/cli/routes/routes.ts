@@ -1,4 +1,5 @@
 /** `skep routes`: lists routes with their requests, errors and certificates. */
+
 import { Command } from 'commander';
 import type { RouteView } from '../../api/routes/edge-routes.ts';
 import {
@@ -14,12 +15,18 @@ import {
   targetsText,
   trafficColumns,
 } from '../../api/routes/route-text.ts';
+import { membersOf } from '../applications/members.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { warnAll } from './outcome.ts';
+
+interface Flags {
+  readonly lrp?: string;
+  readonly app?: string;
+}
 
 const manual = `
 The metrics are those of all edge hosts in the last seconds. ERR/S counts answers with status
@@ -44,21 +51,24 @@ export function routesCommand(host: Host): Command {
     .summary('list routes: requests, errors and certificates')
     .description('Lists routes, the edge hosts, and the proxy addresses that applications must trust.')
     .argument('[route]', 'only this one, with its options and the metrics of each LRP and instance')
+    .option('--app <name>', 'only those of this application')
     .option('--lrp <name>', 'only the routes to this LRP')
     .addHelpText('after', manual)
-    .action((name: string | undefined, { lrp }: { readonly lrp?: string }) =>
-      runCli(host, command, (cli) => list(cli, name, lrp)),
+    .action((name: string | undefined, flags: Flags) =>
+      runCli(host, command, (cli) => list(cli, name, flags)),
     );
   return withGlobals(command);
 }
 
-async function list(cli: Cli, name: string | undefined, guid: string | undefined): Promise<undefined> {
-  const { rows, edge } = await cli.client.call(
+async function list(cli: Cli, name: string | undefined, { lrp: guid, app }: Flags): Promise<undefined> {
+  const { rows: all, edge } = await cli.client.call(
     'listRoutes',
     { query: { name, guid } },
     { signal: cli.signal },
   );
-  const none = `There is no route${guid === undefined ? '' : ` to ${guid}`}. To add one: skep route add HOST ${guid ?? 'LRP'}`;
+  const isMember = await membersOf(cli, app);
+  const rows = all.filter((route) => isMember(route.name));
+  const none = `There is no route${(guid ?? app) === undefined ? '' : ` to ${guid ?? app}`}. To add one: skep route add HOST ${guid ?? 'LRP'}`;
   await printListing(cli, { columns, rows, nameOf: (route) => route.name, none });
   const [first] = rows;
   if (first === undefined || (cli.format !== 'table' && cli.format !== 'wide')) return;

@@ -30,7 +30,7 @@ The agent runs in the foreground and logs JSON lines to standard error. If you s
 (SIGTERM) or kill it, its containers run on. The next agent on the host adopts them.
 
 The first server founds the cluster and makes its certificates. A host that joins needs a
-token once: type 'skep token create' on a server. A token is a secret, so the agent reads it
+token once: type 'skep token add' on a server. A token is a secret, so the agent reads it
 from a file or standard input, never from the command line. Certificates renew themselves.
 
 Settings come from a YAML file, and flags override it. docs/reference/settings.md describes
@@ -49,7 +49,7 @@ rule. SIGUSR2 switches this on and off. docs/placement.md says how to read the f
 Examples:
   The first server of a cluster, which is also a cell:
     $ skep agent --name host-a --address 10.0.0.1
-  A second server; first type 'skep token create --role server' on the first one:
+  A second server; first type 'skep token add --role server' on the first one:
     $ skep agent --name host-b --address 10.0.0.2 --join 10.0.0.1:7400 --token-file -
   A cell that may become a server when the cluster needs one (never: --server=false):
     $ skep agent --name host-c --address 10.0.0.3 --server=auto \\

@@ -8,7 +8,7 @@ export const verbs: readonly Verb[] = [
   ...clusterVerbs,
   {
     name: 'backup',
-    summary: 'save, verify and restore the state of the cluster',
+    summary: 'save and restore the state of the cluster; for data: volume backup',
     group: care,
     commands: ['save', 'ls', 'verify', 'restore', 'rm', 'passphrase'],
     reads: ['ls', 'verify'],
@@ -25,7 +25,7 @@ export const verbs: readonly Verb[] = [
     name: 'server',
     summary: 'list, add and remove servers; recover when most are lost',
     group: care,
-    commands: ['ls', 'add', 'remove', 'auto', 'defrag', 'recover'],
+    commands: ['ls', 'add', 'rm', 'auto', 'defrag', 'recover'],
     reads: ['ls'],
     load: async () => (await import('./server-command.ts')).serverCommand,
   },
@@ -35,6 +35,13 @@ export const verbs: readonly Verb[] = [
     group: programs,
     isProgram: true,
     load: async () => (await import('./ui-command.ts')).uiCommand,
+  },
+  {
+    name: 'completion',
+    summary: 'let the Tab key complete commands, flags and names',
+    group: programs,
+    isProgram: true,
+    load: async () => (await import('../completion/command.ts')).completionCommand,
   },
   {
     name: 'agent',

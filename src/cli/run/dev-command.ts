@@ -13,7 +13,7 @@ Example:
   $ skep dev --cells 3
   and in another terminal:
   $ export SKEP_SERVER=127.0.0.1:7400
-  $ skep cells`;
+  $ skep hosts`;
 
 export function devCommand(host: Host): Command {
   return new Command('dev')

@@ -28,7 +28,7 @@ and tasks, and removes what looks like a secret.
 
 Examples:
   $ skep doctor
-  $ skep doctor --json
+  $ skep doctor -o json
   $ skep doctor --bundle /tmp/skep-report.tar.gz`;
 
 interface Flags {

@@ -30,7 +30,7 @@ const groupManual = `
 Examples:
   $ skep server ls
   $ skep server add host-d
-  $ skep server remove host-b
+  $ skep server rm host-b
   $ skep server defrag`;
 
 interface Flags {

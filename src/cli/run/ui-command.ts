@@ -5,7 +5,7 @@ import { actionIds } from '../../tui/core/actions.ts';
 import { keymapOf } from '../../tui/core/keymap.ts';
 import { themeNames } from '../../tui/core/screen/palettes.ts';
 import { operatorFiles } from '../../tui/operator-files.ts';
-import { type Cli, runCli } from '../cli.ts';
+import { type Cli, isData, runCli } from '../cli.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
@@ -83,6 +83,10 @@ async function open(cli: Cli, flags: Flags): Promise<number> {
 }
 
 async function plain(cli: Cli, { plain: view, watch }: Flags): Promise<number> {
+  if (isData(cli))
+    throw new SkepError('InvalidRequest', `--plain prints text, and no ${cli.format}`, {
+      hint: `ask the list itself, such as: skep ps -o ${cli.format}`,
+    });
   const { parse, stringify } = await import('../yaml.ts');
   (await import('./ui-access.ts')).refuseLimited(cli.context);
   const { runPlain } = await import('./ui-plain.ts');

@@ -57,7 +57,7 @@ The schedule keeps its runs, and all that you do not name. To change anything el
 skep schedule add with --replace.
 
 Examples:
-  $ skep schedule set report --cron '30 4 * * 1-5' --time-limit 2h
+  $ skep schedule set report --schedule '30 4 * * 1-5' --time-limit 2h
   $ skep schedule set report -- python3 nightly.py --full`;
 
 const duration = (flag: string) => (text: string) => parseDurationMs(flag, text);

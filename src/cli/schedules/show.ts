@@ -1,4 +1,5 @@
 /** `skep schedule ls`, `show` and `logs`. */
+
 import { Command } from 'commander';
 import type { RunView, ScheduleView } from '../../api/schedules/schedule-routes.ts';
 import {
@@ -13,6 +14,7 @@ import {
   timeIn,
 } from '../../api/schedules/schedule-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { membersOf } from '../applications/members.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatDuration } from '../core/format.ts';
@@ -56,10 +58,17 @@ export function scheduleListCommand(host: Host): Command {
     .summary('list schedules, with their last and next runs')
     .description('Lists the schedules, with their last and next runs. Times are those of each time zone.')
     .addHelpText('after', '\nExample:\n  $ skep schedule ls')
-    .action(() =>
+    .option('--app <name>', 'only those of this application')
+    .action(({ app }: { readonly app?: string }) =>
       runCli(host, command, async (cli) => {
-        const { rows } = await cli.client.call('listSchedules', {}, { signal: cli.signal });
-        const none = "There is no schedule: skep schedule add NAME '0 3 * * *' --like SERVICE -- COMMAND";
+        const isMember = await membersOf(cli, app);
+        const rows = (await cli.client.call('listSchedules', {}, cli)).rows.filter(({ job }) =>
+          job.kind === 'image' ? app === undefined || job.task.domain === app : isMember(job.service),
+        );
+        const none =
+          app !== undefined
+            ? 'This application has no schedule.'
+            : "There is no schedule: skep schedule add NAME '0 3 * * *' --like SERVICE -- COMMAND";
         await printListing(cli, { columns: listColumns, rows, nameOf: ({ name }) => name, none });
         return undefined;
       }),

@@ -122,7 +122,7 @@ function addCommand(host: Host): Command {
   const command = new Command('add')
     .summary('make a host a server')
     .description('Makes a cell a server as well.')
-    .argument('<host>', 'its name, as `skep cells` shows it')
+    .argument('<host>', 'its name, as `skep hosts` shows it')
     .addHelpText('after', addManual)
     .action((name: string) =>
       runCli(host, command, async (cli) => {
@@ -137,18 +137,18 @@ function addCommand(host: Host): Command {
 const removeManual = `
 A running server hands over its lead and is only a cell from then on: its containers run
 on. A dead server is removed from the list. Skep refuses to remove a server when no majority
-would be left. --force is needed when the cluster could then lose fewer servers.
+would be left. --anyway is needed when the cluster could then lose fewer servers.
 
 The cluster does not make the host a server again by itself; 'skep server add' does. Skep
 revokes the certificates that the host had as a server, so it comes back only as a cell. If
 the host was stolen, 'skep cert revoke NAME' also shuts out its cell.
 
 Examples:
-  $ skep server remove host-b
-  $ skep server remove host-b --force --yes`;
+  $ skep server rm host-b
+  $ skep server rm host-b --anyway --yes`;
 
 function removeCommand(host: Host): Command {
-  const command = new Command('remove')
+  const command = new Command('rm')
     .summary('make a server only a cell, or remove a dead server')
     .description('Removes a server from the servers of the cluster.')
     .argument('<server>', 'its name, as `skep server ls` shows it')

@@ -4,6 +4,8 @@ import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { retried } from '../../client/retry.ts';
 import type { ClusterEvent } from '../../model/event.ts';
+import { sourceOf } from '../../model/event-facts.ts';
+import { membersOf } from '../applications/members.ts';
 import { type Cli, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatTime } from '../core/format.ts';
@@ -22,6 +24,7 @@ interface Flags {
   readonly utc?: boolean;
   readonly request?: string;
   readonly cell?: string;
+  readonly app?: string;
 }
 
 type Row = ClusterEvent & { readonly id: string };
@@ -52,6 +55,7 @@ export function eventsCommand(host: Host): Command {
       (text) => parseWhole('-n', text, 1, eventsMax),
     )
     .option('--request <id>', 'only what this request changed, and what followed from it')
+    .option('--app <name>', 'only events about this application, and about what belongs to it')
     .option('--cell <name>', 'only events about this cell, and about what ran on it')
     .option('--since <time>', 'only events from this time on')
     .option('--until <time>', 'only events up to this time')
@@ -67,7 +71,10 @@ export function eventsCommand(host: Host): Command {
 
 async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): Promise<undefined> {
   const { format } = cli;
-  const ordered = await readEvents(cli, subject, flags);
+  const isMember = await membersOf(cli, flags.app);
+  const isShown = (event: Row): boolean =>
+    isMeant(event, flags) && (isMember(event.subject) || isMember(sourceOf(event)));
+  const ordered = await readEvents(cli, subject, flags, isShown);
   if (flags.follow !== true && (format === 'json' || format === 'yaml')) {
     await printData(cli, ordered);
     return;
@@ -81,13 +88,12 @@ async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): 
       },
     );
   }
-  const show = (event: Row): void =>
-    void (isMeant(event, flags) && cli.print(formatEvent(cli, event, flags)));
+  const show = (event: Row): void => void (isShown(event) && cli.print(formatEvent(cli, event, flags)));
   for (const event of ordered) show(event);
   if (ordered.length === 0 && flags.request !== undefined)
     cli.note(`No event that is kept has the request ${escapeText(flags.request)}.`);
   else if (ordered.length === 0 && flags.follow !== true) {
-    cli.note(noneText(subject, flags));
+    cli.note(noneText(subject ?? flags.app, flags));
   }
   if (flags.follow === true) await followEvents(cli, subject, ordered.at(-1)?.id, show);
 }
@@ -97,7 +103,12 @@ const isMeant = ({ requestId, cellId, subject }: Row, { request, cell }: Flags):
   (cell === undefined || cellId === cell || subject === cell);
 
 /** The oldest first. */
-async function readEvents(cli: Cli, subject: string | undefined, flags: Flags): Promise<Row[]> {
+async function readEvents(
+  cli: Cli,
+  subject: string | undefined,
+  flags: Flags,
+  isShown: (event: Row) => boolean,
+): Promise<Row[]> {
   const { client, signal, io } = cli;
   if (flags.follow === true && flags.until !== undefined)
     throw new SkepError('InvalidRequest', '--follow has no end, but --until names one', {
@@ -111,7 +122,7 @@ async function readEvents(cli: Cli, subject: string | undefined, flags: Flags): 
   const { limit = period.since === undefined ? 200 : eventsMax } = flags;
   // An older server ignores the period, so the limit must not cut its answer.
   const asked =
-    (period.since ?? period.until ?? flags.request ?? flags.cell) === undefined
+    (period.since ?? period.until ?? flags.request ?? flags.cell ?? flags.app) === undefined
       ? { limit }
       : { limit: eventsMax, ...period };
   const query = { ...asked, ...(subject === undefined ? {} : { subject }) };
@@ -121,7 +132,7 @@ async function readEvents(cli: Cli, subject: string | undefined, flags: Flags): 
     cli.note(`The oldest event that the cluster has is from ${time}.`);
   }
   return rows
-    .filter((row) => isMeant(row, flags))
+    .filter(isShown)
     .filter(({ at }) => at >= (period.since ?? at) && at <= (period.until ?? at))
     .sort((a, b) => (a.id < b.id ? -1 : 1))
     .slice(-limit);

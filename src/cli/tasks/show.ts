@@ -80,21 +80,23 @@ export function taskListCommand(host: Host): Command {
   const command = new Command('ls')
     .summary('list tasks')
     .description('Lists the tasks that wait, that run, and that ended a short while ago.')
+    .option('--app <name>', 'only those of this application')
     .option('-w, --watch', 'keep running and show changes as they happen')
     .addHelpText('after', `\n${listManual.trim()}`)
-    .action((flags: { watch?: boolean }) =>
+    .action((flags: { watch?: boolean; app?: string }) =>
       runCli(host, command, async (cli) => {
         const nameOf = (task: Task): string => task.guid;
+        const isShown = ({ domain }: Task): boolean => domain === (flags.app ?? domain);
         if (flags.watch === true) {
-          return await liveTable<Task>(cli, { kind: 'tasks' }, { columns: taskColumns, nameOf });
+          return await liveTable<Task>(cli, { kind: 'tasks' }, { columns: taskColumns, nameOf, isShown });
         }
-        const rows = await listTasks(cli);
+        const rows = (await listTasks(cli)).filter(isShown);
         const columns = taskColumns(cli.io.clock.now());
         await printListing(cli, {
           columns,
           rows,
           nameOf,
-          none: 'There is no task: skep task run NAME IMAGE',
+          none: flags.app ? 'This application has no task.' : 'There is no task: skep task run NAME IMAGE',
         });
         return undefined;
       }),

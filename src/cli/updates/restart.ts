@@ -27,9 +27,9 @@ new instance starts first. The old one stops when the new one is ready or, witho
 check, has run for two seconds. If there is no room for both, or the new one needs the
 data of the old one, the old one stops first.
 
-If a new instance crashes, or is not ready within --timeout, the restart stops and the
+If a new instance crashes, or is not ready within --ready-within, the restart stops and the
 other instances stay as they are. Ctrl-C ends only this command: the restart continues, and
---stop ends it.
+'skep cancel NAME' ends it.
 
 Without NAME it restarts the application of this directory. A one-shot service that has
 completed runs again only if you name it.
@@ -37,7 +37,7 @@ completed runs again only if you name it.
 Examples:
   $ skep restart hello
   $ skep restart hello/2 worker --max-parallel 2
-  $ skep restart --stop hello`;
+  $ skep cancel hello`;
 
 const atOnceMax = 50;
 

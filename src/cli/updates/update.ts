@@ -69,9 +69,9 @@ starts first, and the old one stops when the new one is healthy. If a new instan
 stays unhealthy or finds no place, all instances return to the old definition. The cluster
 watches them for a minute after the last one. On a terminal the command does not wait for that.
 
-Ctrl-C ends only this command, not the update. --watch, --pause, --continue and --abort
-work from any terminal. 'skep history NAME' lists what ran before, and 'skep rollback NAME'
-returns to it.
+Ctrl-C ends only this command, not the update. --watch, 'skep pause', 'skep resume' and
+'skep cancel' work from any terminal. 'skep history NAME' lists what ran before, and
+'skep rollback NAME' returns to it.
 
 Exit status: 0 updated, or the instances of --canary are new; 1 the old definition runs
 again; 9 paused; 4 another update replaced it.
@@ -84,7 +84,7 @@ Examples:
   $ skep update web --no-every-cell -n 3
   $ skep update web -p 8080:80 --allow-from 10.0.0.0/8
   $ skep update web --autoscale 0..10 --requests 50 --sleep-after 30m
-  $ skep update --continue web`;
+  $ skep resume web`;
 
 export function updateCommand(host: Host): Command {
   const command = new Command('update')
@@ -110,7 +110,7 @@ export function updateCommand(host: Host): Command {
     .option('--sidecar-rm <name>', 'remove this sidecar; may be repeated', collect)
     .option('--label-rm <name>', 'remove this label; may be repeated', collect);
   withPolicyFlags(command)
-    .option('--canary <n>', 'replace this many instances, then wait for --continue or --abort', (text) =>
+    .option('--canary <n>', 'replace this many instances, then wait for skep resume or skep cancel', (text) =>
       parseWhole('--canary', text, 1, maxInstances),
     )
     .addOption(

@@ -25,14 +25,14 @@ one at a time, the leader last. After each step the command waits until agent, e
 instances and servers are well. At the first problem it stops and says why. Type the same
 command again to continue with the other hosts.
 
---check sends the file and only checks whether every host could install it. --rollback
+--plan sends the file and only checks whether every host could install it. --rollback
 takes each host that runs the file's version back to its previous release. It refuses while
 the cluster has records that the older release cannot read, and names them. --local upgrades
 only this host and asks no other.
 
 Examples:
   $ skep upgrade
-  $ skep upgrade skep-0.3.0-linux-x64.run --check
+  $ skep upgrade skep-0.3.0-linux-x64.run --plan
   $ skep upgrade skep-0.3.0-linux-x64.run --cells 5
   $ skep upgrade skep-0.3.0-linux-x64.run --rollback`;
 

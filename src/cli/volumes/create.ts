@@ -21,11 +21,11 @@ name, or for storage that every cell reaches. Such storage has no home, and Skep
 copies or backups of it.
 
 Examples:
-  $ skep volume create data --cell host-b
-  $ skep volume create shop/media --opt type=nfs --opt o=addr=nas.example.com --opt device=:/media`;
+  $ skep volume add data --cell host-b
+  $ skep volume add shop/media --opt type=nfs --opt o=addr=nas.example.com --opt device=:/media`;
 
 export function volumeCreateCommand(host: Host): Command {
-  const command: Command = new Command('create')
+  const command: Command = new Command('add')
     .summary('create a volume on a chosen cell, or with a driver')
     .description('Creates a volume. It changes nothing when the volume exists like this.')
     .argument(...volumeArgument)

@@ -1,4 +1,5 @@
 /** install.sh after a power cut, and when the first agent of a host fails. The agent is a shell script. */
+
 import {
   existsSync,
   mkdirSync,
@@ -11,6 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { completionScripts } from '../../../src/cli/completion/scripts.ts';
 import { type Installation, installation } from '../../kit/install/install.ts';
 import { type ShellReleases, shellReleases } from '../../kit/install/shell-release.ts';
 import { because, noRoot } from '../../kit/skips.ts';
@@ -243,3 +245,26 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect([here.processes(), existsSync(at('var'))]).toEqual([[], false]);
   });
 });
+
+it.skipIf(because(noRoot))(
+  'installs, replaces and removes its completion and manual page, and no other file',
+  async () => {
+    const [page, script] = [
+      'usr/local/share/man/man1/skep.1',
+      `usr/local/share/${completionScripts.bash.file}`,
+    ];
+    put(at(script), 'mine\n');
+    expect(await install(releases.make('1.0.0'), 0)).toContain('is not from Skep, so it stays');
+    const file = releases.make('1.0.1');
+    await install(file, 0);
+    expect([text(page), readdirSync(dirname(at(page)))]).toEqual([
+      expect.stringContaining('1.0.1'),
+      ['skep.1'],
+    ]);
+    for (const { file: name } of Object.values(completionScripts))
+      expect(text(`usr/local/share/${name}`)).not.toBe('');
+    expect(await here.install(['--uninstall', '--purge', '--yes'], file)).toMatchObject({ code: 0 });
+    expect([readdirSync(at('usr/local/share')), text(script)]).toEqual([['bash-completion'], 'mine\n']);
+  },
+  300_000,
+);

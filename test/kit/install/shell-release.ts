@@ -4,6 +4,7 @@
  * them, commands that count what install.sh does and end it, with all that it started, at one of those deeds.
  * Used by test/e2e/install/installer-faults.test.ts.
  */
+
 import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import {
@@ -16,8 +17,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { copyInstaller } from '../../../scripts/install-script.ts';
+import { copyInstaller, writeShare } from '../../../scripts/install-script.ts';
 import { archive, releaseBytes, writeSums } from '../../../scripts/release-file.ts';
+import { generatedMark } from '../../../src/cli/completion/scripts.ts';
 import { checkout } from './install.ts';
 
 /** Answers as the real program does, as far as install.sh asks. $0 is below the root that it is installed to. */
@@ -65,6 +67,7 @@ export function shellReleases(folder: string): ShellReleases {
       const copy = join(folder, `shell-${version}`);
       mkdirSync(copy, { recursive: true });
       copyInstaller(checkout, copy);
+      writeShare(copy, `${generatedMark} ${version}\n`);
       appendFileSync(join(copy, 'packaging/agent.yaml'), `# of ${version}\n`);
       writeFileSync(join(copy, 'package.json'), `{\n  "name": "skep",\n  "version": "${version}"\n}\n`);
       writeFileSync(join(copy, 'skep.mjs'), program(version, agent));

@@ -1,0 +1,17 @@
+/** `skep app`: lists, shows and removes applications, and has the commands about git. */
+import type { Command } from 'commander';
+import { appCommand } from '../git/command.ts';
+import type { Host } from '../io.ts';
+import { asShow } from '../usage.ts';
+import { appsCommand } from './apps.ts';
+import { downCommand } from './down.ts';
+
+export const applicationCommand = (host: Host): Command =>
+  appCommand(host)
+    .summary('list, show and remove applications; let them follow git')
+    .description(
+      "Lists, shows and removes applications, and lets them follow git. 'skep up' adds and changes one.",
+    )
+    .addCommand(appsCommand(host).name('ls'))
+    .addCommand(asShow(appsCommand(host), 'one application, with its services'))
+    .addCommand(downCommand(host).name('rm'));

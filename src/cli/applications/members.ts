@@ -1,0 +1,35 @@
+/** What belongs to an application, for the `--app` of lists whose rows do not say so. */
+import { lrpNameOf } from '../../model/application-names.ts';
+import type { Cli } from '../cli.ts';
+import { listLrps, listTasks } from '../lookup.ts';
+import { findApplication } from './find.ts';
+
+/**
+ * Tells whether an LRP, task, route, volume or schedule is of the application. For something removed, the beginning of
+ * its name decides. Throws `ResourceNotFound` for an unknown application.
+ */
+export async function membersOf(
+  cli: Cli,
+  application: string | undefined,
+): Promise<(name: string) => boolean> {
+  if (application === undefined) return () => true;
+  const [lrps, tasks, routes] = await Promise.all([
+    listLrps(cli),
+    listTasks(cli),
+    cli.client.call('listRoutes', { query: {} }, cli),
+  ]);
+  const isOwn = new Map<string, boolean>(
+    [...tasks, ...lrps.map(({ desired }) => desired)].map(({ guid, domain }) => [
+      guid,
+      domain === application,
+    ]),
+  );
+  if (![...isOwn.values()].includes(true)) await findApplication(cli, application);
+  for (const { name, targets } of routes.rows)
+    isOwn.set(
+      name,
+      targets.some(({ guid }) => isOwn.get(guid)),
+    );
+  return (name) =>
+    isOwn.get(name) ?? (name.split('/')[0] === application || name.startsWith(lrpNameOf(application, '')));
+}

@@ -1,0 +1,97 @@
+/** What may stand at the cursor. It reads the same commands as the help, and runs none. */
+import type { Command, Option } from 'commander';
+import { otherNames } from '../core/spellings.ts';
+import { formats } from '../flags.ts';
+import { hasFlag, shownFlags } from '../grammar/spell.ts';
+import { type Row, shownCommands, shownVerbs, summaryOf } from '../help/page.ts';
+import type { Host } from '../io.ts';
+import { subcommandOf } from '../usage.ts';
+import type { Verb } from '../verbs.ts';
+import { liveNames } from './live-names.ts';
+import { filesAnswer } from './scripts.ts';
+import { type Wanted, wantedByArgument, wantedByFlag } from './wanted.ts';
+
+interface Cursor {
+  command: Command;
+  /** How many arguments stand before it. */
+  count: number;
+  /** The flag whose value it is. */
+  option?: Option | undefined;
+  readonly values: Record<string, string>;
+}
+
+function cursorAfter(program: Command, words: readonly string[]): Cursor {
+  const cursor: Cursor = { command: program, count: 0, values: {} };
+  for (const word of words.flatMap((one) => /^(--[^=]+)=(.*)$/s.exec(one)?.slice(1) ?? one)) {
+    const { command, count, option } = cursor;
+    const sub = count === 0 ? subcommandOf(command, word) : undefined;
+    cursor.option = undefined;
+    if (option !== undefined) cursor.values[option.name()] = word;
+    else if (word.startsWith('-'))
+      cursor.option = command.options.find((one) => one.required && hasFlag(one, word));
+    else if (sub === undefined) cursor.count += 1;
+    else cursor.command = sub;
+  }
+  return cursor;
+}
+
+interface Offer {
+  readonly rows: readonly Row[];
+  readonly wanted?: readonly Wanted[];
+}
+
+const plain = (words: readonly string[] = []): Row[] => words.map((word) => [word, '']);
+
+function offerAt({ command, count, option }: Cursor, typed: string): Offer {
+  if (option !== undefined)
+    return {
+      rows: plain(option.long === '--output' ? formats : option.argChoices),
+      wanted: wantedByFlag(option),
+    };
+  if (typed.startsWith('-')) {
+    const rows = command.options.flatMap((one): Row[] =>
+      one.hidden ? [] : [[shownFlags(one).at(-1) ?? '', one.description]],
+    );
+    return { rows: [...rows, ['--help', 'show the help']] };
+  }
+  const all = command.registeredArguments;
+  const at = all.at(-1)?.variadic ? Math.min(count, all.length - 1) : count;
+  const commands = count === 0 ? shownCommands(command).map((sub): Row => [sub.name(), summaryOf(sub)]) : [];
+  return { rows: [...commands, ...plain(all[at]?.argChoices)], wanted: wantedByArgument(command, at) };
+}
+
+/** A name from a cluster reaches a terminal, so it must be printable. */
+const linesOf = (rows: readonly Row[], typed: string, before = ''): string[] =>
+  [...new Map(rows)]
+    .filter(([word]) => word.startsWith(typed) && /^[!-~]+$/.test(word))
+    .map(([word, text]) => `${before}${word}\t${text.replace(/\s+/g, ' ')}`.trimEnd());
+
+/** Plurals and other names are offered only where no command fits. */
+export function firstWords(verbs: readonly Verb[], typed: string): string[] {
+  const own = linesOf(
+    [
+      ...shownVerbs(verbs).map(({ name, summary }): Row => [name, summary]),
+      ['help', 'show the help of a command'],
+    ],
+    typed,
+  );
+  return own.length > 0
+    ? own
+    : linesOf([...otherNames, ...plain(['--help', '--version', '--context'])], typed);
+}
+
+/** The lines for the script of a shell. */
+export async function laterWords(
+  host: Host,
+  program: Command,
+  words: readonly string[],
+  last: string,
+): Promise<string[]> {
+  if (words.includes('--')) return [];
+  const [, flag, typed = last] = /^(--[^=]+)=(.*)$/s.exec(last) ?? [];
+  const cursor = cursorAfter(program, flag === undefined ? words : [...words, flag]);
+  const { rows, wanted = [] } = offerAt(cursor, typed);
+  if (wanted.includes('path')) return [filesAnswer];
+  const names = await liveNames(host, cursor.values, wanted, typed).catch(() => []);
+  return linesOf([...rows, ...names], typed, flag && `${flag}=`);
+}

@@ -1,0 +1,59 @@
+/** The names that a cluster has now. A shell waits for them, so a failure or a silent server gives none. */
+import { type NameKind, nameKinds } from '../../api/names.ts';
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { createClient } from '../../client/client.ts';
+import { listNames } from '../../client/names.ts';
+import { lrpNameOf } from '../../model/application-names.ts';
+import { applicationHere } from '../applications/here.ts';
+import { addressOf } from '../cli.ts';
+import type { GlobalFlags } from '../flags.ts';
+import type { Row } from '../help/page.ts';
+import type { Host } from '../io.ts';
+import type { Wanted } from './wanted.ts';
+
+const patienceMs = 1_000;
+
+type Place = Pick<GlobalFlags, 'server' | 'context'>;
+
+/** @param typed the beginning of the name, perhaps with its kind */
+export async function liveNames(
+  host: Host,
+  place: Place,
+  wanted: readonly Wanted[],
+  typed: string,
+): Promise<Row[]> {
+  const { io } = host;
+  if (wanted.length === 0) return [];
+  if (wanted.includes('ctx')) return io.contexts.list().map((name) => [name, '']);
+  const client = createClient({
+    ...(await addressOf(place, io)),
+    dial: io.dial,
+    clock: io.clock,
+    prove: io.prove,
+  });
+  const application = wanted.includes('lrp') ? await applicationHere(host) : undefined;
+  const ended = new AbortController();
+  const late = () => new SkepError('Timeout', 'no server answers');
+  return await withDeadline(io.clock, patienceMs, ended.signal, late, async (signal): Promise<Row[]> => {
+    const kind = wanted.find((one) => one === 'secret' || one === 'file');
+    if (kind !== undefined) {
+      const { rows } = await client.call('listSecrets', { query: { kind } }, { signal });
+      return rows.map(({ name }) => [name, kind]);
+    }
+    const names = await listNames(
+      client,
+      nameKinds.filter((one) => wanted.includes(one)),
+      { signal },
+    );
+    return names.flatMap((one) =>
+      spellingsOf(one.kind, one.name, typed, application).map((word): Row => [word, one.kind]),
+    );
+  }).finally(() => ended.abort());
+}
+
+function spellingsOf(kind: NameKind, name: string, typed: string, application: string | undefined): string[] {
+  if (typed.startsWith(`${kind}:`)) return [`${kind}:${name}`];
+  const prefix = kind === 'lrp' && application !== undefined && lrpNameOf(application, '');
+  return prefix && name.startsWith(prefix) ? [name.slice(prefix.length), name] : [name];
+}

@@ -1,0 +1,43 @@
+/** Which names an argument or a flag takes. */
+import type { Command, Option } from 'commander';
+import { type NameKind, nameKinds } from '../../api/names.ts';
+import { kindsOfVerb, takesAnyName } from '../core/by-kind.ts';
+import { namePlaces } from '../core/short-names.ts';
+import { wordsOf } from '../usage.ts';
+
+/** `file` is one that the cluster keeps, and `path` one of this machine. */
+export type Wanted = NameKind | 'secret' | 'file' | 'ctx' | 'path';
+
+/** By the name of an argument, a flag or a noun. */
+const byName = new Map<string, Wanted>([
+  ...([...nameKinds, 'secret', 'ctx'] as const).map((kind) => [kind, kind] as const),
+  ...['cell', 'cells', 'hosts', 'server', 'servers'].map((name) => [name, 'host'] as const),
+  ...['like', 'in', 'same-cell-as', 'not-with'].map((name) => [name, 'lrp'] as const),
+  ['application', 'app'],
+  ['down', 'app'],
+  ['apps', 'app'],
+  ['context', 'ctx'],
+]);
+
+const some = (wanted: Wanted | undefined): Wanted[] => (wanted === undefined ? [] : [wanted]);
+
+export function wantedByFlag(option: Option): Wanted[] {
+  if (/<(file|path|dir|directory)>/.test(option.flags)) return ['path'];
+  // These take an address.
+  return ['server', 'host', 'route'].includes(option.name()) ? [] : some(byName.get(option.name()));
+}
+
+export function wantedByArgument(command: Command, at: number): readonly Wanted[] {
+  const path = wordsOf(command);
+  const [noun = '', verb] = path.split(' ');
+  const name = command.registeredArguments[at]?.name() ?? '';
+  if (name === 'file' || name === 'files' || path === 'cp') return ['path'];
+  if (name === '' || noun === 'registry') return [];
+  if (path === 'why') return nameKinds;
+  if (takesAnyName(path)) return kindsOfVerb(path);
+  const { argument, also = [] } = namePlaces[path] ?? {};
+  if (argument === at) return ['lrp', ...also.flatMap((other) => some(byName.get(other)))];
+  const isNew = (verb === 'add' && noun !== 'server') || path === 'task run';
+  if (isNew) return [];
+  return name === 'name' ? some(noun === 'file' ? noun : byName.get(noun)) : some(byName.get(name));
+}

@@ -1,0 +1,131 @@
+/** What each command that takes any name does for each kind of thing. */
+import { kindWord, type Named, type NameKind } from '../../api/names.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { shellWord, someOf } from '../../base/core/text.ts';
+
+/**
+ * The command that does it, or the hint of a refusal. `LRP` stands for the only LRP on a volume or behind a route, and
+ * `LRPS` for all of them.
+ */
+type Deed = string | { readonly hint: string };
+
+/** A change never reaches what the operator did not name. */
+const change = (verb: string) => ({
+  lrp: `${verb} NAME`,
+  app: `-p NAME ${verb} .`,
+  volume: { hint: `for what mounts it: skep ${verb} LRPS` },
+  route: { hint: `for what answers there: skep ${verb} LRPS` },
+});
+
+const deeds = {
+  show: {
+    task: 'task show NAME',
+    schedule: 'schedule show NAME',
+    host: 'host show NAME',
+    app: 'app show NAME',
+    volume: 'volume show NAME',
+    route: 'route show NAME',
+    lrp: 'ps NAME',
+  },
+  ps: {
+    lrp: 'ps NAME',
+    task: 'task show NAME',
+    schedule: 'schedule show NAME',
+    host: 'ps --cell NAME',
+    app: 'ps --app NAME',
+    volume: 'ps LRP',
+    route: 'ps LRP',
+  },
+  logs: {
+    lrp: 'logs NAME',
+    task: 'task logs NAME',
+    schedule: 'schedule logs NAME',
+    host: 'logs --cell NAME',
+    app: 'logs --app NAME',
+    volume: 'logs LRPS',
+    route: 'logs LRPS',
+  },
+  history: {
+    lrp: 'history --lrp NAME',
+    task: 'events NAME',
+    schedule: 'schedule show NAME',
+    host: 'events --cell NAME',
+    app: 'history --app NAME',
+    volume: 'events NAME',
+    route: 'events NAME',
+  },
+  shell: {
+    lrp: 'console NAME',
+    task: 'console task:NAME',
+    host: 'host shell NAME',
+    app: { hint: 'name one of its services: skep ps --app NAME' },
+    volume: 'console LRP',
+    route: 'console LRP',
+  },
+  restart: {
+    ...change('restart'),
+    host: { hint: 'to reboot it: skep host reboot NAME' },
+    schedule: { hint: 'to run it now: skep schedule run NAME' },
+  },
+  stop: {
+    ...change('stop'),
+    task: { hint: 'to end it: skep cancel task:NAME' },
+    host: { hint: 'to move everything away: skep host drain NAME' },
+    schedule: { hint: 'to start no more runs: skep pause schedule:NAME' },
+  },
+  start: {
+    ...change('start'),
+    host: { hint: 'to end its drain: skep host undrain NAME' },
+    schedule: { hint: 'to run it now: skep schedule run NAME. To end a pause: skep resume schedule:NAME' },
+  },
+  pause: {
+    lrp: 'update --pause NAME',
+    schedule: 'schedule pause NAME',
+    app: 'app pause NAME',
+    host: { hint: 'to place nothing new there: skep host cordon NAME' },
+  },
+  resume: {
+    lrp: 'update --continue NAME',
+    schedule: 'schedule resume NAME',
+    app: 'app resume NAME',
+    host: { hint: 'to open it for new work: skep host uncordon NAME' },
+  },
+  cancel: {
+    lrp: 'update --abort NAME',
+    task: 'task cancel NAME',
+    host: 'host undrain NAME',
+    volume: 'volume cancel NAME',
+    schedule: { hint: 'name the task of its run: skep schedule show NAME' },
+    app: { hint: 'to return to its last revision: skep rollback --app NAME' },
+  },
+} satisfies Record<string, Partial<Record<NameKind, Deed>>>;
+
+export type AnyNameVerb = keyof typeof deeds;
+
+export const takesAnyName = (verb: string): verb is AnyNameVerb => Object.hasOwn(deeds, verb);
+
+export const kindsOfVerb = (verb: AnyNameVerb): NameKind[] =>
+  Object.entries(deeds[verb]).flatMap(([kind, deed]) => (typeof deed === 'string' ? (kind as NameKind) : []));
+
+/** Throws `ResourceNotFound` with a command that fits, if the verb does nothing for such a thing. */
+export function commandFor(verb: AnyNameVerb, { kind, name, index, lrps = [] }: Named): string[] {
+  const ofVerb: Partial<Record<NameKind, Deed>> = deeds[verb];
+  const show = `to see it: skep show ${shellWord(`${kind}:${name}`)}`;
+  const deed = ofVerb[kind] ?? { hint: show };
+  const text = typeof deed === 'string' ? deed : deed.hint;
+  const thing = `the ${kindWord(kind)} ${name}`;
+  if (/ LRPS?$/.test(text) && lrps.length === 0)
+    throw new SkepError('ResourceNotFound', `no LRP uses ${thing}`, { hint: show });
+  if (text.endsWith(' LRP') && lrps.length > 1)
+    throw new SkepError('InvalidRequest', `${thing} has several LRPs: ${someOf(lrps, 10)}`, {
+      hint: `name one: skep ${verb} ${lrps[0]}`,
+    });
+  const whole = index === undefined ? name : `${name}/${index}`;
+  const words = text
+    .split(' ')
+    .flatMap((word) => (/^LRPS?$/.test(word) ? lrps : word.replace('NAME', () => whole)));
+  if (typeof deed === 'string') return words;
+  throw new SkepError('ResourceNotFound', `skep ${verb} does not apply to ${thing}`, {
+    hint: words.join(' '),
+  });
+}

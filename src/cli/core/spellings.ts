@@ -1,0 +1,92 @@
+/**
+ * One grammar: `skep NOUN ls|show|add|set|rm`, and one spelling for each idea. The help shows only that spelling. Those
+ * of earlier releases and of other tools work in silence.
+ */
+
+const nouns =
+  'alert backup cert console file host image rehearsal schedule secret server sink task token user';
+
+/** First words, and what each stands for. A plural lists. */
+export const otherNames: ReadonlyMap<string, string> = new Map([
+  ...nouns.split(' ').map((noun) => [`${noun}s`, `${noun} ls`] as const),
+  ['addresses', 'address ls'],
+  ['contexts', 'ctx ls'],
+  ['registries', 'registry ls'],
+  ['context', 'ctx'],
+  ['delete', 'rm'],
+  ['describe', 'show'],
+  ['inspect', 'show'],
+  ['lrps', 'ps'],
+  ['remove', 'rm'],
+  ['sh', 'shell'],
+]);
+
+/** Other words for the verb behind a noun. */
+export const otherVerbs: ReadonlyMap<string, readonly string[]> = new Map([
+  ['ls', ['list']],
+  ['show', ['inspect', 'describe']],
+  ['add', ['create']],
+  ['rm', ['remove', 'delete']],
+  ['revoke', ['rm']],
+  ['cancel', ['abort']],
+]);
+
+export interface Respelling {
+  /** As the command declares it, and as earlier releases knew it. */
+  readonly released: string;
+  /** Absent: another command does it now. */
+  readonly now?: string;
+  /** Absent: every command that has the flag. */
+  readonly commands?: readonly string[];
+}
+
+export const respelledFlags: readonly Respelling[] = [
+  { released: '--dir', now: '--workdir' },
+  { released: '--no-dir', now: '--no-workdir' },
+  { released: '--cron', now: '--schedule' },
+  { released: '--remove', now: '--rm' },
+  { released: '--monitor', now: '-w, --watch' },
+  { released: '--watch', now: '-w, --watch', commands: ['update', 'ui'] },
+  { released: '--check', now: '--plan', commands: ['upgrade'] },
+  { released: '--stop', now: '--cancel', commands: ['rebalance'] },
+  // Everywhere else it only ends the waiting.
+  { released: '--timeout', now: '--ready-within', commands: ['update', 'restart'] },
+  { released: '--timeout', now: '--ready-within, --timeout', commands: ['rollback'] },
+  {
+    released: '--force',
+    now: '--anyway',
+    commands: [
+      'address add',
+      'backup restore',
+      'cert revoke',
+      'cert rotate-ca finish',
+      'host rm',
+      'https add',
+      'server rm',
+      'upgrade',
+    ],
+  },
+  { released: '--json' },
+  { released: '--stop', commands: ['restart'] },
+  ...['--pause', '--continue', '--abort'].map((released) => ({ released, commands: ['update'] })),
+];
+
+/** The commands whose `--plan` is a command of its own. */
+export const planCommands: ReadonlyMap<string, string> = new Map([
+  ['scale', 'plan scale'],
+  ['host drain', 'plan drain'],
+]);
+
+/** They work, but the help and the completion leave them out. */
+export const replacedCommands: ReadonlySet<string> = new Set([
+  'cell',
+  'cells',
+  'brain settings',
+  'plan rebalance',
+  ...planCommands.values(),
+]);
+
+/** Each takes `-w`. */
+export const isList = (path: string): boolean =>
+  path.endsWith(' ls') ||
+  ['apps', 'app show', 'routes', 'route show', 'services', 'volumes', 'status'].includes(path);

@@ -1,0 +1,62 @@
+/** `-w` for a list that has no feed: runs its command again and again. */
+import { exitCodeOf, exitCodeOfSignal } from '../core/exit-codes.ts';
+import type { Io, OutStream } from '../io.ts';
+import { redrawer } from '../redraw.ts';
+
+const everyMs = 2_000;
+
+/** Runs until Ctrl-C or a refusal. Once it has begun, it outlasts a server that does not answer. */
+export async function repeat(io: Io, run: (io: Io) => Promise<number>): Promise<number> {
+  const interrupt = new AbortController();
+  const release = io.onSignal('SIGINT', () => interrupt.abort());
+  const show = shower(io);
+  try {
+    for (let isFirst = true; !interrupt.signal.aborted; isFirst = false) {
+      const [out, err] = [collector(io.stdout), collector({})];
+      const code = await run({ ...io, stdout: out, stderr: err });
+      if (code !== 0 && (isFirst || code !== exitCodeOf('Unavailable'))) {
+        io.stdout.write(out.text);
+        io.stderr.write(err.text);
+        return code;
+      }
+      show(out.text, err.text);
+      await io.clock.sleep(everyMs, interrupt.signal).catch(() => undefined);
+    }
+    return exitCodeOfSignal(2);
+  } finally {
+    release();
+  }
+}
+
+function collector({ isTTY, columns }: Pick<OutStream, 'isTTY' | 'columns'>) {
+  const stream = {
+    text: '',
+    isTTY,
+    columns,
+    once: () => undefined,
+    write(data: string | Uint8Array) {
+      stream.text += Buffer.from(data).toString();
+      return true;
+    },
+  };
+  return stream;
+}
+
+/** A terminal gets the list in the same place. Anything else gets it again when it has changed. */
+function shower({ stdout, stderr }: Io): (out: string, err: string) => void {
+  const draw = redrawer(stdout);
+  let last: string | undefined;
+  return (out, err) => {
+    if (out + err === last) return;
+    last = out + err;
+    if (stdout.isTTY !== true) {
+      stdout.write(out);
+      stderr.write(err);
+      return;
+    }
+    // The next drawing counts lines, so none may wrap.
+    stdout.write('\u001b[?7l');
+    draw(last.trimEnd().split('\n'));
+    stdout.write('\u001b[?7h');
+  };
+}

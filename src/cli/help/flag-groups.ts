@@ -1,0 +1,50 @@
+/** The headings in the help of commands with many flags. A flag that no group names stays under "Options". */
+import type { Command } from 'commander';
+
+type Groups = Readonly<Record<string, string>>;
+
+const containers: Groups = {
+  Environment: 'env env-file secret file label',
+  'Command and image': 'user dir entrypoint download setup sidecar pull',
+  'Ports, names and routes':
+    'port allow-from expose service alias name-instances may-reach egress route route-port host-port network hostname add-host',
+  Volumes: 'volume volume-each standby tmpfs',
+  'Health and stopping': 'check ready start-timeout stop-grace stop-signal',
+  Limits: 'memory disk cpus cpu-weight pids shm-size ulimit log-lines log-bytes',
+  'Rights and devices': 'privileged cap-add cap-drop read-only init tty sysctl gpu device',
+  Placement:
+    'os arch tag constraint runtime volume-driver same-cell-as not-with sticky spread-by max-per-cell priority',
+  Autoscaling: 'autoscale requests cpu-percent down-after sleep-after',
+  'Newer images': 'watch-image watch-image-every auto-update rehearse-image',
+};
+
+const logs: Groups = {
+  Searching: 'grep ignore-case invert-match after-context before-context around',
+  Printing: 'prefix timestamps utc raw',
+};
+
+const routes: Groups = {
+  'Who may enter':
+    'user password password-stdin htpasswd forward-auth forward-auth-header trusted-proxy allow-from rate-limit',
+  'Requests and answers': 'strip-path rewrite timeout max-body request-header response-header',
+};
+
+const up: Groups = {
+  'Trying it first': 'check plan rehearse keep pause-limit',
+  'Existing containers and data': 'refill take-over adopt empty delete-data',
+};
+
+/** By a flag that only such commands have. */
+const families = { '--memory': containers, '--grep': logs, '--strip-path': routes, '--refill': up };
+
+/** Returns the headings in their order. */
+export function groupFlags({ options }: Command): string[] {
+  const [, groups = {}] =
+    Object.entries(families).find(([flag]) => options.some(({ long }) => long === flag)) ?? [];
+  for (const option of options) {
+    const name = option.name().replace(/^no-|-rm$/g, '');
+    const [heading] = Object.entries(groups).find(([, names]) => names.split(' ').includes(name)) ?? [];
+    if (heading !== undefined && option.helpGroupHeading === undefined) option.helpGroup(`${heading}:`);
+  }
+  return Object.keys(groups).map((heading) => `${heading}:`);
+}

@@ -1,0 +1,74 @@
+/** The help of every command that the help lists. */
+import { expect, test, vi } from 'vitest';
+import { runCli } from '../../../test/kit/cli/cli-run.ts';
+import { parsedLine, skepCalls, wholeProgram } from '../../../test/kit/cli/parsed-line.ts';
+import { replacedCommands, respelledFlags } from '../core/spellings.ts';
+import { verbs } from '../run/all-verbs.ts';
+import { wordsOf } from '../usage.ts';
+import { allShown, helpPage } from './page.ts';
+import { longHelp, shortHelp } from './text.ts';
+
+vi.setConfig({ testTimeout: 120_000 });
+
+const program = await wholeProgram();
+const commands = [program, ...allShown(program)].map((command) => [wordsOf(command), command] as const);
+
+async function skep(...words: string[]) {
+  const { code, out, err } = runCli(words);
+  return { code: await code, out: out.text, err: err.text };
+}
+
+test.each(commands)(
+  'skep %s: -h fits 80×24, --help is grouped, and the examples parse',
+  async (_path, command) => {
+    const short = shortHelp(command);
+    expect(short).toMatch(/^Examples:\n {2}\S/);
+    expect(short.split('\n').flatMap((line) => line.match(/.{1,80}/g) ?? '').length).toBeLessThanOrEqual(24);
+    const { examples, sections } = helpPage(command, verbs);
+    const flags = sections.filter(({ rows }) => rows[0]?.[0].startsWith('-'));
+    expect(flags.filter(({ rows }) => rows.length > 16).map(({ heading }) => heading)).toEqual([]);
+    expect(examples.join()).not.toContain('undefined');
+    for (const words of examples.flatMap(skepCalls)) await parsedLine(words);
+  },
+);
+
+test('the help has no spelling that was replaced', () => {
+  const renamed = [
+    ...replacedCommands,
+    'volume create',
+    'token create',
+    'server remove',
+    'cert rotate-ca abort',
+  ];
+  const found = commands.flatMap(([path, command]) => {
+    const flags = respelledFlags
+      .filter(
+        ({ released, now, commands: some }) => !now?.endsWith(released) && some?.includes(path) !== false,
+      )
+      .map(({ released }) => released);
+    const old = new RegExp(`(${[...renamed.map((words) => `skep ${words}`), ...flags].join('|')})(?![\\w-])`);
+    return longHelp(command, verbs, 1_000)
+      .split('\n')
+      .flatMap((line) => (old.test(line) ? `${path}: ${line}` : []));
+  });
+  expect(found).toEqual([]);
+});
+
+test('each way to ask gets the help of that command', async () => {
+  const long = await skep('volume', 'move', '--help');
+  expect(long).toMatchObject({ code: 0, out: expect.stringMatching(/^Usage: skep volume move /) });
+  expect(await skep('help', 'volume', 'move')).toEqual(long);
+  expect(await skep('volume', 'help', 'move')).toEqual(long);
+  expect((await skep('-h')).out).toBe(shortHelp(program));
+  expect(await skep('volume')).toEqual({ code: 2, out: '', err: (await skep('volume', '-h')).out });
+  expect(await skep('help', 'volum')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('did you mean "volume"'),
+  });
+});
+
+test('the manual page has every command, and no text that roff takes for a request', async () => {
+  const { out } = await skep('help', '--man');
+  expect(out.match(/^\.SS /gm)).toHaveLength(commands.length - 1);
+  expect(out.match(/^[.'](?!TH|SH|SS|PP|TP|nf|fi|nh|ad|\\").*|\P{ASCII}/gmu)).toBeNull();
+});

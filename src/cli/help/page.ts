@@ -1,0 +1,85 @@
+/** The help of a command as data. `-h`, `--help`, the manual page and the completion are made from it. */
+import { type Command, Help } from 'commander';
+import { replacedCommands } from '../core/spellings.ts';
+import { everyCommand } from '../flags.ts';
+import { usageOf, wordsOf } from '../usage.ts';
+import type { Verb } from '../verbs.ts';
+import { examplesOf, manualOf } from './examples.ts';
+import { groupFlags } from './flag-groups.ts';
+import { topExamples, topManual } from './top.ts';
+
+export type Row = readonly [term: string, text: string];
+
+export interface Section {
+  readonly heading: string;
+  readonly rows: readonly Row[];
+}
+
+export interface HelpPage {
+  readonly usage: string;
+  readonly description: string;
+  readonly examples: readonly string[];
+  readonly sections: readonly Section[];
+  readonly text: string;
+}
+
+export const shownVerbs = (verbs: readonly Verb[]): Verb[] =>
+  verbs.filter(({ name }) => !replacedCommands.has(name));
+
+const usualVerbs = ['rm', 'set', 'add', 'show', 'ls'];
+
+/** The verbs that every noun has come first. */
+export const shownCommands = ({ commands, parent }: Command): Command[] =>
+  commands
+    .filter((sub) => !replacedCommands.has(wordsOf(sub)))
+    .sort((a, b) => (parent === null ? 0 : usualVerbs.indexOf(b.name()) - usualVerbs.indexOf(a.name())));
+
+export const allShown = (command: Command): Command[] =>
+  shownCommands(command).flatMap((sub) => [sub, ...allShown(sub)]);
+
+export const summaryOf = (command: Command): string => command.summary() || command.description();
+
+/** @param verbs those of `skep` itself, whose modules need not be loaded */
+export function helpPage(command: Command, verbs: readonly Verb[]): HelpPage {
+  const head = { usage: usageOf(command), description: command.description() };
+  if (command.parent === null) {
+    const groups = [...Map.groupBy(shownVerbs(verbs), ({ group }) => group)].map(
+      ([heading, some]): Section => ({ heading, rows: some.map(({ name, summary }) => [name, summary]) }),
+    );
+    return {
+      ...head,
+      examples: topExamples,
+      sections: [...groups, ...flagSections(command)],
+      text: topManual,
+    };
+  }
+  const help = new Help();
+  const sections: Section[] = [
+    {
+      heading: 'Arguments:',
+      rows: command.registeredArguments.map((one) => [one.name(), help.argumentDescription(one)]),
+    },
+    { heading: 'Commands:', rows: shownCommands(command).map((sub) => [sub.name(), summaryOf(sub)]) },
+    ...flagSections(command),
+  ];
+  return {
+    ...head,
+    examples: examplesOf(command),
+    sections: sections.filter(({ rows }) => rows.length > 0),
+    text: manualOf(command).text,
+  };
+}
+
+function flagSections(command: Command): Section[] {
+  const help = new Help();
+  const first = ['Options:', ...groupFlags(command)];
+  const shown = command.options.filter(({ hidden }) => !hidden);
+  const groups = Map.groupBy(shown, ({ helpGroupHeading }) => helpGroupHeading ?? 'Options:');
+  return [...new Set([...first, ...groups.keys()])].map((heading) => {
+    const rows = (groups.get(heading) ?? []).map(
+      (option): Row => [option.flags, help.optionDescription(option)],
+    );
+    if (heading === everyCommand) rows.push(['-h, --help', 'show the short help, or the whole one']);
+    return { heading, rows };
+  });
+}

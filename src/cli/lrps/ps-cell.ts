@@ -1,0 +1,33 @@
+/** `skep ps --cell`: lists the instances on one host, also a lost one. */
+import { resolveName } from '../../client/names.ts';
+import { allPages } from '../../client/pages.ts';
+import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { instanceName } from '../../model/instance-name.ts';
+import { type Cli, printListing } from '../cli.ts';
+import { instanceColumns } from '../core/rows.ts';
+import { liveTable } from '../live-table.ts';
+import { findLrp } from '../lookup.ts';
+
+/** @param lrp only its instances */
+export async function listOnCell(
+  cli: Cli,
+  host: string,
+  lrp: string | undefined,
+  watch: boolean,
+): Promise<undefined> {
+  const { name: cell } = await resolveName(cli.client, host, { kinds: ['host'] }, cli);
+  const guid = lrp === undefined ? undefined : (await findLrp(cli, lrp)).desired.guid;
+  const nameOf = (one: ActualLrp): string => instanceName(one.guid, one.index);
+  const isShown = ({ cellId }: ActualLrp): boolean => cellId === cell;
+  if (watch)
+    return await liveTable<ActualLrp>(
+      cli,
+      { kind: 'instances', guid },
+      { columns: instanceColumns, nameOf, isShown },
+    );
+  const rows = await allPages((after) =>
+    cli.client.call('listInstances', { query: { cell, guid, after } }, cli),
+  );
+  const columns = instanceColumns(cli.io.clock.now(), rows);
+  await printListing(cli, { columns, rows, nameOf, none: `No instance is on ${cell}.` });
+}

@@ -1,0 +1,32 @@
+/** `skep show` of an LRP: what its definition sets, and its instances. */
+
+import { factsOf, fieldText } from '../../api/updates/definition-diff.ts';
+import { rolloutText } from '../../api/updates/rollout-text.ts';
+import { desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
+import { type Cli, isData, printData } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { Instead } from '../grammar/instead.ts';
+import { findLrp } from '../lookup.ts';
+import { withLocalTimes } from '../volumes/new-data.ts';
+
+export async function showLrp(cli: Cli, guid: string): Promise<undefined> {
+  const view = await findLrp(cli, guid);
+  if (isData(cli)) return await printData(cli, view);
+  if (cli.format === 'name') {
+    cli.print(guid);
+    return;
+  }
+  const { desired, rollout } = view;
+  const { domain } = desired;
+  const usual = factsOf(desiredLrpSpecSchema.parse({ guid, image: 'any' }));
+  const facts = [
+    ['LRP', guid],
+    ['application', domain],
+    ...[...factsOf(desired)].filter(([field, text]) => field === 'image' || text !== usual.get(field)),
+    ['change', rollout === undefined ? '' : withLocalTimes(cli, rolloutText(guid, rollout))],
+  ].filter(([, text]) => text !== '');
+  const width = Math.max(...facts.map(([field = '']) => fieldText(field).length));
+  for (const [field = '', text] of facts) cli.print(escapeText(`${fieldText(field).padEnd(width)}  ${text}`));
+  cli.print('');
+  throw new Instead(['ps', guid]);
+}

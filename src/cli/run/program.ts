@@ -1,0 +1,82 @@
+/** From the typed words to the command that reads them. Only the module of that command is loaded. */
+import { Command } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
+import { didYouMean } from '../../base/core/words.ts';
+import { isProjectFlag, type ProjectFlags, wayForCommand, withProjectFlag } from '../core/compose-words.ts';
+import { otherNames } from '../core/spellings.ts';
+import { plainGlobals, valuedGlobals } from '../flags.ts';
+import { spell } from '../grammar/spell.ts';
+import type { Host } from '../io.ts';
+import { allCommands, wrongUse } from '../usage.ts';
+import { verbs } from './all-verbs.ts';
+
+export function checkVerb(verb: string | undefined): void {
+  const names = verbs.map(({ name }) => name);
+  if (verb === undefined || verb.startsWith('-') || names.includes(verb)) return;
+  const meant = didYouMean(verb, [...names, 'help', ...otherNames.keys()]) ?? '';
+  const hint = wayForCommand(verb) ?? `${meant} 'skep --help' lists the commands`.trim();
+  throw new SkepError('InvalidRequest', `there is no command "${verb}"`, { hint });
+}
+
+/** `skep` with these of its commands. None of them ends the process, or prints without `io`. */
+export async function buildProgram(host: Host, wanted: readonly string[]): Promise<Command> {
+  const { io } = host;
+  const program = new Command('skep')
+    .description('Turns a set of Linux hosts into one cluster that you run from a terminal.')
+    .usage('COMMAND [OPTIONS]')
+    .version(io.version, '-V, --version', 'print the version of this program')
+    // Otherwise a command would take the options of its subcommands.
+    .enablePositionalOptions();
+  for (const { name, load } of verbs) if (wanted.includes(name)) program.addCommand((await load())(host));
+  for (const command of allCommands(program)) {
+    spell(command);
+    command
+      .exitOverride((error) => {
+        throw wrongUse(command, error);
+      })
+      // `main` prints a wrong use like every other error.
+      .configureOutput({ writeOut: (text) => void io.stdout.write(text), outputError: () => undefined });
+  }
+  return program.action(() => program.outputHelp());
+}
+
+/** Flags of every command may stand before the verb, too. This moves them behind it, and takes Compose's out. */
+export function sortWords(argv: readonly string[]): { words: string[]; project: ProjectFlags | undefined } {
+  const leading: string[] = [];
+  let project: ProjectFlags | undefined;
+  let at = 0;
+  for (; at < argv.length; at++) {
+    const arg = argv[at] ?? '';
+    const [flag = '', value] = arg.split(/=(.*)/s);
+    if ((plainGlobals as readonly string[]).includes(arg)) {
+      leading.push(arg);
+    } else if ((valuedGlobals as readonly string[]).includes(arg)) {
+      leading.push(...argv.slice(at, at + 2));
+      at += 1;
+    } else if (valuedGlobals.some((name) => name.startsWith('--') && arg.startsWith(`${name}=`))) {
+      leading.push(arg);
+    } else if (isProjectFlag(flag) && (value ?? argv[at + 1]) !== undefined) {
+      project = withProjectFlag(project, flag, value ?? argv[++at] ?? '');
+    } else {
+      break;
+    }
+  }
+  const rest = inOwnWords(argv.slice(at));
+  const verbLength = isNested(rest[0], rest[1]) ? 2 : 1;
+  return { words: [...rest.slice(0, verbLength), ...leading, ...rest.slice(verbLength)], project };
+}
+
+function isNested(verb = '', next = '-'): boolean {
+  const commands = verbs.find(({ name }) => name === verb)?.commands;
+  // Behind `console` there may be a name instead.
+  return commands !== undefined && (verb === 'console' ? commands.includes(next) : !next.startsWith('-'));
+}
+
+/** `hosts` is `host ls`, and `hosts add` is `host add`. */
+function inOwnWords(typed: readonly string[]): readonly string[] {
+  const [first = '', ...rest] = typed;
+  const [verb, ...ls] = otherNames.get(first)?.split(' ') ?? [];
+  if (verb === undefined) return typed;
+  const hasVerb = verbs.find(({ name }) => name === verb)?.commands?.includes(rest[0] ?? '');
+  return [verb, ...(hasVerb ? [] : ls), ...rest];
+}

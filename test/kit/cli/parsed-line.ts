@@ -1,0 +1,45 @@
+/** Reads a command line as `skep` does, and runs nothing. */
+
+import type { Command } from 'commander';
+import { Instead } from '../../../src/cli/grammar/instead.ts';
+import type { Host } from '../../../src/cli/io.ts';
+import { verbs } from '../../../src/cli/run/all-verbs.ts';
+import { buildProgram, checkVerb, sortWords } from '../../../src/cli/run/program.ts';
+import { allCommands, wordsOf } from '../../../src/cli/usage.ts';
+import { wordsOf as shellWords } from '../../../src/tui/core/app/shell-language.ts';
+
+const silent = { write: () => true };
+const host = { io: { env: {}, version: '0', stdout: silent, stderr: silent } } as unknown as Host;
+
+export const wholeProgram = (): Promise<Command> =>
+  buildProgram(
+    host,
+    verbs.map(({ name }) => name),
+  );
+
+/** The words behind each `skep` in a line of the shell. */
+export function skepCalls(line: string): string[][] {
+  const words = shellWords(line.replace(/\\\n/g, ' ').replace(/\n.*| +# .*/s, '')) ?? [];
+  const calls: string[][] = [[]];
+  for (const word of words) {
+    if (/^(\$|\|\|?|&&?|2?>>?|<+)$/.test(word)) calls.push([]);
+    else calls.at(-1)?.push(word);
+  }
+  return calls.flatMap((call) => (call.includes('skep') ? [call.slice(call.indexOf('skep') + 1)] : []));
+}
+
+/** What the action of the command would get. Throws for a wrong use. */
+export async function parsedLine(argv: readonly string[]) {
+  const { words } = sortWords(argv);
+  checkVerb(words[0]);
+  const program = await buildProgram(host, words.slice(0, 1));
+  let acting = program;
+  for (const command of allCommands(program))
+    command.action(() => {
+      acting = command;
+    });
+  await program.parseAsync(words, { from: 'user' }).catch((error: unknown) => {
+    if (!(error instanceof Instead)) throw error;
+  });
+  return { command: wordsOf(acting), args: acting.processedArgs as unknown[], flags: acting.opts() };
+}
