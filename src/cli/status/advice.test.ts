@@ -24,7 +24,7 @@ import type { Volume } from '../../model/volume.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { type ApiContext } from '../../server/context.ts';
 import { sealedPut } from '../../server/routes/https/sealed.ts';
-import { backupKeysKey, keyOf } from '../../store/core/keys.ts';
+import { backupKeysKey, keyOf, routeKey } from '../../store/core/keys.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -47,6 +47,35 @@ const waitingDb = lrp('db', [refused({ code: 'volume-home', cellId: 'b' as CellI
   mounts,
 });
 const lostHome = [lostHosts(['b']), waitingDb, volume('b', { ...copyOn('a'), backup })];
+
+const schedule = (cron: string, runs: object[] = []) =>
+  raw(keyOf('schedule', { name: 'dump' }), {
+    name: 'dump',
+    cron,
+    job: { kind: 'in', service: 'db', args: ['dump'] },
+    runs,
+    changedAt: now,
+    changedBy: '',
+    doneUntil: now,
+  });
+const follow = (change: object) =>
+  raw(keyOf('follow', { name: 'shop' }), {
+    name: 'shop',
+    url: 'https://git.test/shop',
+    login: 'none',
+    hostKeys: [],
+    at: 0,
+    by: '',
+    turn: 't',
+    isDue: false,
+    restoredAt: 0,
+    ...change,
+  });
+const standby = (change: object) => [
+  { cells: [cell('a'), cell('b')] },
+  volume('a', { standby: { everyMs: 60_000, since: 0, ...change } as Volume['standby'] }),
+];
+const db = lrp('db', [running]);
 
 type Scene = readonly [name: string, records: readonly ClusterRecords[], commands: readonly string[]];
 
@@ -117,20 +146,34 @@ const scenes: readonly Scene[] = [
     [lrp('web', [running]), update('web', { pause: { at: now, by: 'ann' } })],
     ['why web', 'update --continue web', 'update --abort web'],
   ],
+  ['a schedule without its service', [schedule('daily')], ['schedule pause dump']],
+  ['a missed run', [db, schedule('daily', [{ at: now, result: 'missed' }])], ['schedule show dump']],
   [
-    'a schedule without its service',
+    'unclear times',
+    [db, schedule('0 3 */2 * 1')],
+    ['schedule set dump --cron 0 3 1-31/2 * 1', 'schedule set dump --cron 0 3 */2 * +1'],
+  ],
+  ['a failed standby copy', standby({ failed: { count: 1 } }), ['volume standby data --now']],
+  [
+    'a pause that ran out',
+    standby({ failed: { count: 1 }, pause: { at: now, ms: 9, ranOut: true } }),
+    ['volume standby data --off'],
+  ],
+  ['a paused following', [follow({ paused: { at: now, by: '', cause: 'rollback' } })], ['app resume shop']],
+  ['a silent git server', [follow({ failure: { since: 0, text: 'refused' } })], ['app status shop']],
+  [
+    'a missing login service',
     [
-      raw(keyOf('schedule', { name: 'dump' }), {
-        name: 'dump',
-        cron: 'daily',
-        job: { kind: 'in', service: 'db', args: ['dump'] },
-        runs: [],
-        changedAt: now,
-        changedBy: '',
-        doneUntil: now,
+      db,
+      raw(routeKey('a.test'), {
+        host: 'a.test',
+        targets: [{ guid: 'db', port: 80 }],
+        forwardAuth: { guid: 'sso', port: 80 },
+        at: 0,
+        by: '',
       }),
     ],
-    ['schedule pause dump'],
+    ['why a.test'],
   ],
 ];
 
@@ -159,7 +202,9 @@ async function refusalOf(api: ApiServer, command: readonly string[]): Promise<st
   void run.code.then((ended) => {
     code = ended;
   });
-  const hasPassed = () => code === 0 || api.bbs.store.revision > before || api.opened.length > 0;
+  // `skep why` of a broken route answers with status 1.
+  const hasAnswered = () => code === 0 || (code === 1 && command[0] === 'why' && run.err.text === '');
+  const hasPassed = () => hasAnswered() || api.bbs.store.revision > before || api.opened.length > 0;
   await vi.waitUntil(() => code !== undefined || hasPassed(), { timeout: 100_000, interval: 5 });
   const refusal = hasPassed() ? undefined : run.out.text + run.err.text;
   run.signal('SIGINT');

@@ -89,6 +89,7 @@ function timesOf(state: ClusterState, schedule: Schedule): FoundProblem | undefi
     short: `job ${schedule.name} has unclear times`,
     text: `schedule ${schedule.name}: ${choice.text}`,
     hint: choice.hint,
+    ways: choice.ways,
     concerns: { application: applicationOf(state, schedule) },
   });
 }

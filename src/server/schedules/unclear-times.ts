@@ -1,7 +1,9 @@
 /** Stored times of jobs, backups and drills that Skep would no longer store so. They hold until a person chooses. */
+
 import { type Calendar, twoMeanings } from '../../api/schedules/calendar.ts';
 import { isUnclearZone, resolveZone } from '../../api/schedules/time-zone.ts';
 import { type FoundProblem, problem, type Sentence } from '../../api/status/problem.ts';
+import { advice, type Way } from '../../base/core/advice.ts';
 import { shellWord } from '../../base/core/text.ts';
 import type { Schedule } from '../../model/schedule.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -9,29 +11,34 @@ import { volumeText } from '../../model/volume-use.ts';
 import { calendarOf } from './slots.ts';
 
 /** What somebody types to set the times, or the zone. */
-type Setters = Readonly<Record<keyof Calendar, (value: string) => string>>;
+type Setters = Readonly<Record<keyof Calendar, (text: string, value: string) => Way>>;
 
 function choiceOf({ schedule, timeZone }: Calendar, set: Setters): Sentence | undefined {
   const meanings = twoMeanings(schedule);
   if (meanings !== undefined)
     return {
       text: `"${schedule}" runs on more days than in cron, where a day must fit both day fields`,
-      hint: `to keep its days: ${set.schedule(shellWord(meanings.asStored))}; for those of cron: ${set.schedule(shellWord(meanings.asInCron))}`,
+      ...advice(
+        set.schedule('to keep its days', meanings.asStored),
+        set.schedule('for those of cron', meanings.asInCron),
+      ),
     };
   if (!isUnclearZone(timeZone)) return undefined;
   const name = resolveZone(timeZone);
   return {
     text: `the time zone ${timeZone} means ${name}`,
-    hint: `name this zone or another one: ${set.timeZone(name)}`,
+    ...advice(set.timeZone('name this zone or another one', name)),
   };
 }
 
 export function unclearTimesOf(schedule: Schedule): Sentence | undefined {
   const { name, application } = schedule;
-  const set = (flag: string, key: string) => (value: string) =>
-    application === undefined
-      ? `skep schedule set ${name} ${flag} ${value}`
-      : `write "${key}: ${value}" in the Compose file`;
+  const set =
+    (flag: string, key: string) =>
+    (text: string, value: string): Way =>
+      application === undefined
+        ? { text, command: ['schedule', 'set', name, flag, value] }
+        : { text: `${text}: write "${key}: ${shellWord(value)}" in the Compose file` };
   return choiceOf(calendarOf(schedule), {
     schedule: set('--cron', 'cron'),
     timeZone: set('--time-zone', 'timeZone'),
@@ -43,10 +50,10 @@ export function unclearBackupTimes(volume: Volume): FoundProblem[] {
     const calendar = volume[job];
     if (calendar === undefined) return [];
     const name = volumeText(volume);
-    const command = `skep volume backup ${name}${job === 'drill' ? ' --drill' : ''} --schedule`;
+    const command = ['volume', 'backup', name, ...(job === 'drill' ? ['--drill'] : []), '--schedule'];
     const choice = choiceOf(calendar, {
-      schedule: (times) => `${command} ${times}`,
-      timeZone: (zone) => `${command} ${shellWord(calendar.schedule)} --time-zone ${zone}`,
+      schedule: (text, times) => ({ text, command: [...command, times] }),
+      timeZone: (text, zone) => ({ text, command: [...command, calendar.schedule, '--time-zone', zone] }),
     });
     if (choice === undefined) return [];
     return problem('volume.times', {
@@ -54,6 +61,7 @@ export function unclearBackupTimes(volume: Volume): FoundProblem[] {
       short: `${job}s of ${name} have unclear times`,
       text: `${job}s of volume ${name}: ${choice.text}`,
       hint: choice.hint,
+      ways: choice.ways,
     });
   });
 }

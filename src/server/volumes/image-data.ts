@@ -220,7 +220,11 @@ export function outsideProblems(state: ClusterState, volume: Volume): VolumeProb
     place === 'joining'
       ? `to bring it in: skep restart ${of}, then make a backup, because the earlier ones stay without it`
       : 'mount a volume at that directory';
-  return [{ severity: 'warning', text, hint, isPartial: true }];
+  const ways =
+    place === 'joining'
+      ? [{ text: 'bring it in; then make a backup', command: ['restart', of.replace(/:.*/, '')] }]
+      : undefined;
+  return [{ severity: 'warning', text, hint, ways, isPartial: true }];
 }
 
 /** An older cell would hide a directory that has joined a volume behind an empty one. */

@@ -11,6 +11,7 @@ import {
 } from '../../api/volumes/standby.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName } from '../../api/volumes/volume-text.ts';
+import { advice, type Way } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { calmSpan, spanOf } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
@@ -183,29 +184,31 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
   const { standby, home, isNew, ended } = volume;
   if (!standby || home === undefined || isNew === true || !state.cells.has(home)) return [];
   const copy = standbyCopyOf(volume);
-  const warn = (text: string, hint: string) => [{ severity: 'warning' as const, text, hint }];
+  const warn = (text: string, ...ways: Way[]) => [{ severity: 'warning' as const, text, ...advice(...ways) }];
   const stands =
     copy === undefined ? 'it has no standby copy yet' : `its standby copy is ${calmSpan(now - copy.at)} old`;
-  const command = `skep volume standby ${volumeText(volume)}`;
-  const again = standby.pause?.ranOut ? `or do without it: ${command} --off` : `try again: ${command} --now`;
+  const run = (flag: string) => ['volume', 'standby', volumeText(volume), flag];
+  const again = standby.pause?.ranOut
+    ? { text: 'or do without it', command: run('--off'), loses: 'its standby copy' }
+    : { text: 'try again', command: run('--now') };
   if (copy?.cellId === home && !hasTarget(state, volume))
-    return warn('its standby copy is on its own home', 'add a cell, or uncordon one');
+    return warn('its standby copy is on its own home', { text: 'add a cell, or uncordon one' });
   if (!hasTarget(state, volume)) {
     const [owners] = [...state.cells.keys()].flatMap((cellId) => whyOtherOwners(state, volume, cellId) ?? []);
     const text = `${stands}, and no other cell can take one`;
     return owners === undefined
-      ? warn(text, 'add a cell, or uncordon one')
-      : warn(`${text}; ${owners}`, 'add or uncordon a cell with the same userns-remap');
+      ? warn(text, { text: 'add a cell, or uncordon one' })
+      : warn(`${text}; ${owners}`, { text: 'add or uncordon a cell with the same userns-remap' });
   }
   if (copy !== undefined && !hasSet(state, copy))
-    return warn(
-      `its standby copy on ${copy.cellId} is out of reach`,
-      `Skep makes a new one. To do so now: ${command} --now`,
-    );
+    return warn(`its standby copy on ${copy.cellId} is out of reach`, {
+      text: 'Skep makes a new one. To do so now',
+      command: run('--now'),
+    });
   if (standby.failed !== undefined)
     return warn(`${stands}: ${ended?.['copy']?.text ?? 'the last try failed'}`, again);
   const late = lateness(volume, standby, now);
-  return late === undefined ? [] : warn(stands + late.why, late.hint);
+  return late === undefined ? [] : warn(stands + late.why, ...late.ways);
 }
 
 /** A refresh gets some time to begin, and more to end. */
@@ -220,8 +223,17 @@ function lateness(volume: Volume, standby: Standby, now: Millis) {
   if (copy && pause && nextAt > now && lateMs > Math.min(everyMs, graceMs.waiting))
     return {
       why: `, but you asked for one every ${spanOf(everyMs)}. Skep waits longer, because the last pause took ${secondsText(pause.ms)}`,
-      hint: `refresh it: skep volume standby ${name} --now; or accept the interval: skep volume standby ${name} --every ${Math.ceil((nextAt - copy.at) / 60_000)}m`,
+      ways: [
+        { text: 'refresh it', command: ['volume', 'standby', name, '--now'] },
+        {
+          text: 'accept the interval',
+          command: ['volume', 'standby', name, '--every', `${Math.ceil((nextAt - copy.at) / 60_000)}m`],
+        },
+      ],
     };
   if (lateMs <= Math.max(everyMs, graceMs.begun)) return undefined;
-  return { why: '', hint: `see what it waits for: skep volume show ${name}` };
+  return {
+    why: '',
+    ways: [{ text: 'see what it waits for', command: ['volume', 'show', name], onlyReads: true }],
+  };
 }

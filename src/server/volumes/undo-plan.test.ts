@@ -8,7 +8,7 @@ import { encode } from '../../store/core/codec.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';
 import { definitionKey } from '../../store/core/keys.ts';
 import { snapshotDue, type Writing, withWriter } from './core/volume-snapshots.ts';
-import { dataAfterReturn, dataReturnHint, snapshotOutlook, undoPlan } from './undo-plan.ts';
+import { dataAfterReturn, dataReturnAdvice, snapshotOutlook, undoPlan } from './undo-plan.ts';
 
 const db = { lrp: 'db', lrpEpoch: 'epoch' };
 const policy = { steadyMs: 0, watchMs: 0, stopFirst: false };
@@ -130,7 +130,7 @@ test('an update that returns says that the data has not, if its definition wrote
 test('the advice after a failed image names only a way that exists', () => {
   const hint = (volume: Volume) => {
     const { state, desired } = fixture(1, [volume]);
-    return dataReturnHint(state, desired, 2);
+    return dataReturnAdvice(state, desired, 2)?.hint;
   };
   const plain = written('data', 2, [], 'ext4');
   expect(hint(written('data', 2, [snapshot(1, 2)]))).toMatch(/skep rollback db --data$/);

@@ -1,6 +1,7 @@
 /** Decides to which snapshots an LRP can return, and says what updates mean for its data. */
 
 import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
+import { type Advice, advice } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -185,14 +186,21 @@ export function snapshotOutlook(state: ClusterState, desired: DesiredLrp, next: 
   };
 }
 
+const toSnapshot = (text: string, guid: string): Advice =>
+  advice({ text, command: ['rollback', guid, '--data'], loses: 'the writes since the update began' });
+
+const toBackup = (text: string, volume: Volume): Advice =>
+  advice({ text, command: ['volume', 'restore', volumeText(volume)], loses: 'the writes since the backup' });
+
 /** What an update that has returned may have done to one volume. Undefined: its definition never wrote to it. */
 export function changedByUpdate(state: ClusterState, volume: Volume, { id, guid, change }: Rollout) {
   if (change?.back === undefined || !volume.writers?.some(({ update }) => update === id)) return undefined;
   const text = `definition ${change.to} of ${guid} may have changed the data, which has not returned with the definition`;
   if (volume.sets.some(({ before }) => before?.update === id))
-    return { text, hint: `to return the data too: skep rollback ${guid} --data` };
+    return { text, ...toSnapshot('to return the data too', guid) };
   const why = whyNoSnapshots(state, volume) ?? 'there is no snapshot';
-  return { text, hint: `${why}; if the data is damaged: skep volume restore ${volumeText(volume)}` };
+  if (volume.backup === undefined) return { text, hint: `${why}, and there is no backup. Check the data` };
+  return { text, ...toBackup(`${why}; if the data is damaged`, volume) };
 }
 
 /** The same for all volumes, as one sentence. */
@@ -207,16 +215,19 @@ export function dataAfterReturn(state: ClusterState, rollout: Rollout): string |
 }
 
 /** How the data from before a definition can return. Undefined: the LRP writes to no volume. */
-export function dataReturnHint(state: ClusterState, lrp: DesiredLrp, definition: number): string | undefined {
+export function dataReturnAdvice(
+  state: ClusterState,
+  lrp: DesiredLrp,
+  definition: number,
+): Advice | undefined {
   const written = volumesUsedBy(state, lrp).filter((volume) => writesTo(lrp, volume));
   if (written.length === 0) return undefined;
   const without = written.find(
     (volume) => !snapshotsOf(volume, lrp).some(({ before }) => before.to === definition),
   );
-  if (without === undefined)
-    return `if the data is damaged, return to its snapshot: skep rollback ${lrp.guid} --data`;
+  if (without === undefined) return toSnapshot('if the data is damaged, return to its snapshot', lrp.guid);
   const name = volumeText(without);
   return without.backup === undefined
-    ? `check the data. Volume ${name} has no snapshot and no backup to return to`
-    : `if the data is damaged, restore a backup: skep volume restore ${name}`;
+    ? advice({ text: `check the data. Volume ${name} has no snapshot and no backup to return to` })
+    : toBackup('if the data is damaged, restore a backup', without);
 }

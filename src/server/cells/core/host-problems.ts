@@ -1,6 +1,8 @@
 /** What hosts lack, such as space or memory. It is often the cause of the other problems. */
+
 import { type FoundProblem, problem, sharingLine, someNames } from '../../../api/status/problem.ts';
 import { hostProblemText, type UnhealthyHost } from '../../../api/status/status-text.ts';
+import { justRun } from '../../../base/core/advice.ts';
 import { type HostProblem, type HostProblemCode, hostProblemCodes } from '../../../model/host-problem.ts';
 import { diskBadPercent, diskWarnPercent } from '../../views/core/cell-health.ts';
 
@@ -50,9 +52,9 @@ export function hostProblems(hosts: readonly UnhealthyHost[]): FoundProblem[] {
           short: `${host} ${shortWords[code]}`,
         };
       },
-      (some, { what, remedy }) => ({
+      (some, { what, remedy, trouble: { reason = '' } }) => ({
         text: `${someNames(some.map(({ host }) => host))}: ${what}`,
-        hint: remedy,
+        ...(code === 'network.restart' ? justRun('restart it', 'restart', reason) : { hint: remedy }),
       }),
     );
   });

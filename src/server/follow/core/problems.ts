@@ -1,6 +1,8 @@
 /** The problems of followed repositories. */
+
 import { awaitsRehearsal, headNews, pauseText } from '../../../api/follow/follow-text.ts';
 import { type FoundProblem, problem } from '../../../api/status/problem.ts';
+import { advice, justRun, lookAt } from '../../../base/core/advice.ts';
 import type { Follow } from '../../../model/follow.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -21,12 +23,16 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
       since: paused.at,
       short: `${name} gets no commits`,
       text,
-      hint: `skep app resume ${name}`,
+      ...advice({
+        text: 'apply the newest commit',
+        command: ['app', 'resume', name],
+        loses: 'rollbacks and changes by hand',
+      }),
     };
     return [problem('follow.paused', { ...about, ...draft })];
   }
   const found: FoundProblem[] = [];
-  const hint = `skep app status ${name}`;
+  const status = lookAt('app', 'status', name);
   if (failure !== undefined && now - failure.since >= failureShownAfterMs) {
     const short = `${name} gets no commits`;
     found.push(
@@ -35,7 +41,7 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
         since: failure.since,
         short,
         text: `${short}: ${failure.text}`,
-        hint,
+        ...status,
       }),
     );
   }
@@ -44,18 +50,22 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
   const isHeld = awaitsRehearsal(head) && now - (head?.since ?? now) >= failureShownAfterMs;
   if (isHeld && found.length === 0)
     found.push(
-      problem('follow.failing', { ...draft, short: `${name} gets no commits`, hint: news.hint ?? hint }),
+      problem('follow.failing', { ...draft, short: `${name} gets no commits`, ...lookAt('rehearsal', 'ls') }),
     );
   if (head?.state === 'waiting')
     found.push(
-      problem('follow.waiting', { ...draft, short: `a commit of ${name} waits`, hint: news.hint ?? hint }),
+      problem('follow.waiting', {
+        ...draft,
+        short: `a commit of ${name} waits`,
+        ...justRun('see its plan, and approve it', 'app', 'approve', name),
+      }),
     );
   if (head?.state === 'refused' || head?.state === 'failed')
     found.push(
       problem('follow.failed', {
         ...draft,
         short: `a commit of ${name} ${head.state === 'failed' ? 'failed' : 'is refused'}`,
-        hint,
+        ...status,
       }),
     );
   return found;

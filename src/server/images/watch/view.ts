@@ -1,13 +1,15 @@
 /** What users hear about watched images: the list, and the problems. */
+
 import type { WatchedImage } from '../../../api/images/image-list-routes.ts';
 import { hoursText } from '../../../api/images/watch-text.ts';
 import { type FoundProblem, problem } from '../../../api/status/problem.ts';
+import { advice, lookAt } from '../../../base/core/advice.ts';
 import type { Definition } from '../../../model/definition.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { currentState, type Handler } from '../../context.ts';
-import { dataReturnHint } from '../../volumes/undo-plan.ts';
+import { dataReturnAdvice } from '../../volumes/undo-plan.ts';
 import { triedIn, whyNoUpdate } from './findings.ts';
 import { type Watched, watchedIn } from './records.ts';
 import { whyNotNow } from './update.ts';
@@ -49,7 +51,14 @@ function failureProblem({ lrp: { guid, image }, watch }: Watched, now: Millis): 
       since: failure.since,
       short: `the image of ${guid} is not watched`,
       text: `${guid}: Skep cannot look for a newer image than ${image}: ${failure.text}`,
-      hint: `see the logins: skep registry ls. To stop watching: skep update ${guid} --no-watch-image`,
+      ...advice(
+        { text: 'see the logins', command: ['registry', 'ls'], onlyReads: true },
+        {
+          text: 'stop watching',
+          command: ['update', guid, '--no-watch-image'],
+          loses: 'news of newer images',
+        },
+      ),
     }),
   ];
 }
@@ -65,7 +74,7 @@ function newerProblem(state: ClusterState, watched: Watched, now: Millis): Found
     // The reason comes last, because a channel may cut a long text.
     const text = `${guid}: ${newName(watched)} has failed. Skep has rolled back, and does not try this image again${data.text}. The reason: ${tried.failed.text}`;
     const short = `the new image of ${guid} has failed`;
-    return [problem('image.rollback', { ...about, since: tried.failed.at, short, text, hint: data.hint })];
+    return [problem('image.rollback', { ...about, ...data, since: tried.failed.at, short, text })];
   }
   const outlook = outlookOf(state, watched);
   if (outlook.isPlanned && now - watch.newer.since < overdueMs) return [];
@@ -77,20 +86,19 @@ function newerProblem(state: ClusterState, watched: Watched, now: Millis): Found
       text: [`${guid} runs ${lrp.image}, and the registry has ${newName(watched)}`, outlook.text]
         .filter(Boolean)
         .join('. '),
-      hint: `to update it: skep update ${guid} --image ${watch.newer.image}`,
+      ...advice({ text: 'to update it', command: ['update', guid, '--image', watch.newer.image] }),
     }),
   ];
 }
 
 function dataText(state: ClusterState, lrp: DesiredLrp, { mounts = [], number, failed }: Definition) {
   const written = mounts.filter(({ readOnly }) => readOnly !== true).map(({ path }) => path);
-  const history = `skep history ${lrp.guid}`;
-  if (failed?.neverRan === true) return { text: '. It never ran, so it has changed no data', hint: history };
-  if (written.length === 0)
-    return { text: '. Any data that it wrote elsewhere did not return', hint: history };
+  const history = lookAt('history', lrp.guid);
+  if (failed?.neverRan === true) return { text: '. It never ran, so it has changed no data', ...history };
+  if (written.length === 0) return { text: '. Any data that it wrote elsewhere did not return', ...history };
   return {
     text: `. The data did not return: the new image may have changed the files in ${written.join(' and ')}`,
-    hint: dataReturnHint(state, lrp, number) ?? history,
+    ...(dataReturnAdvice(state, lrp, number) ?? history),
   };
 }
 

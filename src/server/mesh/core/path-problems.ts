@@ -4,6 +4,7 @@ import type { MeshPath } from '../../../api/mesh/path-routes.ts';
 import { isNarrow, pathName } from '../../../api/mesh/path-text.ts';
 import { type FoundProblem, problem, withFewLines } from '../../../api/status/problem.ts';
 import type { ProblemCode } from '../../../api/status/problem-codes.ts';
+import { advice, lookAt } from '../../../base/core/advice.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Fault, PathMap } from './paths.ts';
 
@@ -35,14 +36,21 @@ export function pathProblems(map: PathMap, servers: ReadonlySet<string>): FoundP
     ...ofPaths('mesh.mtu', paths.filter(isNarrow), 'MTU too small'),
     ...ofPaths('mesh.servers', betweenServers, 'servers need a relay', ({ hosts: [a, b], via }) => ({
       text: `the servers ${a} and ${b} reach each other only through ${via}, so its loss separates them`,
-      hint: `give one of them an endpoint, or let another host serve: skep server remove ${b}`,
+      ...advice(
+        { text: 'give one of them an endpoint' },
+        {
+          text: 'let another host serve',
+          command: ['server', 'remove', b],
+          loses: 'its place among the servers',
+        },
+      ),
     })),
   ];
 }
 
 const ownFault = (path: MeshPath): Fault => ({
   text: `path ${pathName(path)}: ${path.fault?.text}`,
-  hint: path.fault?.hint ?? 'skep mesh paths',
+  ...(path.fault === undefined ? lookAt('mesh', 'paths') : { hint: path.fault.hint }),
 });
 
 function ofHost(map: PathMap, name: string, broken: readonly MeshPath[]): FoundProblem[] {
