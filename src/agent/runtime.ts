@@ -121,7 +121,7 @@ export interface ProcessStream {
   /** Ends the input. The main process of a container keeps its input open. */
   endInput(): void;
   resize(size: TerminalSize): Promise<void>;
-  /** Sends a signal to the process, such as `SIGTERM`. */
+  /** Sends a signal to the process. After `exec`, SIGTERM, SIGHUP and SIGKILL reach its children first. */
   kill(signalName: string): Promise<void>;
   /** The exit status, when the output has ended. Undefined: it is not known. */
   readonly exitCode: Promise<number | undefined>;
