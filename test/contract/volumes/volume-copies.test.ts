@@ -92,7 +92,7 @@ async function twoCells(disk = tmpdir()) {
       await transfer.live();
       between(cells.b.folders.pathOf(volume.spares?.at(-1)?.id ?? ''));
       const arrival = await transfer.last(isMove ? undefined : standby.pauseLimitMs);
-      if (arrival !== undefined) volume = refreshed(volume, arrival.setOf(volume), 0);
+      if ('setOf' in arrival) volume = refreshed(volume, arrival.setOf(volume), 0);
     }).then(
       () => undefined,
       (error: unknown) => error,
