@@ -22,6 +22,7 @@ import type { LocalContainer, LocalPort, Newcomer, Router } from '../router/port
 import type { Container, ContainerSpec } from './core/container.ts';
 import { withInternalIp } from './core/container-spec.ts';
 import { exposedRange, noPorts, portsInTurn, portsToExpose } from './core/exposed-ports.ts';
+import { staleNetworks } from './core/stale-networks.ts';
 import type { Links } from './links/links.ts';
 import { compartmentOf, isLrp, rightsLeft, rightsOf } from './network-rights.ts';
 import type { Runtime } from './runtime.ts';
@@ -38,7 +39,7 @@ export interface HeldContainer {
 export interface CellNetworkOptions {
   readonly router?: Router | undefined;
   readonly runtime: Pick<Runtime, 'exposedPorts'>;
-  readonly config: { readonly cellId: string };
+  readonly config: { readonly cellId: string; readonly address: string };
   readonly clock: Pick<Clock, 'monotonic'>;
   readonly rng: Rng;
   readonly log: Log;
@@ -50,8 +51,6 @@ export interface CellNetworkOptions {
 /** A container that was just created is in the next list. After this time it does not exist. */
 const unseenMs = 300_000;
 const defaultNetwork = 'bridge';
-/** A presence has room for 32 troubles of all kinds. */
-const outsidersMax = 12;
 
 /** An operator wants these to end now, or their data no longer counts. */
 const urgentStops: ReadonlySet<string> = new Set<MoveCode>([
@@ -77,8 +76,7 @@ export class CellNetwork {
   /** Ports that were exposed after the container was made, because its LRP has changed. */
   readonly #added = new Map<string, readonly LocalPort[]>();
   #told: readonly LocalContainer[] | undefined;
-  /** The LRPs with a service name whose containers were made without a place. */
-  #outsiders: readonly string[] = [];
+  #stale: readonly HostProblem[] = [];
   #links: Pick<Links, 'request'> | undefined;
   #changed: (() => void) | undefined;
   /** A port that was free for a long time is the next one: other hosts may still send to those that were just freed. */
@@ -107,8 +105,8 @@ export class CellNetwork {
   /** Those of the router, and the services that only a restart brings into its network. */
   get troubles(): readonly HostProblem[] {
     const { router } = this.#options;
-    const outsiders = router?.isOn === true ? this.#outsiders : [];
-    return [...(router?.troubles ?? []), ...outsiders.map((reason) => ({ code: 'network.restart', reason }))];
+    const stale = this.#stale.filter(({ code }) => code !== 'network.restart' || router?.isOn);
+    return [...(router?.troubles ?? []), ...stale];
   }
 
   get bindsAddresses(): boolean {
@@ -174,7 +172,7 @@ export class CellNetwork {
     const { router, held, clock } = this.#options;
     const all = router && held();
     if (all === undefined) return;
-    this.#noteOutsiders(all);
+    this.#noteStale(all);
     const inTurn = this.#told === undefined ? all.toSorted(byStart) : all;
     const here = new Set(all.map(({ container }) => container.identity.instanceGuid));
     for (const names of [this.#known, this.#added])
@@ -189,15 +187,13 @@ export class CellNetwork {
     router?.holds(next);
   }
 
-  #noteOutsiders(all: readonly HeldContainer[]): void {
-    const guids = all.flatMap(({ container, work }) => {
-      const isNamed = work !== undefined && isLrp(work) && work.service?.name !== undefined;
-      const hasNoPlace = isThere(container) && container.identity.application === undefined;
-      return isNamed && hasNoPlace && work.networkMode !== 'none' ? [work.guid] : [];
-    });
-    const next = [...new Set(guids)].sort().slice(0, outsidersMax);
-    if (next.join() === this.#outsiders.join()) return;
-    this.#outsiders = next;
+  #noteStale(all: readonly HeldContainer[]): void {
+    const instances = all.flatMap(({ container, work }) =>
+      work && isLrp(work) && isThere(container) ? { container, lrp: work } : [],
+    );
+    const next = staleNetworks(instances, this.#options.config.address);
+    if (JSON.stringify(next) === JSON.stringify(this.#stale)) return;
+    this.#stale = next;
     this.#changed?.();
   }
 

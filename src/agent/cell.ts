@@ -114,7 +114,7 @@ class RunningCell implements Cell {
     this.#cell.network.follow(this.#links, () => this.#presence.wake());
     followEdge(this.#links, options);
     const events = followEvents(this.#cell, (event) => this.#onEvent(event));
-    this.done = this.#untilDone(events);
+    this.done = this.#untilDone(events, images);
   }
 
   status(): CellStatus {
@@ -140,9 +140,10 @@ class RunningCell implements Cell {
     await this.#presence.stayFor(ttlMs);
   }
 
-  async #untilDone(events: Promise<void>): Promise<void> {
+  async #untilDone(events: Promise<void>, images: ImageSupply): Promise<void> {
     const { lacks } = this.#options;
-    const room = lacks && keepRoom(lacks, () => this.#makeRoom(), this.#options);
+    const cleaner = { makeRoom: () => this.#makeRoom(), tidy: () => images.tidy() };
+    const room = lacks && keepRoom(lacks, cleaner, this.#options);
     const sinks = followSinks(this.#cell, this.#options.sinkDirectory);
     const parts = [
       this.#engine,
@@ -276,6 +277,7 @@ class RunningCell implements Cell {
       ...this.#options,
       stats: this.#usage,
       images: 'serve' in images ? images : undefined,
+      pruneImages: (ids) => images.prune(ids),
       volumes: volumeAsks(this.#cell, this.#options),
       consoles: this.#consoles,
       secrets: this.#cell.secrets,

@@ -1,22 +1,37 @@
-/** Makes room while the disk of the containers is full: old images go, then crashed containers that are kept for their logs. */
+/**
+ * Keeps room on the disk of the containers. While it fills, images go that nothing names. When it is full, those of older
+ * definitions follow, and then crashed containers that are kept for their logs.
+ */
 import { type Clock, pause, toNextBeat } from '../base/clock.ts';
 import { lacksRoom } from './core/host-problems.ts';
 import type { HostProblemSource } from './host.ts';
 
-/** The host is looked at every two seconds while it lacks something. So each step sees what the last one has freed. */
+/** The host is looked at this often at least. So each step sees what the last one has freed. */
 const stepMs = 6_000;
+/** Other data may fill the disk for good, and each try asks a server. So the pauses grow while nothing can go. */
+const restMaxMs = 5 * 60_000;
 
-/**
- * Runs until the signal aborts.
- * @param makeRoom gives up a few images or containers
- */
+interface Cleaner {
+  /** Gives up a few images or containers. */
+  makeRoom(): Promise<void>;
+  /** Removes a few images that nothing names. False: there were none. */
+  tidy(): Promise<boolean>;
+}
+
+/** Runs until the signal aborts. */
 export async function keepRoom(
-  lacks: Pick<HostProblemSource, 'troubles'>,
-  makeRoom: () => Promise<void>,
+  lacks: Pick<HostProblemSource, 'troubles' | 'isFilling'>,
+  cleaner: Cleaner,
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
 ): Promise<void> {
+  let [restMs, triedAt] = [0, -Infinity];
   while (!signal.aborted) {
-    if (lacksRoom(lacks.troubles)) await makeRoom();
+    if (lacksRoom(lacks.troubles)) await cleaner.makeRoom();
+    else if (lacks.isFilling !== true) restMs = 0;
+    else if (clock.monotonic() - triedAt >= restMs) {
+      restMs = (await cleaner.tidy()) ? 0 : Math.min(2 * restMs + stepMs, restMaxMs);
+      triedAt = clock.monotonic();
+    }
     await pause(clock, lacksRoom(lacks.troubles) ? stepMs : toNextBeat(clock, stepMs), signal);
   }
 }

@@ -96,6 +96,8 @@ export interface Host {
 export interface HostProblemSource {
   /** Stays the same array until something changes. */
   readonly troubles: readonly HostProblem[];
+  /** The disk of the containers is so full that old images should go. */
+  readonly isFilling?: boolean;
   /** Calls the listener after each change. */
   onChange(listener: () => void): void;
   /** Sets the directory of the containers. Before that, the usual directory of Docker counts. */

@@ -172,6 +172,8 @@ export const paths = {
   listImages: { method: 'GET', path: '/v1/images', right: 'read' },
   listWatchedImages: { method: 'GET', path: '/v1/images/watched', right: 'read' },
   getPushedImage: { method: 'GET', path: '/v1/images/pushed', right: 'read', limit: 'checked' },
+  listUnusedImages: { method: 'GET', path: '/v1/images/unused', right: 'change' },
+  pruneImages: { method: 'POST', path: '/v1/images/prune', right: 'change' },
   removeImage: { method: 'POST', path: '/v1/images/remove', right: 'change' },
   listRouteCertificates: { method: 'GET', path: '/v1/https/certificates', right: 'read' },
   addRouteCertificate: { method: 'POST', path: '/v1/https/certificates', right: 'change' },

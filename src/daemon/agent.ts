@@ -28,7 +28,7 @@ import { lockDataDirectory, openDataDirectory } from './data-directory.ts';
 import { explainSwitch } from './explain.ts';
 import { inMesh, prepareMesh } from './mesh/enter.ts';
 import { startMesh } from './mesh/start.ts';
-import { untilOwnAddress } from './own-address.ts';
+import { addressProblems, untilOwnAddress } from './own-address.ts';
 import { outliveSystemErrors, raisePriority, watchStalls } from './process.ts';
 import { askToReload, type LiveSettings, reloadOnSignal } from './reload.ts';
 import { untilRemounted } from './remount.ts';
@@ -62,6 +62,7 @@ export async function runAgent(configPath: string | undefined, flags: ConfigOver
     const metrics = agentMetrics(config, context.version);
     const lacks = watchHost({
       dataDir: config.dataDir,
+      addressProblems: () => addressProblems(config),
       logProblem: () => output.trouble?.reason,
       clock: systemClock,
       log,

@@ -1,9 +1,11 @@
 /** A server listens on the address of its host. That of a VPN may come long after the agent has started. */
+
 import { once } from 'node:events';
-import { createServer } from 'node:net';
+import { createServer, isIP } from 'node:net';
 import { errnoOf } from '../base/core/errno.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { splitPort } from '../model/address.ts';
+import { type HostProblem } from '../model/host-problem.ts';
 import { cellNotice } from './cell-notice.ts';
 import type { BaseContext } from './context.ts';
 
@@ -37,6 +39,12 @@ export async function untilOwnAddress(
     await notice.close();
   }
   log.info('agent.address_came', { address });
+}
+
+/** The address of a mesh is the agent's own business, and has its own problem. */
+export async function addressProblems({ address, mesh }: BaseContext['config']): Promise<HostProblem[]> {
+  const isLost = mesh === undefined && isIP(address) !== 0 && !(await hasAddress(address));
+  return isLost ? [{ code: 'network.address', reason: address }] : [];
 }
 
 /** Only a try shows it: an IPv6 address is listed before it can be used. Other errors are left to the server. */

@@ -104,6 +104,9 @@ export const capabilities = {
     format: 3,
     fields: { desired: ['watchImage'], revision: ['services.lrp.watchImage'] },
   },
+  // The next answer of the registry has it again.
+  highestTags: { what: 'versions of other series', format: 1, fields: { imageWatch: ['highestTag'] } },
+  imagePrune: { cells: 'image-prune', what: 'skep image prune', format: 1 },
   logLimits: {
     servers: 'log-limits',
     cells: 'log-limits',

@@ -34,6 +34,12 @@ export const hostProblemCodes = [
   'network.proxy',
   /** An instance started before this host had service addresses. `reason`: its LRP. */
   'network.restart',
+  /** Somebody has flushed the firewall rules of Docker, so it can make no network and publish no port. */
+  'network.docker',
+  /** The host does not have the address of its settings. `reason`: that address. */
+  'network.address',
+  /** The engine has bound the ports of an instance to an earlier address of this host. `reason`: its LRP. */
+  'network.old-address',
 ] as const;
 export type HostProblemCode = (typeof hostProblemCodes)[number];
 

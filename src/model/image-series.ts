@@ -6,23 +6,36 @@ interface Version {
   readonly numbers: readonly number[];
   /** Such as `-alpine`. */
   readonly variant: string;
+  /** The number of a rebuild, as in `-ls101` and `-r2`. It is no part of the variant. */
+  readonly build: number;
 }
 
-// A leading zero marks a release by date, as in 22.04. Such a tag has no series.
-const form = /^(v?)((?:0|[1-9]\d{0,14})(?:\.(?:0|[1-9]\d{0,14})){0,3})(-.+)?$/;
+const form = /^(v?)(\d{1,15}(?:\.\d{1,15}){0,3})(-.+)?$/;
+// In 22.04 the last number is a month, and 22.10 is another release. In 2025.02.1 it counts patches.
+const endsWithDate = /(^|\.)0\d+$/;
+const rebuild = /(?<=-ls|-r)\d{1,15}$/;
 const preRelease = /-(alpha|beta|rc|pre|preview|dev|nightly|snapshot|canary|next|m\d)(?![a-z])/i;
 
 function versionOf(tag: string): Version | undefined {
   const [, prefix = '', numbers, variant = ''] = form.exec(tag) ?? [];
-  if (numbers === undefined || preRelease.test(variant)) return undefined;
-  return { tag, prefix, numbers: numbers.split('.').map(Number), variant };
+  if (numbers === undefined || endsWithDate.test(numbers) || preRelease.test(variant)) return undefined;
+  const build = Number(rebuild.exec(variant)?.[0] ?? 0);
+  return {
+    tag,
+    prefix,
+    numbers: numbers.split('.').map(Number),
+    variant: variant.replace(rebuild, ''),
+    build,
+  };
 }
 
 const versionsOf = (tags: readonly string[]): Version[] => tags.flatMap((tag) => versionOf(tag) ?? []);
 
 function newestFirst(a: Version, b: Version): number {
   const at = a.numbers.findIndex((number, place) => number !== b.numbers[place]);
-  return at < 0 ? b.numbers.length - a.numbers.length : (b.numbers[at] ?? -1) - (a.numbers[at] ?? 0);
+  return at < 0
+    ? b.numbers.length - a.numbers.length || b.build - a.build
+    : (b.numbers[at] ?? -1) - (a.numbers[at] ?? 0);
 }
 
 /** Before 1.0, the second number is the major version too. */
@@ -57,10 +70,32 @@ export function latestTag(tag: string, tags: readonly string[]): string | undefi
   return all.filter((one) => isLaterTag(one.tag, tag)).sort(newestFirst)[0]?.tag;
 }
 
-/** The version tags that may name the same image as a tag such as `latest` or `alpine`, the newest first. */
+/**
+ * The highest version of any series, which may be the tag itself. Undefined: nobody can tell, because the variant has a
+ * number of unknown meaning.
+ */
+export function highestTag(tag: string, tags: readonly string[]): string | undefined {
+  const own = versionOf(tag);
+  if (own === undefined) return undefined;
+  const higher = versionsOf(tags)
+    .filter(
+      (one) =>
+        one.numbers.length === own.numbers.length && newestFirst({ ...one, build: own.build }, own) < 0,
+    )
+    .sort(newestFirst);
+  const best = higher.find(({ variant }) => variant === own.variant) ?? higher[0];
+  return best?.tag ?? (/\d/.test(own.variant) ? undefined : tag);
+}
+
+const highestFirst = 10;
+
+/** The version tags that may name the same image as a tag such as `latest` or `alpine`, the likeliest first. */
 export function likelyVersions(tag: string, tags: readonly string[]): string[] {
   const all = versionsOf(tags).filter((one) => majorOf(one.tag) !== undefined);
   const named = all.filter(({ variant }) => variant === `-${tag}`);
   const fitting = named.length > 0 ? named : all.filter(({ variant }) => variant === '');
-  return fitting.sort(newestFirst).map((one) => one.tag);
+  const sorted = fitting.sort(newestFirst).map((one) => one.tag);
+  // Tags of an earlier numbering may be higher than today's, so the highest of each major version comes early.
+  const heads = [...Map.groupBy(sorted, majorOf).values()].flatMap(([head]) => head ?? []);
+  return [...new Set([...sorted.slice(0, highestFirst), ...heads, ...sorted])];
 }

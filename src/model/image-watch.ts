@@ -71,6 +71,8 @@ export const imageWatchSchema = z.object({
       refusal: z.object({ definition: z.number(), text: z.string() }).optional(),
     })
     .optional(),
+  /** The highest version of any series. Absent: no other tag was compared, or its own series has a later one. */
+  highestTag: z.string().optional(),
   /** Digests to which Skep has updated the LRP. It never does so twice. */
   tried: z.array(digestSchema),
   /** The names that these updates have replaced. A Compose file may still have one of them. */

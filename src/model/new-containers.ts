@@ -1,4 +1,4 @@
-/** Whether a cell's engine has a disk for new containers. Apart from the schemas, which the CLI does not load. */
+/** Whether a cell's engine can start new containers. Apart from the schemas, which the CLI does not load. */
 import type { HostProblem, HostProblemCode } from './host-problem.ts';
 
 const takingNothing: readonly string[] = [
@@ -9,6 +9,8 @@ const takingNothing: readonly string[] = [
 
 /** Why the engine can make no new container; undefined when it can. Those that run keep running. */
 export function noNewContainers(problems: readonly HostProblem[] = []): string | undefined {
+  if (problems.some(({ code }) => code === 'network.docker'))
+    return 'Docker has lost its firewall rules (on that host: systemctl restart docker)';
   const disk = problems.find(
     ({ code, figure, ofEngine }) =>
       ofEngine === true && (takingNothing.includes(code) || (code === 'disk.full' && figure === 0)),

@@ -49,6 +49,8 @@ export interface Kernel {
    * @param binds those that bind containers count too
    */
   hasRules(binds: boolean, options: Options): Promise<boolean>;
+  /** True when the Docker that runs has had rules, and somebody has flushed them. */
+  hasDockerLostRules(options: Options): Promise<boolean>;
   /** The claims that the kernel has: those of interfaces that exist, and the others. */
   claims(options: Options): Promise<{ readonly present: readonly Claim[]; readonly gone: readonly Claim[] }>;
   /** Makes the kernels of these containers send something. */

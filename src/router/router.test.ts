@@ -306,3 +306,16 @@ test('leaves the newest rules for the next start of the host', async () => {
   expect(kernel.saved).toContain('table ip skep');
   expect(kernel.saved).not.toContain('10.0.0.2 . 30001');
 });
+
+test('reports the flushed rules of Docker until that has restarted', async () => {
+  const router = await running();
+  const heard: string[][] = [];
+  router.onTroubles(() => heard.push(router.troubles.map(({ code }) => code)));
+  kernel.hasDockerLostRules = async () => true;
+  kernel.flush();
+  await clock.advance(500);
+  kernel.hasDockerLostRules = async () => false;
+  router.engineFound();
+  await clock.advance(500);
+  expect(heard).toEqual([['network.docker'], []]);
+});

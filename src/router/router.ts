@@ -151,7 +151,8 @@ class HostRouter implements Router {
     const reason = this.#isChecked ? this.#keeper.off?.slice(0, longestReason) : undefined;
     const off = reason === undefined ? [] : [{ code: 'network.off', reason }];
     const { names, proxy } = this.#options;
-    return [...off, ...this.#ports.troubles, ...names.troubles, ...(proxy?.troubles ?? [])];
+    const docker = this.#keeper.docker.areLost ? [{ code: 'network.docker' }] : [];
+    return [...docker, ...off, ...this.#ports.troubles, ...names.troubles, ...(proxy?.troubles ?? [])];
   }
 
   onRouting(changed: () => void): void {

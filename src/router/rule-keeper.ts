@@ -15,6 +15,7 @@ import { bindingText, isOfBinding } from './core/binding.ts';
 import type { Differences } from './core/elements.ts';
 import { endedUdpFlows, openedUdpPorts, udpPorts } from './core/flows.ts';
 import { type HostFacts, HostRules } from './core/host-rules.ts';
+import { DockerRules } from './docker-rules.ts';
 import type { Flows, Kernel } from './kernel-port.ts';
 
 export interface RuleKeeperOptions {
@@ -26,7 +27,7 @@ export interface RuleKeeperOptions {
   readonly signal: AbortSignal;
   /** Undefined: not all is known yet. Until then the rules of an earlier agent are right. */
   facts(): HostFacts | undefined;
-  /** `off` has changed. */
+  /** `off` or `docker.areLost` has changed. */
   onTurn(): void;
   /** The rules now follow these facts. */
   onInForce(facts: HostFacts): void;
@@ -60,6 +61,7 @@ export class RuleKeeper {
   #isFlushed = false;
   #isSaved = true;
   #before: HostFacts | undefined;
+  readonly docker: DockerRules;
   readonly done: Promise<void>;
 
   constructor(options: RuleKeeperOptions) {
@@ -93,6 +95,7 @@ export class RuleKeeper {
         this.#saving.wake();
       },
     });
+    this.docker = new DockerRules(options);
     const links = (): void => {
       this.#bridges.wake();
       this.#claims.wake();
@@ -139,6 +142,7 @@ export class RuleKeeper {
       this.#saving.done,
       this.#bridges.done,
       this.#claims.loop.done,
+      this.docker.loop.done,
       watching,
     ]);
     this.#release(this.#waiting);
@@ -269,6 +273,7 @@ export class RuleKeeper {
   /** Loads the rules again if some are missing. Never rejects. */
   async restore(): Promise<void> {
     const { kernel, signal, log } = this.#options;
+    this.docker.loop.wake();
     if (!this.#isLoaded) return;
     try {
       if ((await kernel.hasRules(this.#binds, { signal })) || this.#isFlushed) return;

@@ -34,6 +34,7 @@ export const slowFiles: readonly string[] = [
   'test/e2e/quorum/topologies',
   'test/e2e/routes/routes',
   'test/e2e/secrets/secret-leaks',
+  'test/e2e/host-upkeep',
   'test/e2e/services/ipv6',
   'test/e2e/services/steps',
   'test/e2e/shortage',

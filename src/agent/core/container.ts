@@ -178,6 +178,8 @@ export interface Container {
   /** It is known before the start if Skep chose it. */
   readonly ipAddress: string;
   readonly ports: readonly PortMapping[];
+  /** The address of the host to which the engine has bound them. Absent: all addresses, or no ports. */
+  readonly boundTo?: string | undefined;
   /** Absent: the default network of the engine. */
   readonly network?: string | undefined;
   /** The ids of its devices. Absent: none. */

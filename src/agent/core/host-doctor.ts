@@ -112,9 +112,10 @@ const busyboxCheck = (path: string | null): Check =>
     'apt-get install busybox-static',
   );
 
-/** Space and memory have their own checks, with metrics. */
+const withOwnCheck: readonly string[] = ['disk.full', 'memory.low', 'network.docker'];
+
 export function problemChecks(problems: readonly HostProblem[]): Check[] {
-  const others = problems.filter(({ code }) => code !== 'disk.full' && code !== 'memory.low');
+  const others = problems.filter(({ code }) => !withOwnCheck.includes(code));
   return others.map((problem) => {
     const { what, remedy } = hostProblemText(problem);
     return check(problem.code, 'bad', what, remedy);

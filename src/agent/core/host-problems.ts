@@ -5,7 +5,14 @@ import type { HostProblem } from '../../model/host-problem.ts';
 export interface DiskLook {
   readonly path: string;
   /** Undefined when the kernel did not say. */
-  readonly space: { readonly freeMb: number; readonly freeFiles: number; readonly files: number } | undefined;
+  readonly space:
+    | {
+        readonly usedPercent?: number;
+        readonly freeMb: number;
+        readonly freeFiles: number;
+        readonly files: number;
+      }
+    | undefined;
   /** The error code of a small write, such as `ENOSPC`. '' when it worked or was not tried. */
   readonly error: string;
   /** How long the write took, or has taken so far. */
@@ -61,6 +68,12 @@ export function lacksRoom(problems: readonly HostProblem[]): boolean {
     ({ code, ofEngine }) => ofEngine === true && (code === 'disk.full' || code === 'disk.files'),
   );
 }
+
+/** Old images go before the status warns at 85 %. */
+const fillingPercent = 80;
+
+export const isEngineDiskFilling = ({ disks }: HostLook): boolean =>
+  disks.some(({ ofEngine, space }) => ofEngine === true && (space?.usedPercent ?? 0) >= fillingPercent);
 
 export const isEngineDiskFull = (problems: readonly HostProblem[]): boolean =>
   problems.some(({ code, ofEngine }) => code === 'disk.full' && ofEngine === true);

@@ -212,6 +212,7 @@ export function containerFrom(info: Docker.ContainerInspectInfo, identity: Conta
     pid: state === 'running' ? info.State.Pid : 0,
     ipAddress: ipAddress(info),
     ports: ports(info),
+    ...boundAddress(info),
     ...ownNetwork(info),
     ...(deviceIds && { deviceIds }),
     ...imageVolumesOf(info),
@@ -245,10 +246,18 @@ function ipAddress(info: Docker.ContainerInspectInfo): string {
   return addresses.find((address) => !address.includes(':')) ?? addresses[0] ?? '';
 }
 
+const bindingsOf = ({ HostConfig }: Docker.ContainerInspectInfo) =>
+  (HostConfig.PortBindings ?? {}) as Record<string, { HostIp?: string; HostPort: string }[] | null>;
+
+function boundAddress(info: Docker.ContainerInspectInfo): Pick<Container, 'boundTo'> {
+  const all = Object.values(bindingsOf(info)).flatMap((bound) => bound ?? []);
+  const boundTo = all.find(({ HostIp }) => HostIp && HostIp !== '0.0.0.0')?.HostIp;
+  return boundTo === undefined ? {} : { boundTo };
+}
+
 /** The ports that were asked for, because the engine forgets the real ones when a container ends. */
 function ports(info: Docker.ContainerInspectInfo): Container['ports'] {
-  const bindings = (info.HostConfig.PortBindings ?? {}) as Record<string, { HostPort: string }[] | null>;
-  return Object.entries(bindings).flatMap(([port, bound]) =>
+  return Object.entries(bindingsOf(info)).flatMap(([port, bound]) =>
     (bound ?? []).map(({ HostPort }) => ({
       containerPort: Number.parseInt(port, 10),
       hostPort: Number(HostPort),

@@ -1,15 +1,17 @@
 /**
- * Asks a registry whether it has a newer image. Docker Hub counts the GET of a manifest as a pull, so this sends only
- * HEAD for manifests, and never asks the engine.
+ * Asks a registry whether it has a newer image. Docker Hub counts the GET of a manifest as a pull, so this sends HEAD,
+ * and never asks the engine. Only when a tag has moved does it read the two lists of platforms.
  */
+
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import type { ImageNews, NewsQuestion } from '../../api/images/image-shapes.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { isLoopback, splitPort } from '../../model/address.ts';
+import { platformOf, platformText } from '../../model/image-content.ts';
 import { registryHostOf, repositoryOf, splitImage } from '../../model/image-name.ts';
-import { hasSeries, latestTag, likelyVersions, majorOf } from '../../model/image-series.ts';
+import { hasSeries, highestTag, latestTag, likelyVersions, majorOf } from '../../model/image-series.ts';
 import { digestSchema, pauseMaxMs } from '../../model/image-watch.ts';
 import type { Source } from '../../model/registry.ts';
 import { connectionAdvice } from './docker-errors.ts';
@@ -24,21 +26,31 @@ const pageTags = 1_000;
 const pagesMax = 50;
 const pageMaxChars = 4_000_000;
 /** How many version tags are compared with a tag such as `latest`. */
-const versionsMax = 10;
+const versionsMax = 50;
 /** The pause after a 429 without `Retry-After`. */
 const usualPauseMs = 3_600_000;
 
 const pageSchema = z.object({ tags: z.array(z.string()).nullish() });
+const indexSchema = z.object({
+  manifests: z.array(
+    z.object({
+      digest: z.string(),
+      platform: z.object({ os: z.string(), architecture: z.string() }).optional(),
+    }),
+  ),
+});
 
 type Tools = Pick<Engine, 'clock' | 'log'>;
 
 class Refusal extends Error {
+  readonly status: number;
   readonly retryAfterMs: number | undefined;
 
   constructor(what: string, { statusCode = 0, headers }: IncomingMessage, now: number) {
     const reason =
       { 401: ', so it needs a valid login', 429: ', so it wants fewer requests' }[statusCode] ?? '';
     super(`it answers the request for ${what} with HTTP status ${statusCode}${reason}`);
+    this.status = statusCode;
     const said = headers['retry-after'] ?? '';
     const ms = /^\d+$/.test(said) ? Number(said) * 1_000 : Date.parse(said) - now;
     const usual = statusCode === 429 ? usualPauseMs : undefined;
@@ -64,14 +76,15 @@ export async function imageNews(
 
 async function askSource(
   tools: Tools,
-  { image, wantsMajor }: NewsQuestion,
+  question: NewsQuestion,
   source: Source,
   signal: AbortSignal,
 ): Promise<ImageNews> {
+  const { image, wantsMajor } = question;
   const { tag = 'latest' } = splitImage(image);
   const name = nameAt(source, image);
   const host = registryHostOf(name);
-  let digest: string | undefined;
+  const news: ImageNews = {};
   try {
     const { username, password } = source.login ?? (await loginFor(name, tools.log)) ?? {};
     const login = username && password ? { username, password } : undefined;
@@ -80,25 +93,56 @@ async function askSource(
       source.plainHttp ?? (source.ca === undefined && isLoopback(splitPort(host)?.host ?? host));
     const client = new RegistryClient({ host, login, ca: source.ca, plainHttp });
     const repository = new Repository(tools, client, name, signal);
-    digest = await repository.digestOf(tag);
-    if (hasSeries(tag)) {
-      const later = latestTag(tag, await repository.tags());
-      if (later === undefined) return { digest };
-      return { digest, later: { tag: later, digest: await repository.digestOf(later) } };
-    }
-    if (!wantsMajor || majorOf(tag) !== undefined) return { digest };
+    news.digest = await repository.digestOf(tag).catch(async (error: unknown) => {
+      // Some registries delete a version when the next one comes.
+      if (error instanceof Refusal && error.status === 404 && hasSeries(tag))
+        news.later = (await otherVersions(repository, tag)).later;
+      throw error;
+    });
+    news.sameAs = await sameImages(repository, news.digest, question);
+    if (hasSeries(tag)) return { ...news, ...(await otherVersions(repository, tag)) };
+    if (!wantsMajor || majorOf(tag) !== undefined) return news;
     for (const version of likelyVersions(tag, await repository.tags()).slice(0, versionsMax))
-      if ((await repository.digestOf(version)) === digest) return { digest, major: majorOf(version) };
-    return { digest };
+      if ((await repository.digestOf(version)) === news.digest) return { ...news, major: majorOf(version) };
+    return news;
   } catch (error) {
     signal.throwIfAborted();
     const reason = messageOf(error instanceof AggregateError ? error.errors[0] : error);
     const failure = `${host}: ${connectionAdvice(reason) ?? reason}`.slice(0, 500);
-    return { digest, failure, retryAfterMs: error instanceof Refusal ? error.retryAfterMs : undefined };
+    return { ...news, failure, retryAfterMs: error instanceof Refusal ? error.retryAfterMs : undefined };
   }
 }
 
+async function otherVersions(repository: Repository, tag: string): Promise<ImageNews> {
+  const tags = await repository.tags();
+  const later = latestTag(tag, tags);
+  if (later === undefined) return { highestTag: highestTag(tag, tags) };
+  return { later: { tag: later, digest: await repository.digestOf(later) } };
+}
+
+/** The digest of a tag also changes with the image of a platform that no cell has. In doubt, two digests differ. */
+async function sameImages(
+  repository: Repository,
+  digest: string,
+  { running = [], platforms = [] }: NewsQuestion,
+): Promise<string[] | undefined> {
+  const others = running.filter((one) => one.digest !== digest && one.differsFrom !== digest);
+  if (others.length === 0 || !repository.indexes.has(digest)) return undefined;
+  const imagesOf = (index: string) =>
+    repository.imagesIn(index, platforms).then(
+      (all) => all.join(),
+      () => '',
+    );
+  const images = await imagesOf(digest);
+  const same: string[] = [];
+  for (const other of new Set(others.map((one) => one.digest)))
+    if (images !== '' && (await imagesOf(other)) === images) same.push(other);
+  return same;
+}
+
 class Repository {
+  /** The digests of `digestOf` that name a list of platforms. */
+  readonly indexes = new Set<string>();
   readonly #tools: Tools;
   readonly #client: RegistryClient;
   readonly #path: string;
@@ -119,9 +163,24 @@ class Repository {
       async ({ headers }) => {
         const digest = digestSchema.safeParse(headers['docker-content-digest']).data;
         if (digest === undefined) throw new Error(`it names no digest for the tag ${tag}`);
+        if (/index|list/.test(headers['content-type'] ?? '')) this.indexes.add(digest);
         return digest;
       },
     );
+  }
+
+  async imagesIn(index: string, platforms: readonly string[]): Promise<string[]> {
+    const what = 'list of platforms';
+    const { manifests } = await this.#ask('GET', `/manifests/${index}`, `a ${what}`, (answer) =>
+      readAs(indexSchema, what, answer),
+    );
+    return manifests
+      .filter(
+        ({ platform }) =>
+          !platform || platforms.includes(platformText(platformOf(platform.os, platform.architecture))),
+      )
+      .map(({ digest }) => digest)
+      .sort();
   }
 
   async tags(): Promise<string[]> {
@@ -129,7 +188,7 @@ class Repository {
     for (let query: string | undefined = `?n=${pageTags}`; query !== undefined; ) {
       if (pages.length === pagesMax) throw new Error(`its list of tags has more than ${pagesMax} pages`);
       query = await this.#ask('GET', `/tags/list${query}`, 'its list of tags', async (answer) => {
-        pages.push(await tagsIn(answer));
+        pages.push((await readAs(pageSchema, 'list of tags', answer)).tags ?? []);
         // Only the query counts, so the login never goes to another host.
         return /<[^>?]*(\?[^>]*)>\s*;\s*rel="?next/.exec(String(answer.headers['link']))?.[1];
       });
@@ -140,7 +199,9 @@ class Repository {
   #ask<T>(method: string, path: string, what: string, read: (answer: IncomingMessage) => Promise<T>) {
     const { clock } = this.#tools;
     const late = () => new SkepError('Timeout', `it did not answer within ${requestDeadlineMs / 1_000} s`);
-    const headers = { accept: method === 'HEAD' ? manifestTypes.join(', ') : 'application/json' };
+    const headers = {
+      accept: path.startsWith('/manifests/') ? manifestTypes.join(', ') : 'application/json',
+    };
     return withDeadline(clock, requestDeadlineMs, this.#signal, late, async (signal) => {
       const answer = await this.#client.ask(this.#path + path, { method, headers, signal });
       try {
@@ -153,15 +214,15 @@ class Repository {
   }
 }
 
-async function tagsIn(answer: IncomingMessage): Promise<string[]> {
+async function readAs<T>(schema: z.ZodType<T>, what: string, answer: IncomingMessage): Promise<T> {
   let text = '';
   for await (const part of answer.setEncoding('utf8')) {
     text += part;
-    if (text.length > pageMaxChars) throw new Error('a page of its list of tags is too long');
+    if (text.length > pageMaxChars) throw new Error(`a page of its ${what} is too long`);
   }
   try {
-    return pageSchema.parse(JSON.parse(text)).tags ?? [];
+    return schema.parse(JSON.parse(text));
   } catch {
-    throw new Error('its answer is no list of tags');
+    throw new Error(`its answer is no ${what}`);
   }
 }

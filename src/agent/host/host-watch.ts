@@ -9,7 +9,13 @@ import { type Clock, pause, toNextBeat, wakeableSleep } from '../../base/clock.t
 import { errnoOf } from '../../base/core/errno.ts';
 import type { Log } from '../../base/log.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
-import { type DiskLook, findHostProblems, type HostLook, slowDisk } from '../core/host-problems.ts';
+import {
+  type DiskLook,
+  findHostProblems,
+  type HostLook,
+  isEngineDiskFilling,
+  slowDisk,
+} from '../core/host-problems.ts';
 import type { HostProblemSource } from '../host.ts';
 import { readKernelFile } from './container-meter.ts';
 import { usualContainersPath } from './host-facts.ts';
@@ -18,6 +24,7 @@ export interface HostWatchOptions {
   readonly dataDir: string;
   /** Why the log cannot be written now. Undefined: it can. */
   logProblem(): string | undefined;
+  addressProblems(): Promise<readonly HostProblem[]>;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -44,6 +51,7 @@ class Watch implements HostWatch {
   readonly #options: HostWatchOptions;
   readonly #listeners: (() => void)[] = [];
   #troubles: readonly HostProblem[] = [];
+  isFilling = false;
   #reserve: number[] = [];
   #openFilesMax = 0;
   /** The directory need not exist. */
@@ -75,7 +83,9 @@ class Watch implements HostWatch {
       // Only one look at a time. On a blocked disk each look would keep one more thread busy.
       while (await patience.take(lookDeadlineMs)) this.#heed([slowDisk(dataDir, clock.monotonic() - since)]);
       if (signal.aborted) break;
-      this.#heed(findHostProblems(await looking));
+      const look = await looking;
+      this.isFilling = isEngineDiskFilling(look);
+      this.#heed([...findHostProblems(look), ...(await this.#options.addressProblems())]);
       const waitMs = this.#troubles.length === 0 ? toNextBeat(clock, lookEveryMs) : unhealthyLookMs;
       await pause(clock, waitMs, signal);
     }
@@ -182,8 +192,10 @@ async function deviceOf(path: string): Promise<number | undefined> {
 
 async function spaceOf(path: string): Promise<DiskLook['space']> {
   try {
-    const { bavail, bsize, files, ffree } = await statfs(path);
-    return { freeMb: Math.floor((bavail * bsize) / bytesPerMb), files, freeFiles: ffree };
+    const { bavail, bfree, blocks, bsize, files, ffree } = await statfs(path);
+    // As `df` counts: space that only root can use is neither free nor used.
+    const usedPercent = (100 * (blocks - bfree)) / (blocks - bfree + bavail);
+    return { usedPercent, freeMb: Math.floor((bavail * bsize) / bytesPerMb), files, freeFiles: ffree };
   } catch {
     // The test write has reported any problem already.
     return undefined;

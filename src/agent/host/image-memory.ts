@@ -10,7 +10,14 @@ import type { ImageMemory } from '../images/pulled-images.ts';
 
 const schema = z.object({
   v: z.literal(1),
-  images: z.array(z.object({ id: z.string(), names: z.array(z.string()), at: z.number() })),
+  images: z.array(
+    z.object({
+      id: z.string(),
+      names: z.array(z.string()),
+      at: z.number(),
+      isPushed: z.boolean().optional(),
+    }),
+  ),
 });
 
 export function imageMemory(dataDir: string, log: Log): ImageMemory {

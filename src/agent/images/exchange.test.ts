@@ -1,11 +1,14 @@
 /** Copies between cells, and which copies stay on a full disk. */
+
 import { expect, test, vi } from 'vitest';
 import { buildDesired } from '../../../test/kit/builders.ts';
+import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { digestOf, imageOf, oldLayout, tarOf } from '../../../test/kit/images/image-files.ts';
 import { imageWorld } from '../../../test/kit/images/image-world.ts';
+import { listPushes } from '../../server/images/pushed.ts';
 import { encode } from '../../store/core/codec.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';
-import { definitionKey, desiredKey } from '../../store/core/keys.ts';
+import { definitionKey, desiredKey, leaderKey } from '../../store/core/keys.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -130,4 +133,62 @@ test('two cells on one engine have one copy', async () => {
   b.engine.store = a.engine.store;
   while (await a.exchange.makeRoom());
   expect(on(a)).toEqual([1, 2, 3]);
+});
+
+type World = Awaited<ReturnType<typeof withHistory>>;
+const pushedTags = async ({ server }: World) =>
+  [...new Set((await listPushes(server.bbs, server.signal)).map(({ image }) => image))].sort().join(' ');
+
+test('skep image prune removes what nothing names, with its records, and keeps every rollback', async () => {
+  const world = await withHistory();
+  const { a, b, on, server } = world;
+  const prune = (...flags: string[]) => runCli(['image', 'prune', ...flags], { server: server.socketPath });
+  const plan = prune('--plan');
+  expect([await plan.code, plan.out.text.match(/web:\d/g), on(a)]).toEqual([
+    0,
+    ['web:4', 'web:4'],
+    [1, 2, 3, 4],
+  ]);
+  expect([await prune('--yes', '--cell', 'a').code, on(a), on(b)]).toEqual([0, [1, 2, 3], [1, 2, 3, 4]]);
+  expect(await pushedTags(world)).toContain('web:4');
+  expect([await prune('--yes').code, on(b), await pushedTags(world)]).toEqual([
+    0,
+    [1, 2, 3],
+    'web:1 web:2 web:3',
+  ]);
+});
+
+test('a prune keeps an image that has got a user since the list', async () => {
+  const { a, on, assign } = await withHistory();
+  const ids = (await a.exchange.prune()).map(({ id }) => id);
+  await assign('c', 'web:4');
+  expect([ids.length, await a.exchange.prune(ids), on(a)]).toEqual([1, [], [1, 2, 3, 4]]);
+});
+
+test('the loss of the last copy is a problem, until the image is pushed again', async () => {
+  const { a, b, census, server, load } = await withHistory();
+  const found = async () => {
+    await census.findLost(server.signal);
+    return census.problems.map(({ code, subject }) => `${code} ${subject.split('@')[0]}`).sort();
+  };
+  a.engine.held.clear();
+  expect(await found()).toEqual([]);
+  b.engine.held.clear();
+  expect(await found()).toEqual(['image.lost web:3', 'image.lost-earlier web:2']);
+  await load(await tarOf(oldLayout(made('web:3'), 'web:3')));
+  expect(await found()).toEqual(['image.lost-earlier web:2']);
+});
+
+test('the leader forgets a push that is gone, unless it is named, the last one, or a cell is silent', async () => {
+  const world = await withHistory();
+  const { a, b, c, census, server, load } = world;
+  await load(await tarOf(oldLayout(made('web:5'), 'web:5')));
+  const value = encode('leader', { v: 1, server: 'host-a', raftTerm: 1, since: 0 });
+  await server.seed({ puts: [{ key: leaderKey, value }] });
+  for (const { engine } of [a, b]) engine.held.clear();
+  vi.spyOn(c.exchange, 'serve').mockImplementationOnce(async (socket) => socket.close(1000, 'no engine'));
+  await census.forgetGone(server.signal);
+  expect(await pushedTags(world)).toContain('web:4');
+  await census.forgetGone(server.signal);
+  expect(await pushedTags(world)).toBe('web:1 web:2 web:3 web:5');
 });

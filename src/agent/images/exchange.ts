@@ -96,6 +96,9 @@ export class ImageExchange {
     return await this.#options.pulled.makeRoom();
   }
 
+  readonly tidy: PulledImages['tidy'] = () => this.#options.pulled.tidy();
+  readonly prune: PulledImages['prune'] = (ids) => this.#options.pulled.prune(ids);
+
   async serve(socket: Socket, { action, images }: CopyRequest, signal: AbortSignal): Promise<void> {
     const { engine, pulled, clock } = this.#options;
     if (action === 'list') {
@@ -190,7 +193,7 @@ export class ImageExchange {
       }
       await arrival.close(false);
     }
-    pulled.remember(id, names.copyOf, { wasHere });
+    pulled.remember(id, names.copyOf, { wasHere, isPushed: offer.isPushed === true });
     log.info('image.received', { image, id });
     await wire.send({ kind: 'done' });
     return id;

@@ -1,10 +1,12 @@
 /** Old images on a host whose disk is full. */
+
 import { expect, test } from 'vitest';
 import { type FakeRuntime, fakeRuntime } from '../../../test/kit/cells/fake-runtime.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { silentLog } from '../../base/log.ts';
 import { StartError } from '../core/start-error.ts';
+import { keepRoom } from '../disk-room.ts';
 import type { PulledImage } from './core/old-images.ts';
 import { PulledImages } from './pulled-images.ts';
 
@@ -20,7 +22,7 @@ function host(needed: () => readonly string[] | undefined = () => []) {
       file = images;
     },
   };
-  const request = async () => ({ images: needed() });
+  const request = async () => ({ images: needed(), olderImages: ['earlier:1'] });
   /** As the agent does when it starts. */
   const begin = (engine: Partial<FakeRuntime> = {}): PulledImages =>
     new PulledImages({
@@ -37,7 +39,7 @@ function host(needed: () => readonly string[] | undefined = () => []) {
       signal,
     });
   const here = async () => (await runtime.images({ signal })).map(({ names }) => names[0]);
-  return { runtime, begin, here };
+  return { runtime, begin, here, clock };
 }
 
 test('what Skep pulled goes, also after a restart of the agent; other images stay', async () => {
@@ -89,4 +91,24 @@ test('a pull for which the disk has no room is tried again once an old image is 
       signal,
     }),
   ).rejects.toBe(full);
+});
+
+test('a disk that fills loses what nothing names, and a pushed image only after an hour', async () => {
+  const { begin, here, clock } = host(() => ['stopped:1']);
+  const [images, stop, disk] = [begin(), new AbortController(), { troubles: [], isFilling: false }];
+  for (const image of ['old:1', 'stopped:1', 'earlier:1']) await images.ensureImage(image, { signal });
+  images.remember((await images.ensureImage('pushed:1', { signal })) ?? '', 'pushed:1', { isPushed: true });
+  void keepRoom(
+    disk,
+    { makeRoom: async () => undefined, tidy: () => images.tidy() },
+    { clock, signal: stop.signal },
+  );
+  await clock.advance(60_000);
+  expect(await here()).toHaveLength(4);
+  disk.isFilling = true;
+  await clock.advance(10_000);
+  expect(await here()).toEqual(['stopped:1', 'earlier:1', 'pushed:1']);
+  await clock.advance(65 * 60_000);
+  expect(await here()).toEqual(['stopped:1', 'earlier:1']);
+  stop.abort();
 });

@@ -1,15 +1,21 @@
 /**
- * Remembers which images Skep has brought to this host, and removes old ones while the disk is full. core/old-images.ts
+ * Remembers which images Skep has brought to this host, and removes old ones when the disk fills. core/old-images.ts
  * decides which.
  */
 import type { Clock } from '../../base/clock.ts';
-import { messageOf } from '../../base/core/errors.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { fullImageName } from '../../model/image-name.ts';
 import { causeOf } from '../core/start-error.ts';
 import type { Links } from '../links/links.ts';
 import type { Runtime } from '../runtime.ts';
-import { imagesToRemove, type PulledImage, unusedImages } from './core/old-images.ts';
+import {
+  imagesToRemove,
+  isJustPushed,
+  type PulledImage,
+  type StoredImage,
+  unusedImages,
+} from './core/old-images.ts';
 
 /** The disk is full, so other things must go soon if no server answers. */
 const answerDeadlineMs = 5_000;
@@ -76,47 +82,95 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
     return this.#making;
   }
 
-  async #removeSome(): Promise<boolean> {
-    const { runtime, links, log, signal } = this.#options;
-    if (this.#pulled.length === 0) return false;
-    const removed = new Set<string>();
-    try {
-      const stored = await runtime.images({ signal });
-      const isHere = new Set(stored.map(({ id }) => id));
-      this.#keep(({ id }) => isHere.has(id));
-      const unused = unusedImages(this.#pulled, stored);
-      if (unused.length === 0) return false;
-      const images = unused.flatMap(({ names }) => names);
-      this.#leaving = new Set(images.map(fullImageName));
-      const how = { signal, deadlineMs: answerDeadlineMs };
-      const { images: needed, olderImages = [] } = await links.request(
-        'confirm',
-        { instances: [], tasks: [], images },
-        how,
-      );
+  /** The same, but only images that not even a rollback needs. */
+  tidy(): Promise<boolean> {
+    const isOld = (image: PulledImage) => !isJustPushed(image, this.#options.clock.now());
+    return this.#try(async () => await this.#remove(imagesToRemove(await this.#unnamed(isOld), new Set())));
+  }
+
+  /** Lists the images that nothing names. With `ids` it removes those among them, and lists what is gone. */
+  async prune(ids?: readonly string[]): Promise<readonly StoredImage[]> {
+    const unnamed = await this.#unnamed(({ id }) => ids?.includes(id) ?? true);
+    if (ids === undefined) return unnamed;
+    const removed = await this.#remove(unnamed.map(({ id }) => id));
+    return unnamed.filter(({ id }) => removed.includes(id));
+  }
+
+  #removeSome(): Promise<boolean> {
+    return this.#try(async () => {
+      const unused = await this.#unused(() => true);
+      this.#leaving = new Set(unused.flatMap(({ names }) => names.map(fullImageName)));
+      const { needed, named } = await this.#askAbout(unused);
+      const removed = await this.#remove(imagesToRemove(unused, named));
       // Those of older definitions go only when no other image does.
-      for (const spared of [olderImages, []]) {
-        for (const id of imagesToRemove(unused, needed && new Set([...needed, ...spared]))) {
-          if (!(await runtime.removeImage(id, { signal }))) continue;
-          removed.add(id);
-          log.info('image.removed', { image: this.#pulled.find((one) => one.id === id)?.names.join(), id });
-        }
-        if (removed.size > 0) break;
-      }
+      return removed.length > 0 ? removed : await this.#remove(imagesToRemove(unused, needed));
+    });
+  }
+
+  async #try(remove: () => Promise<readonly string[]>): Promise<boolean> {
+    const { log, signal } = this.#options;
+    try {
+      return (await remove()).length > 0;
     } catch (error) {
       if (!signal.aborted) log.warn('image.no_room_made', { reason: messageOf(error) });
+      return false;
     }
-    this.#keep(({ id }) => !removed.has(id));
-    return removed.size > 0;
+  }
+
+  async #unused(mayGo: (image: PulledImage) => boolean): Promise<readonly StoredImage[]> {
+    const { runtime, signal } = this.#options;
+    const before = new Set(this.#pulled);
+    if (before.size === 0) return [];
+    const stored = await runtime.images({ signal });
+    const isHere = new Set(stored.map(({ id }) => id));
+    // What has arrived meanwhile may not be in that list.
+    this.#keep((image) => isHere.has(image.id) || !before.has(image));
+    return unusedImages(this.#pulled.filter(mayGo), stored);
+  }
+
+  async #unnamed(mayGo: (image: PulledImage) => boolean): Promise<readonly StoredImage[]> {
+    const unused = await this.#unused(mayGo);
+    const { named } = await this.#askAbout(unused);
+    return unused.filter(({ names }) => !names.some((name) => named.has(name)));
+  }
+
+  /** `named` also has the names that only a rollback needs. Throws when no server can tell. */
+  async #askAbout(unused: readonly StoredImage[]): Promise<Record<'needed' | 'named', ReadonlySet<string>>> {
+    const { links, signal } = this.#options;
+    if (unused.length === 0) return { needed: new Set(), named: new Set() };
+    const asked = { instances: [], tasks: [], images: unused.flatMap(({ names }) => names) };
+    const { images, olderImages = [] } = await links.request('confirm', asked, {
+      signal,
+      deadlineMs: answerDeadlineMs,
+    });
+    if (images === undefined)
+      throw new SkepError(
+        'Unavailable',
+        'its server is cut off or was just restored, and cannot tell which images are needed',
+      );
+    return { needed: new Set(images), named: new Set([...images, ...olderImages]) };
+  }
+
+  /** Returns those that are gone. */
+  async #remove(ids: readonly string[]): Promise<string[]> {
+    const { runtime, log, signal } = this.#options;
+    const removed: string[] = [];
+    for (const id of ids) {
+      if (!(await runtime.removeImage(id, { signal }))) continue;
+      removed.push(id);
+      log.info('image.removed', { image: this.#pulled.find((one) => one.id === id)?.names.join(), id });
+    }
+    this.#keep(({ id }) => !removed.includes(id));
+    return removed;
   }
 
   /** @param wasHere the image only got another name. If somebody else brought it, it stays theirs */
-  remember(id: string, image: string, { wasHere = false } = {}): void {
+  remember(id: string, image: string, { wasHere = false, isPushed = false } = {}): void {
     const before = this.#pulled.find((one) => one.id === id);
     if (wasHere && before === undefined) return;
     const names = [...new Set([...(before?.names ?? []), image])];
     const others = this.#pulled.filter((one) => one !== before);
-    this.#write([...others, { id, names, at: this.#options.clock.now() }]);
+    this.#write([...others, { id, names, at: this.#options.clock.now(), ...(isPushed && { isPushed }) }]);
   }
 
   #keep(isKept: (image: PulledImage) => boolean): void {

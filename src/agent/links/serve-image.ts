@@ -1,19 +1,27 @@
-/** Answers what the engine or a registry has under the name of an image. */
+/** Answers the questions about images that the engine or a registry decides. */
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
-import type { Socket } from '../../base/socket.ts';
 import type { Runtime } from '../runtime.ts';
-import { sendData } from './send.ts';
 
-export async function serveImage(
+type Request = Extract<StreamRequest, { kind: 'images' | 'removeImage' | 'login' | 'image' | 'imageNews' }>;
+
+export async function answerAboutImages(
   runtime: Runtime,
-  socket: Socket,
-  { image, inRegistry, sources }: Extract<StreamRequest, { kind: 'image' }>,
+  request: Request,
   signal: AbortSignal,
-): Promise<void> {
-  await sendData(
-    socket,
-    inRegistry
-      ? await runtime.registryImage(image, { signal, sources })
-      : { held: await runtime.heldImage(image, { signal }) },
-  );
+): Promise<unknown> {
+  switch (request.kind) {
+    case 'images':
+      return await runtime.images({ signal });
+    case 'removeImage':
+      return await runtime.removeImage(request.id, { signal });
+    case 'login':
+      await runtime.testSource(request.source, { signal });
+      return {};
+    case 'image':
+      return request.inRegistry
+        ? await runtime.registryImage(request.image, { signal, sources: request.sources })
+        : { held: await runtime.heldImage(request.image, { signal }) };
+    case 'imageNews':
+      return await runtime.imageNews(request, { signal });
+  }
 }

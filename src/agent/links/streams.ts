@@ -24,6 +24,7 @@ import type { Container } from '../core/container.ts';
 import { hiddenError } from '../core/start-error.ts';
 import { takenBesideSwarm } from '../core/swarm.ts';
 import type { Witness } from '../host.ts';
+import { type PulledImages } from '../images/pulled-images.ts';
 import type { CellLogs } from '../logs/cell-logs.ts';
 import { shownLines } from '../logs/shown-lines.ts';
 import { answerReboot, type RebootParts } from '../reboots.ts';
@@ -32,7 +33,7 @@ import type { CellSecrets } from '../secrets/cell-secrets.ts';
 import { type ServerRole, serveOrder } from '../server-role.ts';
 import { serveSinkTest } from '../sinks/follow.ts';
 import { drain, sendControl, sendData, sendError } from './send.ts';
-import { serveImage } from './serve-image.ts';
+import { answerAboutImages } from './serve-image.ts';
 import { type StreamTarget, target } from './stream-target.ts';
 import { untilEnded } from './until-ended.ts';
 
@@ -54,6 +55,7 @@ export interface StreamsOptions extends RebootParts {
   readonly logs?: CellLogs | undefined;
   readonly upgrades: StreamService<UpgradeRequest>;
   readonly images?: StreamService<Extract<StreamRequest, { kind: 'imageCopy' }>> | undefined;
+  readonly pruneImages?: PulledImages['prune'];
   readonly logSearch?: StreamService<Extract<StreamRequest, { kind: 'logSearch' }>> | undefined;
   readonly volumes?: StreamService<VolumeAsk> | undefined;
   copyForward?(): Promise<StreamService<CopyForwardRequest>>;
@@ -174,16 +176,13 @@ async function serveKind(
     case 'doctor':
       return await serveDoctor(options, socket);
     case 'images':
-      return await sendData(socket, await options.runtime.images({ signal }));
     case 'removeImage':
-      return await sendData(socket, await options.runtime.removeImage(request.id, { signal }));
     case 'login':
-      await options.runtime.testSource(request.source, { signal });
-      return await sendData(socket, {});
     case 'image':
-      return await serveImage(options.runtime, socket, request, signal);
     case 'imageNews':
-      return await sendData(socket, await options.runtime.imageNews(request, { signal }));
+      return await sendData(socket, await answerAboutImages(options.runtime, request, signal));
+    case 'pruneImages':
+      return await sendData(socket, await options.pruneImages?.(request.ids));
     case 'listeners':
       return await sendData(socket, await takenPorts(options, request.ports, signal));
     case 'address':

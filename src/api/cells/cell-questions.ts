@@ -64,6 +64,7 @@ export const cellQuestions = {
   images: { request: ownKind('images'), answer: z.array(storedImageSchema) },
   /** False: the engine keeps the image. */
   removeImage: { request: ownKind('removeImage'), answer: z.boolean() },
+  pruneImages: { request: ownKind('pruneImages'), answer: z.array(storedImageSchema) },
   heldImage: {
     request: ({ image }: { image: string }) => ({ kind: 'image', image, inRegistry: false }),
     answer: heldAnswerSchema,

@@ -31,6 +31,8 @@ export const pushQuerySchema = z.object({
 export type PushQuery = z.infer<typeof pushQuerySchema>;
 
 export const askedCopiesMax = 64;
+/** A cell asks once whether they are needed, and then takes about a second for each. */
+export const prunedAtOnce = 8;
 
 const copySchema = z.object({
   image: z.string(),

@@ -2,8 +2,9 @@
 
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
-import { watchImageSchema } from '../../model/image-watch.ts';
+import { digestSchema, watchImageSchema } from '../../model/image-watch.ts';
 import { paths } from '../paths.ts';
+import { prunedAtOnce } from './image-copies.ts';
 
 /** An image as a cell lists it. */
 export const storedImageSchema = z.object({
@@ -39,6 +40,8 @@ const watchedImageSchema = z.object({
   failure: z.string().optional(),
   /** `outlook`: when Skep updates to it, or why not. Empty without `autoUpdate`. */
   newer: z.object({ image: z.string(), digest: z.string(), outlook: z.string() }).optional(),
+  /** The highest version of any series. Absent: no other tag was compared, or `newer` has a later one. */
+  highestTag: z.string().optional(),
 });
 export type WatchedImage = z.infer<typeof watchedImageSchema>;
 
@@ -52,6 +55,18 @@ export const imageListRoutes = {
   listImages: {
     ...paths.listImages,
     query: z.object({ cell: cellIdSchema.optional() }),
+    response: imageListSchema,
+  },
+  /** The images that Skep has brought to the cells, and that nothing names. `silent`: the cells that did not say. */
+  listUnusedImages: {
+    ...paths.listUnusedImages,
+    query: z.object({ cell: cellIdSchema.optional() }),
+    response: imageListSchema,
+  },
+  /** Removes those among `ids` that are still unused, from one cell or from all. `rows`: what is gone. */
+  pruneImages: {
+    ...paths.pruneImages,
+    body: z.strictObject({ ids: z.array(digestSchema).max(prunedAtOnce), cell: cellIdSchema.optional() }),
     response: imageListSchema,
   },
   /** What was last pushed under a name. `id` is absent if nothing was. `isOnCells`: a cell that answers still has it. */

@@ -44,15 +44,25 @@ const newsQuestionSchema = z.object({
   sources: z.array(sourceSchema),
   /** Find the major version of a tag such as `latest`. That takes more requests. */
   wantsMajor: z.boolean(),
+  /** The digests that run. `differsFrom`: the two were compared before. */
+  running: z.array(z.object({ digest: digestSchema, differsFrom: digestSchema.optional() })).optional(),
+  /** Those of the cells, such as `linux/x64`. */
+  platforms: z.array(z.string()).optional(),
 });
 export type NewsQuestion = z.infer<typeof newsQuestionSchema>;
+
+const tagSchema = z.string().regex(/^[\w.-]{1,128}$/);
 
 export const imageNewsSchema = z.object({
   /** What the tag means now. Absent: the registry did not say. */
   digest: digestSchema.optional(),
   major: z.string().max(64).optional(),
   /** The newest tag of the same series, if it is another one. */
-  later: z.object({ tag: z.string().regex(/^[\w.-]{1,128}$/), digest: digestSchema }).optional(),
+  later: z.object({ tag: tagSchema, digest: digestSchema }).optional(),
+  /** Without a later tag: the highest version of any series. Absent: no other tag was compared. */
+  highestTag: tagSchema.optional(),
+  /** The running digests from which `digest` differs only for other platforms. */
+  sameAs: z.array(digestSchema).optional(),
   failure: textSchema.optional(),
   /** For so long the registry wants no request. */
   retryAfterMs: z.number().min(0).optional(),
@@ -80,6 +90,8 @@ export const imageQuestions = [
   z.object({ kind: z.literal('images') }),
   /** One frame that says whether the image is gone. */
   z.object({ kind: z.literal('removeImage'), id: z.string().max(200) }),
+  /** One frame with the images that Skep has brought and nothing names. With `ids`: those that it has removed. */
+  z.object({ kind: z.literal('pruneImages'), ids: z.array(z.string().max(200)).optional() }),
   /** One empty frame, if the registry takes this login. */
   z.object({ kind: z.literal('login'), source: sourceSchema }),
 ] as const;

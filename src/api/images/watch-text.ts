@@ -1,6 +1,8 @@
-/** The setting `watchImage` in words. */
+/** The setting `watchImage`, and its findings, in words. */
+
 import { spanOf } from '../../base/core/words.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { splitImage } from '../../model/image-name.ts';
 import type { WatchImage } from '../../model/image-watch.ts';
 import type { Difference } from '../status/plan-shapes.ts';
 
@@ -14,6 +16,14 @@ export function watchText(watch: WatchImage | undefined): string {
       ? 'report new images'
       : `${watch.rehearse ? 'rehearse and ' : ''}update at ${hoursText(watch)}`;
   return watch.everyMs === undefined ? what : `${what}, ask every ${spanOf(watch.everyMs)}`;
+}
+
+/** A tag without a number, such as `latest`, moves. Any other may stay for ever while new versions come. */
+export function withoutNewsText(image: string, highestTag: string | undefined): string {
+  const { tag = 'latest' } = splitImage(image);
+  if (highestTag === tag || !/\d/.test(tag)) return 'up to date';
+  if (highestTag === undefined) return 'the tag has not moved; other tags were not compared';
+  return `the newest of its series; the registry also has ${highestTag}`;
 }
 
 type Watching = Pick<DesiredLrp, 'watchImage'>;

@@ -131,6 +131,12 @@ const kinds = {
     error: 'engines down',
     means: 'its container engine does not answer',
   },
+  'network.docker': {
+    subject: 'host',
+    list: 'cells',
+    error: 'hosts cannot start containers',
+    means: 'somebody has flushed the firewall rules of Docker. The cell gets no new containers',
+  },
   'zone.lost': {
     subject: 'zone',
     list: 'cells',
@@ -152,6 +158,12 @@ const kinds = {
     ...network,
     subject: 'host:LRP',
     means: 'an instance started before the host had service addresses',
+  },
+  'network.address': { ...network, means: 'the host does not have the address of its settings' },
+  'network.old-address': {
+    ...network,
+    subject: 'host:LRP',
+    means: 'the ports of an instance are bound to an earlier address of the host',
   },
   'cell.draining': {
     subject: 'host',
@@ -314,6 +326,18 @@ const kinds = {
     subject: 'sink',
     warning: 'sinks lack cells',
     means: 'a cell runs an older release, and sends it no lines',
+  },
+  'image.lost': {
+    subject: 'image',
+    warning: 'images are lost',
+    means: 'no cell has a pushed image that an LRP or a schedule needs',
+  },
+  'image.lost-earlier': {
+    subject: 'image',
+    isNotice: true,
+    warning: 'images for rollbacks are lost',
+    means:
+      'no cell has the pushed image of the definition before. Only alerts and the notes of `skep status` have it',
   },
   'image.unchecked': {
     ...lrp,

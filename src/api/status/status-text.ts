@@ -140,6 +140,19 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
     what: `${reason} started before this host had service addresses, so it finds no service by name and may not be reached`,
     remedy: `skep restart ${reason}`,
   }),
+  'network.docker': () => ({
+    what: 'somebody has removed the firewall rules of Docker, so this cell gets no new containers',
+    remedy: 'on that host: systemctl restart docker   # with live-restore no container ends',
+  }),
+  'network.address': ({ reason }) => ({
+    what: `its settings name the address ${reason}, which this host does not have`,
+    remedy:
+      'bring that address back, or correct "address" in /etc/skep/agent.yaml and type: systemctl restart skep',
+  }),
+  'network.old-address': ({ reason }) => ({
+    what: `the ports of ${reason} do not answer, because they are bound to an earlier address of this host`,
+    remedy: `skep restart ${reason}`,
+  }),
   'network.port': ({ reason, figure }) => ({
     what: `the published port ${figure} does not answer here, because ${reason ? `it belongs to ${reason}` : 'Skep cannot listen on it'}`,
     remedy:

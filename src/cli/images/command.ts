@@ -2,7 +2,7 @@
 
 import { Command } from 'commander';
 import type { Host } from '../io.ts';
-import { listCommand, removeCommand } from './list.ts';
+import { listCommand, pruneCommand, removeCommand } from './list.ts';
 import { loadCommand, pushCommand } from './push.ts';
 import { watchedCommand } from './watched.ts';
 
@@ -21,6 +21,7 @@ export function imageCommand(host: Host): Command {
     .addCommand(loadCommand(host))
     .addCommand(listCommand(host))
     .addCommand(removeCommand(host))
+    .addCommand(pruneCommand(host))
     .addCommand(watchedCommand(host))
     .addHelpText('after', manual);
 }

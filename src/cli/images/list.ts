@@ -1,8 +1,10 @@
-/** `skep image ls` and `skep image rm`. */
+/** `skep image ls`, `rm` and `prune`. */
+
 import { Command } from 'commander';
-import type { ImageList } from '../../api/images/image-list-routes.ts';
+import { prunedAtOnce } from '../../api/images/image-copies.ts';
+import type { ImageList, ImageRow } from '../../api/images/image-list-routes.ts';
 import { imageTitle, imageUsers, shortImageId } from '../../api/images/image-rows.ts';
-import { formatMb } from '../../base/core/text.ts';
+import { formatMb, plural } from '../../base/core/text.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -34,6 +36,11 @@ async function list(cli: Cli, { cell }: CellFlag): Promise<number> {
     { query: { cell } },
     { signal: cli.signal, deadlineMs },
   );
+  await printImages(cli, rows, 'No images were found.');
+  return tellCells(cli, 'is missing from this list', silent);
+}
+
+async function printImages(cli: Cli, rows: readonly ImageRow[], none: string): Promise<void> {
   await printListing(cli, {
     columns: [
       { title: 'CELL', cell: (row) => row.cellId },
@@ -44,9 +51,8 @@ async function list(cli: Cli, { cell }: CellFlag): Promise<number> {
     ],
     rows,
     nameOf: (row) => escapeText(row.names[0] ?? row.id),
-    none: 'No images were found.',
+    none,
   });
-  return tellCells(cli, 'is missing from this list', silent);
 }
 
 function tellCells(cli: Cli, what: string, cells: ImageList['silent']): number {
@@ -79,4 +85,49 @@ async function remove(cli: Cli, image: string, { cell }: CellFlag): Promise<numb
   if (isData(cli)) await printData(cli, answer);
   cli.note(escapeText(`Removed ${image} from ${answer.removed.join(', ')}.`));
   return tellCells(cli, 'may still have it', answer.failed);
+}
+
+const pruneManual = `
+The command lists the images and asks. It keeps what a container, a task, a stopped service,
+a schedule or a rollback needs, and every image that Skep did not bring. An image that you
+have pushed and not used yet goes too. If a cell does not answer, or an image stays, the
+exit status is 9.`;
+
+interface PruneFlags extends CellFlag {
+  readonly plan?: boolean;
+}
+
+export function pruneCommand(host: Host): Command {
+  const command = new Command('prune')
+    .summary('remove all images that nothing needs')
+    .description('Removes the images that Skep has brought to the cells, and that nothing names.')
+    .option('--cell <name>', 'remove them only from this cell')
+    .option('--plan', 'list them, and remove nothing')
+    .addHelpText('after', pruneManual)
+    .action((flags: PruneFlags) => runCli(host, command, (cli) => prune(cli, flags)));
+  return withGlobals(command);
+}
+
+async function prune(cli: Cli, { cell, plan }: PruneFlags): Promise<number> {
+  const limits = { signal: cli.signal, deadlineMs };
+  const { rows, silent } = await cli.client.call('listUnusedImages', { query: { cell } }, limits);
+  const onlyLists = plan === true || rows.length === 0;
+  if (onlyLists || !isData(cli)) await printImages(cli, rows, 'No unused images were found.');
+  const exitCode = tellCells(cli, 'is left out', silent);
+  if (onlyLists) return exitCode;
+  await confirm(cli, `Remove ${plural(rows.length, 'image')}?`);
+  const removed: ImageRow[] = [];
+  for (const [cellId, left] of Map.groupBy(rows, (row) => row.cellId)) {
+    while (left.length > 0) {
+      const ids = left.splice(0, prunedAtOnce).map(({ id }) => id);
+      const answer = await cli.client.call('pruneImages', { body: { cell: cellId, ids } }, limits);
+      removed.push(...answer.rows);
+      if (tellCells(cli, 'may still have some', answer.silent) !== exitCodes.done) break;
+    }
+  }
+  if (isData(cli)) await printData(cli, removed);
+  cli.note(`Removed ${plural(removed.length, 'image')}.`);
+  if (removed.length === rows.length) return exitCode;
+  cli.warn('The others may be needed by now, or have several tags. To see them: skep image ls');
+  return exitCodes.partial;
 }

@@ -1,7 +1,7 @@
 /** `skep image watched`. */
 import { Command } from 'commander';
 import type { WatchedImage } from '../../api/images/image-list-routes.ts';
-import { hoursText } from '../../api/images/watch-text.ts';
+import { hoursText, withoutNewsText } from '../../api/images/watch-text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -17,10 +17,10 @@ export function watchedCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-function findingOf({ image, askedAt, failure, newer }: WatchedImage): string {
+function findingOf({ image, askedAt, failure, newer, highestTag }: WatchedImage): string {
   const news = newer && (newer.image === image ? 'the tag has moved' : `${newer.image} exists`);
   const parts = [news, newer?.outlook, failure && `cannot ask: ${failure}`].filter(Boolean);
-  return parts.join('. ') || (askedAt === undefined ? 'not asked yet' : 'up to date');
+  return parts.join('. ') || (askedAt === undefined ? 'not asked yet' : withoutNewsText(image, highestTag));
 }
 
 async function list(cli: Cli): Promise<number> {

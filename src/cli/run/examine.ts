@@ -22,6 +22,7 @@ import { contextChecks } from '../../daemon/core/doctor-certificate.ts';
 import { type ClusterFacts, clusterChecks, unjoinedCheck } from '../../daemon/core/doctor-cluster.ts';
 import { reachChecks } from '../../daemon/core/doctor-store.ts';
 import { hostCertificates } from '../../daemon/host-certificates.ts';
+import { addressProblems } from '../../daemon/own-address.ts';
 import { networkDoctor } from '../../daemon/router.ts';
 import { memberChecks, probeThisHost } from '../../daemon/server-doctor.ts';
 import { alertChecks } from '../alerts/doctor.ts';
@@ -257,7 +258,9 @@ async function hostGroup({ cli, config, problem, failure, isCellOnly }: HostQues
   if (failure !== '' && config.server && config.etcdEndpoints.length === 0) {
     checks.push(...(await memberChecks(config, signal)));
   }
-  checks.push(...hostChecks(await probeThisHost(config, agentPid(config), signal)));
+  checks.push(
+    ...hostChecks(await probeThisHost(config, agentPid(config), signal), await addressProblems(config)),
+  );
   checks.push(...(await networkDoctor(config, undefined, signal)));
   return { name: 'this host', checks };
 }

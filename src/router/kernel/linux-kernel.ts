@@ -1,7 +1,7 @@
 /** The kernel of this host, through nft, ip, bridge, conntrack and ss. */
 
 import { createSocket } from 'node:dgram';
-import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
@@ -11,6 +11,7 @@ import type { Log } from '../../base/log.ts';
 import { foreignRoutes } from '../core/foreign-routes.ts';
 import { nameServers } from '../core/names.ts';
 import type { Flows, Kernel } from '../kernel-port.ts';
+import { hasDockerChains } from './network-probe.ts';
 import { NftSession } from './nft-session.ts';
 import { listenTo, type RunOptions, runProgram } from './program.ts';
 import { readClaims, readConnections, readDestinations, readListeners, readRoutes } from './read-tools.ts';
@@ -51,6 +52,7 @@ export function linuxKernel(options: KernelOptions): Kernel {
     },
     refusal,
     hasRules,
+    hasDockerLostRules: (run) => hasDockerLostRules(join(folder, 'docker-with-rules'), run),
     claims: async (run) => {
       const all = readClaims(await runProgram('nft', ['list', 'set', 'bridge', 'skep', 'claims'], run));
       const present = all.filter(({ port }) => existsSync(`/sys/class/net/${port}`));
@@ -143,6 +145,19 @@ async function hasRules(binds: boolean, run: RunOptions): Promise<boolean> {
   // Docker puts its own rules in front of ours, and they drop what ours would accept.
   const apart = rulesOf('DOCKER-ISOLATION-STAGE-1', listed);
   return apart === undefined || apart[0]?.includes(ours) === true;
+}
+
+/**
+ * Podman, and Docker with `iptables: false`, never have these rules. So a file notes which start of Docker had them,
+ * also for the next agent.
+ */
+async function hasDockerLostRules(notePath: string, run: RunOptions): Promise<boolean> {
+  const start = statSync('/run/docker.pid', { throwIfNoEntry: false })?.mtimeMs.toString();
+  if (start === undefined) return false;
+  const hadRules = readOptional(notePath) === start;
+  if (!(await hasDockerChains(run))) return hadRules;
+  if (!hadRules) await writeDurably(notePath, start);
+  return false;
 }
 
 /** Undefined: `iptables -S` has not listed the chain. */

@@ -46,7 +46,7 @@ export async function probeNetwork(options: NetworkProbeOptions): Promise<Networ
       find(() => silentAmong(nameServers(range), answers)),
       find(droppingChains),
       find(readSourceCheck),
-      find(hasDocker),
+      find(hasDockerChains),
     ]);
   return {
     range,
@@ -139,7 +139,7 @@ async function readSourceCheck(): Promise<{ isOn: boolean; minds: boolean }> {
 }
 
 /** Docker 29 may have a table of its own instead. */
-async function hasDocker(run: RunOptions): Promise<boolean> {
+export async function hasDockerChains(run: RunOptions): Promise<boolean> {
   const none = /No chain|incompatible|does not exist/;
   if (await isThere('iptables', ['-w', '5', '-t', 'nat', '-S', 'DOCKER'], none, run)) return true;
   return await isThere('nft', ['list', 'table', 'ip', 'docker-bridges'], /No such file/, run);

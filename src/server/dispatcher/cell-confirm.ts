@@ -6,7 +6,6 @@
 
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { inSlices } from '../../base/slices.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { type DesiredLrp, definitionOf, isDefinitionOf } from '../../model/desired-lrp.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
@@ -16,10 +15,9 @@ import type { StoredRecord } from '../../store/bbs.ts';
 import { encode } from '../../store/core/codec.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { type ActualSlot, actualKey, desiredKey, straysKey, taskKey } from '../../store/core/keys.ts';
-import { neededImages } from '../../store/core/needed-images.ts';
-import { keepsStrays as isRestoredLately } from '../../store/core/restore-plan.ts';
 import { type CellContext, eventPuts, type Slot, slotOf } from '../cell-report.ts';
 import { lastCopies } from '../images/holders.ts';
+import { namedImages } from '../images/named.ts';
 import { waitsForStray } from '../volumes/later-writers.ts';
 import type { CellLine } from './cell-events.ts';
 
@@ -79,10 +77,10 @@ export async function confirmClaims(
 
 /** Undefined while this server may not know all LRPs. The cell then removes no image. */
 async function confirmImages(context: CellContext, asked: readonly string[]) {
-  const { replica, clock, cellId, signal } = context;
-  await replica.untilCurrent();
-  if (replica.staleReason !== '' || isRestoredLately(replica.state, clock.now())) return undefined;
-  const { needed, older } = await inSlices(neededImages(replica.state, asked), clock, signal);
+  const { cellId, signal } = context;
+  const named = await namedImages(context, asked, signal);
+  if (named === undefined) return undefined;
+  const { needed, older } = named;
   return { images: [...needed, ...(await lastCopies(context, cellId, older, signal))], olderImages: older };
 }
 

@@ -3,22 +3,22 @@
 import { type ImageList, type ImageRow } from '../../api/images/image-list-routes.ts';
 import { imageTitle, isImageMeant } from '../../api/images/image-rows.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { plural } from '../../base/core/text.ts';
 import { inSlices } from '../../base/slices.ts';
-import { capabilities } from '../../model/capabilities.ts';
-import { newFields } from '../../model/cell.ts';
+import { type Capability, capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
-import { fullImageName, imagesToRun, isExact, splitImage } from '../../model/image-name.ts';
+import { fullImageName, imagesToRun, splitImage } from '../../model/image-name.ts';
 import { historyOf, lrpOf } from '../../store/core/definitions.ts';
-import { pushedImageKey } from '../../store/core/keys.ts';
 import { neededImages } from '../../store/core/needed-images.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCells, toEach } from '../ask-cell.ts';
-import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { putEvent, write } from '../write.ts';
+import { gonePushes } from './census.ts';
 import { askForCopies, batchesOf } from './holders.ts';
-import { readPushed } from './pushed.ts';
+import { forgetPushes, listPushes, readPushed } from './pushed.ts';
 import { listWatchedImages } from './watch/view.ts';
 
 /** For all cells together. */
@@ -53,19 +53,8 @@ async function imagesOfCells(
   signal: AbortSignal,
 ): Promise<ImageList> {
   const state = await currentState(context, signal);
-  const known = new Set([
-    ...state.cells.keys(),
-    ...(Object.keys(state.roster?.value.cells ?? {}) as CellId[]),
-  ]);
-  if (only !== undefined && !known.has(only)) throw noSuchCell(state, only);
-  const cells = only === undefined ? [...known].sort() : [only];
+  const { able, unable } = cellsToAsk(state, only, capabilities.definitions);
   const namers = await inSlices(namersOf(state), context.clock, signal);
-  const unable = cells.flatMap((cellId) => {
-    const cell = state.cells.get(cellId)?.value;
-    if (cell === undefined) return { cellId, why: 'it is away' };
-    return cell.knows?.includes(newFields) === true ? [] : { cellId, why: 'it runs an older release' };
-  });
-  const able = cells.filter((cellId) => !unable.some((one) => one.cellId === cellId));
   const { answers, silent } = await askCells(context, 'images', toEach(able, {}), signal, listDeadlineMs);
   const found = answers.flatMap(({ cellId, answer: stored }) => {
     const uses = workOn(state, cellId).flatMap((work) =>
@@ -85,6 +74,21 @@ async function imagesOfCells(
     return rows.sort((a, b) => (imageTitle(a) < imageTitle(b) ? -1 : 1));
   });
   return { rows: found, silent: [...unable, ...silent].map(withReason) };
+}
+
+function cellsToAsk(state: ClusterState, only: CellId | undefined, capability: Capability) {
+  const known = new Set([
+    ...state.cells.keys(),
+    ...(Object.keys(state.roster?.value.cells ?? {}) as CellId[]),
+  ]);
+  if (only !== undefined && !known.has(only)) throw noSuchCell(state, only);
+  const cells = only === undefined ? [...known].sort() : [only];
+  const unable = cells.flatMap((cellId) => {
+    const cell = state.cells.get(cellId)?.value;
+    if (cell === undefined) return { cellId, why: 'it is away' };
+    return cellKnows(cell, capability) ? [] : { cellId, why: 'it runs an older release' };
+  });
+  return { able: cells.filter((cellId) => !unable.some((one) => one.cellId === cellId)), unable };
 }
 
 const withReason = ({ cellId, why }: { cellId: CellId; why: string }) => ({ cellId, reason: why });
@@ -140,7 +144,14 @@ const removeImage: Handler<'removeImage'> = async (context, { body: { image, cel
       'InvalidStateTransition',
       `cell ${first.cellId} may still have ${image}: ${first.reason}`,
     );
-  if (cell === undefined && first === undefined) await forgetPush(context, call, names);
+  if (cell === undefined && first === undefined) {
+    const gone = new Set(names.map(fullImageName));
+    await forgetPushes(
+      context.bbs,
+      (await listPushes(context.bbs, signal)).filter(({ exact }) => gone.has(exact)),
+      call,
+    );
+  }
   return { removed: removed.sort(), failed: [...failed, ...silent] };
 };
 
@@ -195,16 +206,54 @@ async function refuseNeeded(
     );
 }
 
-/** Otherwise its tag would keep meaning a pushed image that no cell has. A newer push under that tag stays. */
-async function forgetPush(context: ApiContext, call: Call, names: readonly string[]): Promise<void> {
-  for (const pushed of await readPushed(context.bbs, names.filter(isExact), call.signal)) {
-    if (pushed === undefined) continue;
-    const [tag, exact] = [pushedImageKey(pushed.image), pushedImageKey(`${pushed.image}@${pushed.id}`)];
-    await write(context, call, [tag], ([record]) => ({
-      deletes: record?.value.includes(pushed.id) ? [tag, exact] : [exact],
-      result: undefined,
-    }));
-  }
+/** Only a cell knows which images Skep has brought to it. Without `ids` it removes none. */
+async function askToPrune(
+  context: ApiContext,
+  only: CellId | undefined,
+  ids: string[] | undefined,
+  signal: AbortSignal,
+): Promise<ImageList> {
+  const { able, unable } = cellsToAsk(await currentState(context, signal), only, capabilities.imagePrune);
+  const deadlineMs = ids === undefined ? listDeadlineMs : removeDeadlineMs;
+  const { answers, silent } = await askCells(
+    context,
+    'pruneImages',
+    toEach(able, { ids }),
+    signal,
+    deadlineMs,
+  );
+  const rows = answers.flatMap(({ cellId, answer }) =>
+    answer.map((image) => ({
+      ...image,
+      names: image.names.filter((name) => name !== image.id),
+      cellId,
+      usedBy: [],
+      keptFor: [],
+    })),
+  );
+  return { rows, silent: [...unable, ...silent].map(withReason) };
 }
 
-export const imageHandlers = { listImages, listWatchedImages, getPushedImage, removeImage };
+const listUnusedImages: Handler<'listUnusedImages'> = (context, { query }, { signal }) =>
+  askToPrune(context, query.cell, undefined, signal);
+
+const pruneImages: Handler<'pruneImages'> = async (context, { body: { cell, ids } }, call) => {
+  const { bbs } = context;
+  const message = `asked to remove ${plural(ids.length, 'unused image')} from ${cell ?? 'all cells'}`;
+  const line = putEvent(context, call, { type: 'image.removed', subject: 'images', message });
+  await write(context, call, [], () => ({ puts: [line], result: undefined }));
+  const answer = await askToPrune(context, cell, ids, call.signal);
+  const names = new Set(answer.rows.flatMap((row) => row.names.map(fullImageName)));
+  const pushes = (await listPushes(bbs, call.signal)).filter(({ exact }) => names.has(exact));
+  await forgetPushes(bbs, await gonePushes(context, pushes, call.signal), call);
+  return answer;
+};
+
+export const imageHandlers = {
+  listImages,
+  listUnusedImages,
+  listWatchedImages,
+  getPushedImage,
+  pruneImages,
+  removeImage,
+};

@@ -11,9 +11,9 @@ import { someOf } from '../../base/core/text.ts';
 import { readJson } from '../../base/image-wire.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { digestSchema } from '../../model/image-content.ts';
-import { isExact } from '../../model/image-name.ts';
+import { fullImageName, isExact } from '../../model/image-name.ts';
 import type { Bbs, StoredRecord } from '../../store/bbs.ts';
-import { pushedImageKey } from '../../store/core/keys.ts';
+import { pushedImageKey, pushedImagePrefix } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { putEvent, readBeforeWrite, write } from '../write.ts';
 
@@ -82,4 +82,32 @@ export async function notePushed(
     putEvent(context, call, { type: 'image.pushed', subject: image, message }),
   ];
   await write(context, call, [], () => ({ puts, result: undefined }));
+}
+
+/** One of the records of a push. */
+export interface PushRecord extends PushedImage, Pick<StoredRecord, 'key' | 'revision'> {
+  /** The full `NAME@ID`. */
+  readonly exact: string;
+}
+
+/** Without the records that cannot be read. */
+export async function listPushes(bbs: Bbs, signal: AbortSignal): Promise<PushRecord[]> {
+  return (await bbs.list(pushedImagePrefix, { signal })).records.flatMap(({ key, revision, value }) => {
+    const pushed = readJson(pushedSchema, value);
+    return pushed ? { ...pushed, key, revision, exact: fullImageName(`${pushed.image}@${pushed.id}`) } : [];
+  });
+}
+
+/** Their tags mean the images of a registry again. A record that a newer push has written stays. */
+export async function forgetPushes(
+  bbs: Bbs,
+  records: readonly PushRecord[],
+  { signal, fence }: Pick<Call, 'signal' | 'fence'>,
+): Promise<void> {
+  const deletions = records.map(({ key, revision }) => ({
+    compare: [{ key, revision }],
+    puts: [],
+    deletes: [key],
+  }));
+  if (deletions.length > 0) await bbs.commit(deletions, { signal, ...(fence && { fence }) });
 }

@@ -125,7 +125,15 @@ test('certificates of the CA and of hosts are named before they expire, until th
   };
   await Promise.all([issue('a', 9), issue('b', 1.5), issue('gone', 1)]);
   let endsAt = clock.now() + 200.5 * day;
-  const parts = { replica, bbs, clock, log: silentLog, dispatcher: {}, figures: { ofHost: () => undefined } };
+  const parts = {
+    replica,
+    bbs,
+    clock,
+    log: silentLog,
+    server: 'a',
+    dispatcher: {} as never,
+    figures: { ofHost: () => undefined },
+  };
   const monitor = new Monitor({ ...parts, authorityEndsAt: () => endsAt });
   void monitor.run(stop.signal);
   await clock.advance(1_000);

@@ -143,9 +143,10 @@ export function turnKey(name: string): string {
   return `${root}turn/${hash}`;
 }
 
+export const pushedImagePrefix = `${root}image/`;
 /** What was pushed under a name. `parseKey` does not know these keys. */
 export const pushedImageKey = (image: string, application?: string): string =>
-  `${root}image/${application === undefined ? '' : `@${application}/`}${fullImageName(image)}`;
+  `${pushedImagePrefix}${application === undefined ? '' : `@${application}/`}${fullImageName(image)}`;
 
 export const eventPrefix = `${root}event/`;
 

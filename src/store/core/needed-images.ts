@@ -35,7 +35,8 @@ export function* neededImages(
     yield;
   }
   for (const { value: task } of state.tasks.values()) {
-    if (task.state === 'PENDING' || task.state === 'RUNNING') need(task.image);
+    if (task.state === 'PENDING' || task.state === 'RUNNING')
+      for (const image of [task.image, ...imagesToRun(task)]) need(image);
     yield;
   }
   for (const { value } of state.schedules.values())

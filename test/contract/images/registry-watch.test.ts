@@ -19,10 +19,10 @@ const manifest = (name: string) =>
   JSON.stringify({ schemaVersion: 2, mediaType, manifests: [], annotations: { name } });
 const of = (name: string): string => digestOf(manifest(name));
 
-const ask = (image: string, sources: Source[], wantsMajor = false) =>
+const ask = (image: string, sources: Source[], wantsMajor = false, more = {}) =>
   imageNews(
     { clock: systemClock, log: silentLog },
-    { image, sources, wantsMajor },
+    { image, sources, wantsMajor, ...more },
     new AbortController().signal,
   );
 
@@ -84,6 +84,11 @@ describe.skipIf(because(noRegistry))('docker-registry', () => {
     expect(seen.filter((line) => !line.startsWith('HEAD'))).toEqual(['GET tags/list?n=1000']);
   });
 
+  test('a deleted tag still gets the next version', async () => {
+    const { host } = registry;
+    expect((await ask(`${host}/db:17.1`, [{ host, login }])).later).toEqual({ tag: '17.4', digest: of('b') });
+  });
+
   test('a mirror answers first, and the registry when the mirror fails', async () => {
     const { host, seen } = await counted();
     const broken = await serve((_asked, answer) => answer.writeHead(500).end());
@@ -138,4 +143,32 @@ test.each([
     answer.writeHead(200, link).end(JSON.stringify({ tags: [`17.${page}`] }));
   });
   expect(await ask(`${host}/db:17.1`, [])).toMatchObject({ digest: of('a'), ...news });
+});
+
+test('the version of latest is found below many higher tags', async () => {
+  const tags = [...Array.from({ length: 80 }, (_, patch) => `14.3.${patch}`), '20.04.1', '5.0.2', '5.0.3'];
+  const host = await serve(({ url = '' }, answer) => {
+    const digest = of(url.replace('latest', '5.0.3'));
+    answer.writeHead(200, { 'docker-content-digest': digest }).end(JSON.stringify({ tags }));
+  });
+  expect((await ask(`${host}/db`, [], true)).major).toBe('5');
+});
+
+test('a tag that has moved is compared for the platforms of the cells, and only once', async () => {
+  let reads = 0;
+  const host = await serve(({ method, url = '' }, answer) => {
+    if (method === 'GET') reads += 1;
+    const manifests = Object.entries({ amd64: of('same'), arm64: of(url) }).map(([architecture, digest]) => ({
+      digest,
+      platform: { os: 'linux', architecture },
+    }));
+    answer
+      .writeHead(200, { 'docker-content-digest': of('new'), 'content-type': mediaType })
+      .end(JSON.stringify({ manifests }));
+  });
+  const sameAs = async (platforms: string[], differsFrom?: string) =>
+    (await ask(`${host}/db`, [], false, { platforms, running: [{ digest: of('old'), differsFrom }] })).sameAs;
+  expect([await sameAs(['linux/arm64'], of('new')), reads]).toEqual([undefined, 0]);
+  expect(await sameAs(['linux/x64'])).toEqual([of('old')]);
+  expect(await sameAs(['linux/x64', 'linux/arm64'])).toEqual([]);
 });

@@ -266,7 +266,7 @@ longTest('a task without a container sends a request from its own kind of networ
   const owner = () => ({ clusterId: cellId, cellId, address: '127.0.0.1' });
   const parts = {
     runtime,
-    config: { cellId },
+    config: { cellId, address: '127.0.0.1' },
     clock,
     rng,
     log: recordingLog().log,

@@ -332,6 +332,8 @@ hostTest('nor while somebody flushes the firewall', async () => {
     expect(got).toEqual({});
     expect(asked).toBeGreaterThan(10);
   }
+  // Until then the cell gets no new containers.
+  await net.rig.run(['restart-docker', db.host]);
   await eventually('the rules are back', 20_000, async () => {
     for (const host of hosts) expect(await answers({ host, in: 'visitor' }, 'db:5432')).toEqual(['0']);
   });

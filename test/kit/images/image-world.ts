@@ -1,4 +1,5 @@
 /** A real API and CLI, with the part of each cell that moves images. Engines are in memory, and the registry is down. */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,15 +8,18 @@ import { StartError } from '../../../src/agent/core/start-error.ts';
 import { layerSpool } from '../../../src/agent/host/layer-spool.ts';
 import { ImageExchange } from '../../../src/agent/images/exchange.ts';
 import { PulledImages } from '../../../src/agent/images/pulled-images.ts';
+import { sendData } from '../../../src/agent/links/send.ts';
 import { silentLog as log } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { wsDial } from '../../../src/base/node/ws-socket.ts';
 import type { Socket } from '../../../src/base/socket.ts';
+import { capabilities } from '../../../src/model/capabilities.ts';
 import { newFields } from '../../../src/model/cell.ts';
 import type { CrashCode } from '../../../src/model/crash-cause.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import type { Dispatcher } from '../../../src/server/context.ts';
 import { confirmClaims } from '../../../src/server/dispatcher/cell-confirm.ts';
+import { ImageCensus } from '../../../src/server/images/census.ts';
 import { encode } from '../../../src/store/core/codec.ts';
 import { presenceKey, taskKey } from '../../../src/store/core/keys.ts';
 import { type ApiServer, startApiServer } from '../api-server.ts';
@@ -89,10 +93,12 @@ export async function imageWorld() {
     close: () => undefined,
     isConnected: () => true,
     async openStream(cellId, request): Promise<Socket> {
-      if (request.kind !== 'imageCopy') throw new Error(`a cell was asked for ${request.kind}`);
       const pair = socketPair({ maxQueued: 1 });
       const cell = cells[cellId as Name];
-      cell.exchange.serve(pair.right, request, server.signal).catch(() => undefined);
+      if (request.kind === 'pruneImages') void sendData(pair.right, await cell.exchange.prune(request.ids));
+      else if (request.kind === 'imageCopy')
+        cell.exchange.serve(pair.right, request, server.signal).catch(() => undefined);
+      else throw new Error(`a cell was asked for ${request.kind}`);
       return {
         ...pair.left,
         send: (data) =>
@@ -111,7 +117,10 @@ export async function imageWorld() {
   });
   const puts = Object.keys(cells).map((name) => ({
     key: presenceKey(name as CellId),
-    value: encode('presence', buildCell(name, { knows: [newFields], arch: 'x64' })),
+    value: encode(
+      'presence',
+      buildCell(name, { knows: [newFields], alsoKnows: [capabilities.imagePrune.cells], arch: 'x64' }),
+    ),
   }));
   await server.seed({ puts });
   async function assign(cellId: Name, image: string): Promise<void> {
@@ -122,6 +131,7 @@ export async function imageWorld() {
     ...cells,
     server,
     assign,
+    census: new ImageCensus({ ...server, server: 'host-a', dispatcher, clock, log }),
     async load(archive: Buffer, ...flags: string[]) {
       const file = join(files, 'image.tar');
       writeFileSync(file, archive);

@@ -54,6 +54,7 @@ export const shownFields = words({
   drainCell: 'reason',
   updateSettings: 'serviceRange networks',
   setBackupPassphrase: 'lock.publicKey lock.salt',
+  pruneImages: 'ids',
   removeImage: 'image',
   addRouteCertificate: 'certificate',
   setHttpsSettings: 'directory ca email acmeFor internalFor natAddresses dns.name dns.variables.name',

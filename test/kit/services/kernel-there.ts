@@ -49,6 +49,7 @@ export function kernelThere(space: Namespace, folder: string): Kernel {
     foreignRoutes: ask('foreignRoutes'),
     prepare: ask('prepare'),
     load: ask('load'),
+    hasDockerLostRules: async () => false,
     hasRules: ask('hasRules'),
     save: ask('save'),
     refusal: ask('refusal'),

@@ -52,12 +52,11 @@ test('an image that Skep did not pull never goes', () => {
 const three = [stored('a', ['web:1']), stored('b', ['web:2']), stored('c', ['web:3'])];
 
 test.each([
-  ['no server could tell', undefined, []],
   ['nobody needs them', [], ['a', 'b', 'c']],
   ['one of them is needed', ['web:2'], ['a', 'c']],
   ['all are needed', ['web:1', 'web:2', 'web:3'], []],
 ])('%s', (_, needed, ids) => {
-  expect(imagesToRemove(three, needed && new Set(needed))).toEqual(ids);
+  expect(imagesToRemove(three, new Set(needed))).toEqual(ids);
 });
 
 test('the oldest go, and no more than the disk needs', () => {

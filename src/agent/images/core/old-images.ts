@@ -1,5 +1,5 @@
 /**
- * Decides which images go while the disk is full. Only images that Skep brought may go, and only while no container and no
+ * Decides which images go when the disk fills. Only images that Skep brought may go, and only while no container and no
  * recent definition needs them. In doubt an image stays.
  */
 
@@ -12,6 +12,8 @@ export interface PulledImage {
   /** As they were asked for. */
   readonly names: readonly string[];
   readonly at: Millis;
+  /** No registry could give it again. */
+  readonly isPushed?: boolean | undefined;
 }
 
 /** An image as the engine lists it. */
@@ -27,6 +29,12 @@ export interface StoredImage {
 /** Removing an image takes a second, and the disk is looked at again soon. */
 const removedMax = 8;
 const enoughBytes = 512 * 1_048_576;
+
+/** A push comes before the definition that names it, and other builds or a question may lie between them. */
+const awaitedMs = 3_600_000;
+
+export const isJustPushed = ({ isPushed, at }: PulledImage, now: Millis): boolean =>
+  isPushed === true && now - at < awaitedMs;
 
 /** Images that Skep pulled and no container uses, the oldest first. Each has all names under which somebody may need it. */
 export function unusedImages(
@@ -56,13 +64,12 @@ function comesWith(asked: string, name: string): boolean {
 /**
  * The ids of those that go now: the oldest, until they free enough.
  *
- * @param needed names that the cluster needs. Undefined: no server could tell
+ * @param needed names that the cluster needs
  */
 export function imagesToRemove(
   unused: readonly StoredImage[],
-  needed: ReadonlySet<string> | undefined,
+  needed: ReadonlySet<string>,
 ): readonly string[] {
-  if (needed === undefined) return [];
   const gone: string[] = [];
   let freed = 0;
   for (const { id, names, bytes } of unused) {

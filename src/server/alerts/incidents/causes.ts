@@ -20,7 +20,7 @@ import { hostOf, lrpOf, targetsOf, taskOf, volumeIn } from './subjects.ts';
 
 const noMajority: readonly ProblemCode[] = ['quorum.lost', 'leader.slow'];
 const diskBroken: readonly ProblemCode[] = ['disk.failing', 'disk.readonly', 'disk.full', 'disk.files'];
-const hostBroken: readonly ProblemCode[] = ['cell.lost', ...diskBroken, 'engine.down'];
+const hostBroken: readonly ProblemCode[] = ['cell.lost', ...diskBroken, 'engine.down', 'network.docker'];
 
 /** The causes of each code among the problems of the same host and of the whole cluster, the deepest first. */
 const onSameHost: Readonly<Partial<Record<ProblemCode, readonly ProblemCode[]>>> = {
@@ -33,7 +33,7 @@ const onSameHost: Readonly<Partial<Record<ProblemCode, readonly ProblemCode[]>>>
   'certificate.host': ['cell.lost'],
   'cell.draining': ['cell.lost', 'engine.down'],
   'engine.down': diskBroken,
-  'host.unreachable': ['mesh.port', 'mesh.path'],
+  'host.unreachable': ['network.address', 'mesh.port', 'mesh.path'],
   'disk.usage': ['disk.full', 'disk.filling'],
   'disk.filling': ['disk.full'],
   'disk.slow': diskBroken,

@@ -12,6 +12,7 @@ import { hostOf, volumeIn } from './subjects.ts';
 const relearnMs: Readonly<Partial<Record<ProblemCode, number>>> = {
   'disk.usage': 60_000,
   'lrp.memory': 60_000,
+  'image.lost': 2 * 60_000,
   'disk.filling': longestViewMs + diskSampleMs,
   'route.errors': errorHistoryMs,
   'certificate.host': 2 * diskSampleMs,

@@ -25,6 +25,9 @@ const shortWords: Readonly<Record<HostProblemCode | 'host.other', string>> = {
   'network.route-port': network,
   'network.proxy': network,
   'network.restart': network,
+  'network.docker': 'cannot start containers',
+  'network.address': 'has lost its address',
+  'network.old-address': network,
   'host.other': 'needs a look',
 };
 
@@ -32,7 +35,7 @@ const shortWords: Readonly<Record<HostProblemCode | 'host.other', string>> = {
 function partOf(code: keyof typeof shortWords, problem: HostProblem): string | number | undefined {
   if (code === 'host.other') return problem.code;
   if (code === 'network.port' || code === 'network.route-port') return problem.figure;
-  return code === 'network.restart' ? problem.reason : problem.path;
+  return code === 'network.restart' || code === 'network.old-address' ? problem.reason : problem.path;
 }
 
 /** Hosts with the same trouble share a PROBLEM line. */
@@ -73,7 +76,7 @@ export function diskProblems(
         severity: isBad ? 'error' : 'warning',
         short: `${cellId} disk ${Math.round(percent)}%`,
         text: `${cellId}: a disk is ${Math.round(percent)}% full`,
-        hint: 'see which one, on that host: df -h',
+        hint: `see which one, on that host: df -h. To delete unused images: skep image prune --cell ${cellId}`,
       } as const;
       return problem('disk.usage', draft, isBad ? undefined : []);
     });

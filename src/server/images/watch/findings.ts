@@ -81,9 +81,17 @@ export function whyUnwatchable({ image, pull }: DesiredLrp, isOwn: boolean): str
   return pull === 'never' ? 'its pull policy is never' : undefined;
 }
 
+/** What the LRP pins, or a later digest with the same images for the cells. */
+export const runningDigest = ({ running, imageDigest }: ImageWatch): string | undefined =>
+  running?.digest ?? imageDigest;
+
 /** A failure keeps what earlier answers have found. */
 export function withNews(watch: ImageWatch, news: ImageNews, now: Millis): ImageWatch {
-  const { digest, later, failure, retryAfterMs } = news;
+  const { later, highestTag, sameAs, retryAfterMs } = news;
+  const before = runningDigest(watch);
+  // With a later tag it does not matter that the registry has deleted this one.
+  const digest = news.digest ?? (later && before);
+  const failure = later && digest ? undefined : news.failure;
   const asked = {
     ...watch,
     askedAt: now,
@@ -92,7 +100,7 @@ export function withNews(watch: ImageWatch, news: ImageNews, now: Millis): Image
   };
   if (digest === undefined || (failure !== undefined && watch.newer !== undefined)) return asked;
   const { name, tag = 'latest' } = splitImage(watch.image);
-  const own = watch.imageDigest ?? watch.running?.digest ?? digest;
+  const own = before === undefined || sameAs?.includes(before) ? digest : before;
   const major = majorOf(tag) ?? news.major;
   const running = {
     digest: own,
@@ -101,9 +109,9 @@ export function withNews(watch: ImageWatch, news: ImageNews, now: Millis): Image
   const newest = later
     ? { image: `${name}:${later.tag}`, digest: later.digest }
     : { image: watch.image, digest };
-  if (newest.digest === own) return { ...asked, running, newer: undefined };
+  if (newest.digest === own) return { ...asked, running, highestTag, newer: undefined };
   const known = watch.newer?.digest === newest.digest ? watch.newer : undefined;
-  return { ...asked, running, newer: { since: now, ...known, ...newest, major } };
+  return { ...asked, running, highestTag, newer: { since: now, ...known, ...newest, major } };
 }
 
 /** An earlier definition that had the newer image. */

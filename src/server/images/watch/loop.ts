@@ -1,8 +1,10 @@
 /** The leader's loop for watched images: it asks the registries through one cell, and begins the allowed updates. */
+
 import type { ImageNews } from '../../../api/images/image-shapes.ts';
 import { messageOf } from '../../../base/core/errors.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
+import { platformText } from '../../../model/image-content.ts';
 import { fullImageName, registryHostOf, repositoryOf } from '../../../model/image-name.ts';
 import { keyOf } from '../../../store/core/keys.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
@@ -15,7 +17,16 @@ import { isOnlyOnHosts } from '../core/image-outlook.ts';
 import { askable, CellImageLookup, runningImages } from '../images.ts';
 import { pushedId } from '../pushed.ts';
 import { sourcesOf } from '../registry-sources.ts';
-import { askAt, isAbout, isPaused, watchOf, whyUnwatchable, withNews, withSettings } from './findings.ts';
+import {
+  askAt,
+  isAbout,
+  isPaused,
+  runningDigest,
+  watchOf,
+  whyUnwatchable,
+  withNews,
+  withSettings,
+} from './findings.ts';
 import { changeWatch, type Watched, watchedIn } from './records.ts';
 import { beginDueUpdate } from './update.ts';
 
@@ -102,9 +113,16 @@ async function ask(
   const cellId = cellFor(context, state, lrp, watch.failure !== undefined);
   if (cellId === undefined) return undefined;
   const wantsMajor = group.some((one) => one.lrp.watchImage?.autoUpdate !== undefined);
+  const running = group.flatMap((one) => {
+    const [digest, { newer, image }] = [runningDigest(one.watch), one.watch];
+    // Beside a later tag, it does not matter what the old one means now.
+    if (digest === undefined || (newer !== undefined && newer.image !== image)) return [];
+    return { digest, differsFrom: newer?.digest };
+  });
+  const platforms = [...new Set([...state.cells.values()].map(({ value }) => platformText(value)))];
   try {
     const sources = await sourcesOf(context, repositoryOf(lrp.image), signal);
-    const question = { image: lrp.image, sources, wantsMajor };
+    const question = { image: lrp.image, sources, wantsMajor, running, platforms };
     return await askCell(context, cellId, 'imageNews', question, signal, answerDeadlineMs);
   } catch (error) {
     signal.throwIfAborted();

@@ -110,13 +110,13 @@ export const listWatchedImages: Handler<'listWatchedImages'> = async (context, _
     if (watchImage === undefined) return [];
     const watched = known.get(guid);
     if (watched === undefined) return [{ guid, image, watchImage }];
-    const { askedAt, failure, newer } = watched.watch;
+    const { askedAt, failure, newer, highestTag } = watched.watch;
     const news = newer && {
       image: newer.image,
       digest: newer.digest,
       outlook: outlookOf(state, watched).text,
     };
-    return [{ guid, image, watchImage, askedAt, failure: failure?.text, newer: news }];
+    return [{ guid, image, watchImage, askedAt, failure: failure?.text, newer: news, highestTag }];
   });
   return { rows };
 };

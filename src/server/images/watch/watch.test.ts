@@ -246,3 +246,16 @@ test('no registry hears the name of an image that was only loaded on the hosts',
   expect(world.newsQuestions).toEqual([]);
   expect(problems(world)).toEqual([expect.stringMatching(/^image.unchecked .*comes from no registry/)]);
 });
+
+test('a new image for another platform restarts nothing, and a deleted tag hides no later one', async () => {
+  const world = await running(always);
+  for (const sameAs of [[digest('a')], undefined]) {
+    world.registry.set('db:17.2', { digest: digest('c'), sameAs });
+    await world.pass(2 * minute);
+  }
+  expect([world.started, problems(world)]).toEqual([['db/0 1'], []]);
+  publish(world);
+  world.registry.set('db:17.2', { failure: '404', later: { tag: '17.4', digest: digest('b') } });
+  await world.pass(3 * minute);
+  expect(world.lrp('db')?.image).toBe('db:17.4');
+});

@@ -1,0 +1,167 @@
+/**
+ * Compares the records of pushed images with what the cells have. Nothing keeps `docker system prune` from the last copy,
+ * so its loss must be known before the image is needed.
+ */
+import { askedCopiesMax } from '../../api/images/image-copies.ts';
+import { type FoundProblem, problem } from '../../api/status/problem.ts';
+import { pause } from '../../base/clock.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import { someOf } from '../../base/core/text.ts';
+import { inSlices } from '../../base/slices.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import type { CellId } from '../../model/ids.ts';
+import { fullImageName, imagesToRun, repositoryOf } from '../../model/image-name.ts';
+import { historyOf } from '../../store/core/definitions.ts';
+import { leaderKey } from '../../store/core/keys.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { Asking } from '../ask-cell.ts';
+import type { ApiContext } from '../context.ts';
+import { askForCopies } from './holders.ts';
+import { namedImages, scheduledPushes } from './named.ts';
+import { forgetPushes, listPushes, type PushRecord } from './pushed.ts';
+
+export type CensusContext = Asking & Pick<ApiContext, 'replica' | 'bbs' | 'clock' | 'log' | 'server'>;
+
+const lookEveryMs = 30_000;
+const looksPerCleanUp = 120;
+const answerDeadlineMs = 8_000;
+
+interface Need {
+  readonly image: string;
+  /** Such as `schedule night`. */
+  readonly by: string;
+  readonly isEarlier?: boolean;
+}
+
+export class ImageCensus {
+  readonly #context: CensusContext;
+  #lost: ReadonlyMap<string, FoundProblem> = new Map();
+
+  constructor(context: CensusContext) {
+    this.#context = context;
+  }
+
+  get problems(): FoundProblem[] {
+    return [...this.#lost.values()];
+  }
+
+  /** Runs until the signal aborts. Without a majority the last findings stay. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.#context;
+    for (let looks = 1; await pause(clock, lookEveryMs, signal); looks++) {
+      try {
+        await this.findLost(signal);
+        if (looks % looksPerCleanUp === 0) await this.forgetGone(signal);
+      } catch (error) {
+        log.debug('image.census_failed', { reason: messageOf(error) });
+      }
+    }
+  }
+
+  async findLost(signal: AbortSignal): Promise<void> {
+    const context = this.#context;
+    const pushes = await listPushes(context.bbs, signal);
+    const all = pushes.length === 0 ? [] : await needsOf(context, signal);
+    const needs = Map.groupBy(all, ({ image }) => fullImageName(image));
+    const { unseen, isSure } = await lookFor(
+      context,
+      pushes.filter(({ exact }) => needs.has(exact)),
+      signal,
+    );
+    const lost = unseen.filter(({ exact }) => isSure || this.#lost.has(exact));
+    this.#lost = new Map(lost.map((push) => [push.exact, lossOf(push, needs.get(push.exact) ?? [])]));
+  }
+
+  /** The last push of a repository stays. So its tag does not come to mean a stranger's image in a registry. */
+  async forgetGone(signal: AbortSignal): Promise<void> {
+    const { replica, bbs, server } = this.#context;
+    const { leader } = replica.state;
+    if (leader?.value.server !== server) return;
+    const pushes = (await listPushes(bbs, signal)).sort((a, b) => a.revision - b.revision);
+    const last = new Map(pushes.map(({ image, id }) => [repositoryOf(image), id]));
+    const older = pushes.filter(({ image, id }) => last.get(repositoryOf(image)) !== id);
+    const fence = { key: leaderKey, revision: leader.revision };
+    await forgetPushes(bbs, await gonePushes(this.#context, older, signal), { signal, fence });
+  }
+}
+
+/** Those that nothing names, and that surely no cell has. */
+export async function gonePushes(
+  context: CensusContext,
+  pushes: readonly PushRecord[],
+  signal: AbortSignal,
+): Promise<readonly PushRecord[]> {
+  if (pushes.length === 0) return [];
+  const namesOf = ({ key, image, id, exact }: PushRecord) => (key.endsWith(id) ? [exact] : [exact, image]);
+  const named = await namedImages(context, pushes.flatMap(namesOf), signal);
+  if (named === undefined) return [];
+  const kept = new Set([...named.needed, ...named.older]);
+  const unnamed = pushes.filter((push) => !namesOf(push).some((name) => kept.has(name)));
+  const { unseen, isSure } = await lookFor(context, unnamed, signal);
+  return isSure ? unseen : [];
+}
+
+/** Asks one cell after the other, the likely ones first. `isSure`: none of them was away or silent. */
+async function lookFor(context: CensusContext, pushes: readonly PushRecord[], signal: AbortSignal) {
+  const { cells, roster } = context.replica.state;
+  const known = new Set([...cells.keys(), ...(Object.keys(roster?.value.cells ?? {}) as CellId[])]);
+  const likely = pushes.flatMap((push) => push.cells).filter((cellId) => known.has(cellId));
+  const nameOf = ({ image, id }: PushRecord) => `${image}@${id}`;
+  const left = new Set(pushes.map(nameOf));
+  let isSure = known.size > 0;
+  for (const cellId of new Set([...likely, ...known])) {
+    const able = cellKnows(cells.get(cellId)?.value, capabilities.definitions) ? [cellId] : [];
+    const images = [...left];
+    while (images.length > 0) {
+      const [answer] = await askForCopies(
+        context,
+        able,
+        images.splice(0, askedCopiesMax),
+        signal,
+        answerDeadlineMs,
+      );
+      isSure &&= answer !== undefined;
+      if (answer === undefined) break;
+      for (const { image } of answer.copies) left.delete(image);
+    }
+  }
+  return { unseen: pushes.filter((push) => left.has(nameOf(push))), isSure };
+}
+
+async function needsOf(context: CensusContext, signal: AbortSignal): Promise<Need[]> {
+  const scheduled = await scheduledPushes(context, signal);
+  return [
+    ...scheduled.map(({ image, schedule }) => ({ image, by: `schedule ${schedule}` })),
+    ...(await inSlices(needsOfLrps(context.replica.state), context.clock, signal)),
+  ];
+}
+
+/** A definition pins a pushed image by its id. An engine keeps the image of a container that runs. */
+function* needsOfLrps(state: ClusterState): Generator<void, Need[]> {
+  const needs: Need[] = [];
+  for (const { value: lrp } of state.desired.values()) {
+    yield;
+    if (lrp.removedAt !== undefined) continue;
+    const own = imagesToRun(lrp);
+    const runs = state.actual.get(lrp.guid)?.get(0)?.ordinary?.value.state === 'RUNNING';
+    if (!runs) needs.push(...own.map((image) => ({ image, by: lrp.guid })));
+    if (lrp.generation === 1) continue;
+    const before = historyOf(state, lrp).find(({ number, failed }) => number < lrp.generation && !failed);
+    const earlier = (before ? imagesToRun(before) : []).filter((image) => !own.includes(image));
+    needs.push(...earlier.map((image) => ({ image, by: `a rollback of ${lrp.guid}`, isEarlier: true })));
+  }
+  return needs;
+}
+
+function lossOf({ image, id }: PushRecord, needs: readonly Need[]): FoundProblem {
+  const shortId = id.slice(7, 19);
+  return problem(needs.every(({ isEarlier }) => isEarlier) ? 'image.lost-earlier' : 'image.lost', {
+    subject: `${image}@${shortId}`,
+    short: `image ${image} is lost`,
+    text: `no cell has the pushed image ${image} (${shortId}) any more. It is needed for ${someOf(
+      needs.map(({ by }) => by),
+      3,
+    )}`,
+    hint: `push it again from a machine that has it: skep image push ${image}`,
+  });
+}
