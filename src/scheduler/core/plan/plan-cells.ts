@@ -1,10 +1,12 @@
 /** Copies of cells as they would be after a placement or a departure, for plans. The given cells never change. */
+
 import type { ActualLrp, Refusal } from '../../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork, Work } from '../../../model/auction.ts';
 import type { CellPresence } from '../../../model/cell.ts';
 import { defaultBrainSettings } from '../../../model/cell-spec.ts';
 import { addDevices } from '../../../model/devices.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
+import { noNewContainers } from '../../../model/new-containers.ts';
 import { addResources, type Resources, subtractResources, withOverhead } from '../../../model/resources.ts';
 import { isOpen } from '../../../store/core/claims.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
@@ -113,6 +115,8 @@ function cellWithout(state: ClusterState, presence: CellPresence, old: ActualLrp
 export function lackInPlaceOf(state: ClusterState, old: ActualLrp, work: LrpWork): string | undefined {
   const presence = old.cellId === undefined ? undefined : state.cells.get(old.cellId)?.value;
   if (presence === undefined || lrpOf(state, old) === undefined) return 'room';
+  const broken = noNewContainers(presence.troubles);
+  if (broken !== undefined) return `a working engine: ${broken}`;
   const { placements, unplaced } = auction(
     [cellWithout(state, presence, old)],
     [work],
