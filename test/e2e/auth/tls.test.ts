@@ -7,7 +7,10 @@ import { readFileSync, statSync } from 'node:fs';
 import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { silentLog } from '../../../src/base/log.ts';
+import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { contextSchema } from '../../../src/cli/core/context.ts';
+import { handOver } from '../../../src/store/etcd/hand-over.ts';
 import { type CliResult, eventually, run, testImage } from '../../kit/e2e-cluster.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { knock, type TlsAgent, type TlsCluster, tlsCluster } from '../../kit/tls-cluster.ts';
@@ -281,9 +284,15 @@ async function untilLeads(name: string): Promise<void> {
 
 /** The leader is the one that is revoked: it must give up the lead although its certificate counts no more. */
 async function makeLead(name: string, other: TlsAgent): Promise<void> {
-  if (new RegExp(`${name} +leader`).test((await skep(['status'])).stdout)) return;
-  await cluster.stop(other);
-  start(other.name, other.address);
+  // A restart of the other one would not do: two servers lose their majority then, and either may win the election.
+  const caFile = cluster
+    .etcd(other)
+    .args.find((word) => word.startsWith('--trusted-ca-file='))
+    ?.split('=')[1];
+  const pair = readFileSync(join(other.folder, 'data/pki/store.pem'));
+  const material = { rootCertificate: readFileSync(caFile ?? ''), certChain: pair, privateKey: pair };
+  const clientUrl = `https://${other.address}:${ports.etcdClient}`;
+  await handOver({ clientUrl, credentials: () => material, clock: systemClock, log: silentLog });
   await untilLeads(name);
 }
 
