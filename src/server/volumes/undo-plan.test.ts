@@ -123,7 +123,7 @@ test('an update that returns says that the data has not, if its definition wrote
   const rollout = { id: 'u2', guid: 'db' as ProcessGuid, change } as Rollout;
   const said = (volume: Volume) => dataAfterReturn(fixture(1, [volume]).state, rollout);
   expect(said(written('data', 2, [snapshot(1, 2)]))).toContain('skep rollback db --data');
-  expect(said(written('data', 2, [], 'ext4'))).toContain('skep volume restore data');
+  expect(said(written('data', 2, [], 'ext4'))).toContain('there is no backup');
   expect(said(written('data', 1))).toBeUndefined();
 });
 
