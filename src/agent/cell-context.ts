@@ -5,9 +5,11 @@ import type { CellSteps } from './steps/cell-steps.ts';
 import type { AdoptedVolumes } from './volumes/adopted.ts';
 import type { CellMounts } from './volumes/cell-mounts.ts';
 import type { ImageVolumes } from './volumes/image-volumes.ts';
+import type { RunNotes } from './workloads/run-notes.ts';
 
 export interface CellContext extends CellParts {
   readonly mounts: CellMounts;
+  readonly runs: RunNotes;
   readonly steps: CellSteps;
   readonly adopted: AdoptedVolumes;
   readonly imageVolumes: ImageVolumes;

@@ -43,6 +43,7 @@ import type { CellDevices } from './workloads/cell-devices.ts';
 import type { HealthChecks } from './workloads/health-monitor.ts';
 import type { HostPorts, PortRange } from './workloads/host-ports.ts';
 import type { Prober } from './workloads/prober.ts';
+import type { RunFile } from './workloads/run-notes.ts';
 
 export interface CellConfig extends Allowed {
   /** Undefined until a server has told it. If it is set, the cell refuses servers of other clusters. */
@@ -89,6 +90,8 @@ export interface CellOptions {
   readonly imageCopies?: { readonly engine: ImageEngine; readonly spool: LayerSpool } | undefined;
   /** Absent: this cell stores no logs. */
   readonly logFiles?: { readonly directory: string; settings(): LogSettings } | undefined;
+  /** Absent: the notes on one-shot instances end with the agent. */
+  readonly runFile?: RunFile | undefined;
   readonly dial: Dial;
   readonly prober: Prober;
   /** Where the cell saves how far each sink has got. Absent: it sends to none. */

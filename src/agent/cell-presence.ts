@@ -55,6 +55,7 @@ export function presenceOf(
     ...(troubles.length === 0 ? {} : { troubles }),
     ...(addresses?.reports.length ? { addresses: addresses.reports } : {}),
     ...cell.images.forPresence(),
+    ...cell.runs.forPresence(),
     ...cell.steps.forPresence(),
     registeredAt: boot.at,
   };

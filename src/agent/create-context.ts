@@ -1,4 +1,5 @@
 /** Builds the parts that the instances and tasks of a cell share. */
+
 import { noMetrics } from '../base/core/metrics.ts';
 import type { CellContext } from './cell-context.ts';
 import { CellNetwork, type CellNetworkOptions } from './cell-network.ts';
@@ -19,6 +20,7 @@ import { ImageVolumes } from './volumes/image-volumes.ts';
 import { CellDevices } from './workloads/cell-devices.ts';
 import { healthChecks } from './workloads/health-monitor.ts';
 import { hostPorts } from './workloads/host-ports.ts';
+import { RunNotes } from './workloads/run-notes.ts';
 
 const defaultMaxCreations = 4;
 const defaultPortRange = { from: 20_000, to: 29_999 } as const;
@@ -61,6 +63,7 @@ export function createContext(options: CellOptions, images: ImageSupply, running
     volumes,
     adopted: new AdoptedVolumes(options.foreign, parts.cell),
     mounts: new CellMounts(parts),
+    runs: new RunNotes(parts),
     steps: new CellSteps(options.stepHost, parts.cell),
     imageVolumes,
     creations: limit(config.maxCreations ?? defaultMaxCreations),

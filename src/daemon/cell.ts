@@ -24,6 +24,7 @@ import { ptyShell } from '../agent/host/pty-shell.ts';
 import { isUnderSystemd, releaseInstaller } from '../agent/host/release-installer.ts';
 import { resticRepositories } from '../agent/host/restic.ts';
 import { rsyncCopier } from '../agent/host/rsync-copier.ts';
+import { runFile } from '../agent/host/run-file.ts';
 import { secretDirectory } from '../agent/host/secret-directory.ts';
 import { stepHost } from '../agent/host/step-host.ts';
 import { volumeDirectories } from '../agent/host/volume-directories.ts';
@@ -90,6 +91,7 @@ export async function runCell(
     host: { ...hostFacts({ clock }), devices: hostDevices(() => live.devices) },
     lacks: context.lacks,
     ...imageParts(config.dataDir, engineOptions),
+    runFile: runFile(config.dataDir, log),
     logFiles: { directory: join(config.dataDir, 'logs'), settings: () => live },
     dial: cellDial(certificates),
     prober: networkProber(),

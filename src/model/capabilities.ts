@@ -82,6 +82,21 @@ export const capabilities = {
   allowMissing: { what: 'restores that lack a VOLUME', format: 1, fields: { volume: ['job.allowMissing'] } },
   // The home reports them again until another image has started.
   laterWriters: { what: 'writers after a backup', format: 1, fields: { volume: ['laterWriters'] } },
+  // Without the fields, a cell compares only the epochs of the active copy, as before.
+  restoredVolumes: {
+    what: 'volumes that were used or renamed after a backup',
+    format: 1,
+    fields: { volume: ['restoredEpoch', 'laterWriters.sidecar'], discard: ['ifEpoch', 'ifNamed'] },
+  },
+  // Without the fields, a plan lacks a warning.
+  dataGaps: { what: 'data that went back', format: 1, fields: { volume: ['gaps', 'sets.gaps'] } },
+  // The cell reports them again. An older cell starts what has completed before a restore.
+  oneShotRuns: {
+    cells: 'one-shot-runs',
+    what: 'the runs of one-shot services',
+    format: 1,
+    fields: { presence: ['runs'] },
+  },
   moreFound: { what: 'long lists of sets', format: 1, fields: { presence: ['volumeDisk.moreFound'] } },
   boundAddresses: {
     what: 'containers that are bound to their addresses',

@@ -9,6 +9,7 @@ import { hostProblemSchema } from './host-problem.ts';
 import { type CellId, cellIdSchema } from './ids.ts';
 import { keptSummarySchema } from './image-data.ts';
 import { recipientSchema } from './keyring.ts';
+import { runSchema, runsMax } from './one-shot-run.ts';
 import { addressReportSchema, publicAddressesMax } from './public-address.ts';
 import { volumeDiskSchema } from './volume-disk.ts';
 
@@ -74,6 +75,8 @@ export const cellPresenceSchema = z.object({
   volumeDisk: volumeDiskSchema.optional(),
   /** The data that containers have left there in a `VOLUME` of their image. Absent: none. */
   keptData: keptSummarySchema.optional(),
+  /** Its last runs of one-shot instances. Clients do not get them. */
+  runs: z.array(runSchema).max(runsMax).optional(),
   /** GPUs (`gpu`) and named devices. `problem`: why some that should be there do not count. Absent: none. */
   devices: z
     .array(z.object({ name: z.string(), count: z.number().int().min(0), problem: z.string().optional() }))
@@ -180,3 +183,6 @@ export const serverSchema = z.object({
   settledSerials: z.array(z.string()).optional(),
 });
 export type ServerRecord = Readonly<z.infer<typeof serverSchema>>;
+
+/** With the hash of a definition, somebody could guess a password in it. */
+export const withoutRuns = ({ runs: _runs, ...presence }: CellPresence): CellPresence => presence;

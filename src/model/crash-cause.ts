@@ -69,7 +69,11 @@ export const crashCauseSchema = z.object({
 });
 
 /** A cell also says when the container ended, because its report may come much later. Only the event keeps that. */
-export const reportedCauseSchema = crashCauseSchema.extend({ endedAt: z.number().optional() });
+export const reportedCauseSchema = crashCauseSchema.extend({
+  endedAt: z.number().optional(),
+  /** No container has run, because an earlier one has done its work. */
+  isEarlier: z.boolean().optional(),
+});
 export type CrashCause = Readonly<z.infer<typeof reportedCauseSchema>>;
 
 /** A cause that this release can write. */
@@ -91,6 +95,6 @@ export const endedByItself = (cause: CrashCause | undefined): boolean =>
 /** The field for a record, cut to the length that a reason may have. Older cells send no cause. */
 export function recordedCause(cause: CrashCause | undefined): { readonly crashCause?: CrashCause } {
   if (cause === undefined) return {};
-  const { endedAt: _, ...kept } = cause;
+  const { endedAt: _, isEarlier: _earlier, ...kept } = cause;
   return { crashCause: kept.said === undefined ? kept : { ...kept, said: clipReason(kept.said) } };
 }

@@ -38,6 +38,11 @@ function mayBeUnknown(restored: Restored | undefined, startedAt: number | undefi
   return startedAt >= restored.asOf - slackMs && startedAt <= restored.at + slackMs;
 }
 
+/** Whether the restored state may lack what a cell did at this time, by its own clock. */
+export function mayBeForgotten({ asOf, keepUntil }: Restored, at: number, now: number): boolean {
+  return asOf === 0 ? now < keepUntil : at >= asOf - slackMs;
+}
+
 /** How long another instance must have run in its place. */
 export const replacedMs = 10 * 60_000;
 

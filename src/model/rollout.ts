@@ -39,6 +39,7 @@ export type RolloutProblemCode =
   | 'stopped'
   | 'earlier'
   | 'older-server'
+  | 'restored'
   | 'aborted'
   | 'before'
   | 'canary';

@@ -71,3 +71,10 @@ export function meansTheSame(name: keyof Defined, before: Defined, after: Define
     ((defined: Defined) => defined[name]);
   return textOf(meaningOf(before)) === textOf(meaningOf(after));
 }
+
+/** One text for all definitions that do the same work, on whichever cell. */
+export const workText = (defined: Defined): string =>
+  definedFields
+    .filter((name) => name !== 'placement' && defined[name] !== undefined)
+    .map((name) => `${name}=${textOf(inOneOrder[name]?.(defined) ?? defined[name])}`)
+    .join();

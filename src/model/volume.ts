@@ -33,6 +33,10 @@ export const volumeDriverSchema = z.strictObject({
   options: z.record(z.string().min(1).max(128), z.string().max(4_096)).default({}),
 });
 
+/** Periods whose writes the data lacks, because it went back to an earlier state. `from` 0: that time is unknown. */
+const gapsSchema = z.array(z.object({ from: z.number(), until: z.number() }));
+const gapsMax = 4;
+
 /** A complete set of a volume's data that does not count now. */
 export const dataSetSchema = z.object({
   id: drawnIdSchema,
@@ -58,6 +62,8 @@ export const dataSetSchema = z.object({
   baseline: baselineSchema.optional(),
   /** `true`: its cell was lost in a takeover, and the event log has not told of its return. */
   isAwaited: z.boolean().optional(),
+  /** Of an old copy: the periods whose writes it lacks. */
+  gaps: gapsSchema.optional(),
 });
 export type DataSet = Readonly<z.infer<typeof dataSetSchema>>;
 
@@ -79,6 +85,10 @@ export const volumeSchema = z.object({
   isNew: z.boolean().optional(),
   /** `true`: it is new, and an operator wants it empty although data of its name is known. */
   startsEmpty: z.boolean().optional(),
+  /** Its epoch when the store was restored. A rename removes it. */
+  restoredEpoch: epochSchema.optional(),
+  /** The periods whose writes the active copy lacks. */
+  gaps: gapsSchema.optional(),
   sets: z.array(dataSetSchema).default([]),
   /** While this is set, nothing that mounts the volume may run. `text` says why, such as `it moves to host-b`. */
   hold: z.object({ text: z.string(), since: z.number() }).optional(),
@@ -107,6 +117,8 @@ export const volumeSchema = z.object({
       z.object({
         lrp: z.string(),
         lrpEpoch: z.string(),
+        /** Absent: the main container. */
+        sidecar: z.string().optional(),
         image: z.string(),
         older: z.array(z.string()),
         at: z.number(),
@@ -145,26 +157,64 @@ export function newVolume(
   return { v: 1, domain, name, id: draw(), ...place, epoch: 1, data: draw(), sets: [], createdAt: now };
 }
 
+/** Whether its name and its active copy are still those of a restored store. The disks may know later ones. */
+export const isAsRestored = ({ restoredEpoch, epoch }: Volume): boolean => restoredEpoch === epoch;
+
+/** The gaps of data that goes back from `until` to `from`. Undefined: it has none. */
+export function gapsAfter({ gaps = [] }: Pick<Volume, 'gaps'>, from: number, until: number): Volume['gaps'] {
+  const all = [...gaps.filter((gap) => gap.from < from), ...(from < until ? [{ from, until }] : [])];
+  return all.length === 0 ? undefined : all.slice(-gapsMax);
+}
+
 /**
  * Another set counts from now on. This is the one step of a move, a takeover, an undo, a restore and an import. The set
  * that counted before is kept as an old copy.
  *
+ * @param next without `at` it is as old as the record says, or lacks no write
  * @param writtenUntil when the old set was last written, as far as the cluster knows
  */
 export function switchData(
   volume: Volume,
-  next: Pick<DataSet, 'id' | 'cellId'>,
+  next: Pick<DataSet, 'id' | 'cellId'> & { readonly at?: number | undefined },
   writtenUntil: number,
 ): Volume {
-  const { isNew, startsEmpty: _chosen, home, epoch, data, ...rest } = volume;
+  const { isNew, startsEmpty: _chosen, home, epoch, data, gaps: oldGaps, ...rest } = volume;
   const old: DataSet[] =
     isNew === true || home === undefined
       ? []
-      : [{ id: data, kind: 'aside', cellId: home, epoch, at: writtenUntil }];
+      : [
+          {
+            id: data,
+            kind: 'aside',
+            cellId: home,
+            epoch,
+            at: writtenUntil,
+            ...(oldGaps && { gaps: oldGaps }),
+          },
+        ];
+  const known = volume.sets.find(({ id }) => id === next.id);
+  const at = next.at ?? known?.at ?? writtenUntil;
+  const gaps = gapsAfter(known?.kind === 'aside' ? known : volume, at, writtenUntil);
   const sets = [...volume.sets.filter(({ id }) => id !== next.id), ...old];
   const spares = volume.spares && { spares: volume.spares.filter(({ id }) => id !== next.id) };
-  return { ...rest, ...spares, home: next.cellId, epoch: epoch + 1, data: next.id, sets };
+  return {
+    ...rest,
+    ...spares,
+    ...(gaps && { gaps }),
+    home: next.cellId,
+    epoch: epoch + 1,
+    data: next.id,
+    sets,
+  };
 }
+
+/** What the store knew when somebody removed a set. The cell keeps a set whose label says more. */
+export const discardTermsShape = {
+  /** The latest epoch of the volume. */
+  ifEpoch: z.number().int().optional(),
+  /** The name of the volume, as people type it. */
+  ifNamed: z.string().optional(),
+};
 
 /** A set of data was removed or given up. The record stays until the cell has deleted the directory. */
 export const discardSchema = z.object({
@@ -175,6 +225,7 @@ export const discardSchema = z.object({
   volumeId: drawnIdSchema,
   /** `true`: by the records it never counted. A restored store may be wrong about that, so the cell reads its label. */
   isCopy: z.boolean().optional(),
+  ...discardTermsShape,
   at: z.number(),
 });
 export type Discard = Readonly<z.infer<typeof discardSchema>>;

@@ -7,7 +7,8 @@ import type { Bbs, Mutation, Put, ReadPages } from './bbs.ts';
 import { encode } from './core/codec.ts';
 import { restoredKey } from './core/keys.ts';
 import { OldCluster } from './core/old-cluster.ts';
-import { restoredValue, treatmentOf } from './core/restore-plan.ts';
+import { treatmentOf } from './core/restore-plan.ts';
+import { restoredValue } from './core/restored-orders.ts';
 
 export interface RestoreOptions {
   readonly bbs: Bbs & { readonly pages: ReadPages };

@@ -17,6 +17,7 @@ import type { ImageMounting, MountingCell, Starting } from './image-mounts.ts';
 import { addImageMounts } from './image-mounts.ts';
 import { compareWriters, MountWait, onDisk, openVolume } from './open.ts';
 import { requireOwners } from './remapped.ts';
+import { requireNoStrayWriter } from './stray-writer.ts';
 
 const firstLookMs = 100;
 const lastLookMs = 3_000;
@@ -124,6 +125,7 @@ export class CellMounts {
     // What the cell refuses comes first, before any volume is touched.
     for (const mount of starting.work.mounts ?? [])
       if (mount.kind === 'host') await this.#addHostPath(prepared, starting.work.domain, mount, mount);
+    await requireNoStrayWriter(this.#options.cell(), this.#options.assigned(), starting);
     for (const { record, mount } of uses) {
       const { volumeId, data: setId, epoch } = record;
       const now = this.#recordOf({ ...record, mount });

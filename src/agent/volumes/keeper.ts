@@ -188,8 +188,12 @@ export class VolumeKeeper {
   async #discard(id: string, volumeId: string, told: AssignedVolumes): Promise<void> {
     const { volumes, links, clock, log, signal } = this.#cell;
     const report = () => links.request('reportVolumes', { sizes: [], deleted: [id] }, { signal });
-    if (!isDiscarded(told, (await volumes.folders.read(id)) ?? { id })) {
-      log.warn('volume.set_kept', { set: id, reason: 'it has counted, although the store calls it a copy' });
+    const label = await volumes.folders.read(id);
+    if (label !== undefined && !isDiscarded(told, label)) {
+      log.warn('volume.set_kept', {
+        set: id,
+        reason: 'it may have been used since the state that the store knows',
+      });
       await report();
       return;
     }

@@ -82,6 +82,8 @@ export class InstanceActions {
     const { desired } = instance;
     if (desired === undefined) return;
     const cell = this.#cell;
+    const earlier = instance.assigned && cell.runs.earlierEnd(instance.assigned);
+    if (earlier !== undefined) return await this.#ended(instance, earlier.reason, earlier.cause, undefined);
     instance.launch = new AbortController();
     const key = containerKey({ instanceGuid: instance.key, sidecar });
     const order = startOrder(desired).map((one) => one?.name);
@@ -178,7 +180,11 @@ export class InstanceActions {
 
   async crash(instance: Instance, { container, reason, sidecar }: StepOf<'crash'>): Promise<void> {
     stopMonitors(instance);
-    if (container === undefined) return this.#crashed(instance, reason, { code: 'vanished' }, sidecar);
+    if (container === undefined) {
+      const earlier = instance.assigned && this.#cell.runs.earlierEnd(instance.assigned);
+      if (earlier === undefined) return this.#crashed(instance, reason, { code: 'vanished' }, sidecar);
+      return await this.#ended(instance, earlier.reason, earlier.cause, undefined);
+    }
     const lines = await readLastLines(this.#cell, container, instance.desired);
     const image = instance.desired && imageToRun(lrpOfPart(instance.desired, sidecar));
     const cause =
@@ -194,7 +200,7 @@ export class InstanceActions {
     const texts = lines.flatMap(({ text }) => (text === end.reason ? [] : text));
     const { finishedAt: endedAt } = container;
     const reported = { ...end.cause, ...(isUnseen && { isUnseen }), ...(endedAt && { endedAt }) };
-    this.#crashed(instance, withLastLines(end.reason, texts), reported, sidecar);
+    await this.#ended(instance, withLastLines(end.reason, texts), reported, sidecar);
   }
 
   async stop(instance: Instance, { containerId, graceMs, because, sidecar }: StepOf<'stop'>): Promise<void> {
@@ -282,6 +288,8 @@ export class InstanceActions {
     const { runtime, signal } = this.#cell;
     const part = partOf(instance, sidecar);
     this.#at(instance, 'starting', sidecar);
+    if (sidecar === undefined && instance.desired?.completes === 'must')
+      await this.#cell.runs.note(instance.assigned, false);
     await runtime.start(id, { signal });
     sawContainer(part, await runtime.inspect(id, { signal }));
     this.#cell.imageVolumes.saw(part.container);
@@ -361,6 +369,18 @@ export class InstanceActions {
     }
     const { message, crashCause } = this.#hidden(instance, error);
     this.#crashed(instance, startFailure(what, message), crashCause, sidecar);
+  }
+
+  /** The disk knows of a completed run before the store does. */
+  async #ended(
+    instance: Instance,
+    said: string,
+    cause: KnownCause,
+    sidecar: string | undefined,
+  ): Promise<void> {
+    if (sidecar === undefined && endingOf(instance.desired, cause) === 'completed')
+      await this.#cell.runs.note(instance.assigned, true, cause.endedAt);
+    this.#crashed(instance, said, cause, sidecar);
   }
 
   #crashed(instance: Instance, said: string, own: KnownCause, sidecar: string | undefined): void {

@@ -19,13 +19,20 @@ export function startingOf(
   const work = lrpOfPart(lrp, sidecar);
   const since = clock.monotonic();
   const { index, instanceGuid } = instance;
+  const sidecars = lrp.sidecars?.map((one) => ({ name: one.name, image: imageToRun(one) }));
   return {
     user: { kind: 'lrp', guid: work.guid, index, instanceGuid },
     instanceGuid,
     sidecar,
     work,
     image: imageToRun(work),
-    writer: { lrp: lrp.guid, lrpEpoch: lrp.epoch, definition: lrp.generation, image: imageToRun(lrp) },
+    writer: {
+      lrp: lrp.guid,
+      lrpEpoch: lrp.epoch,
+      definition: lrp.generation,
+      image: imageToRun(lrp),
+      ...(sidecars && { sidecars }),
+    },
     isRestart: (instance.crash ?? instance.localRestart) !== undefined,
     signal,
     onWait(reason) {

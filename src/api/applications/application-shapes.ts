@@ -110,6 +110,8 @@ const servicePlanSchema = z.object({
   removesSidecars: z.array(z.string()).optional(),
   /** Files that its cells rewrite while the instances stay, and the signal that those then get. */
   reloads: z.array(z.object({ path: z.string(), signal: z.string() })).optional(),
+  /** `true`: it is a one-shot service that may have done this work before the store was restored. */
+  mayRepeat: z.boolean().optional(),
   /** Its ports that other services dial. */
   dialled: z.array(z.object({ port: z.number().int(), by: z.string() })),
 });

@@ -13,6 +13,7 @@ import { defaults } from '../../model/defaults.ts';
 import { desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { cellIdSchema, instanceGuidSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
 import { imageDirectoriesSchema } from '../../model/image-data.ts';
+import { runOrderSchema } from '../../model/one-shot-run.ts';
 import { certificateRequest } from '../../model/route-certificate.ts';
 import { secretRequest } from '../../model/secret.ts';
 import { taskSchema } from '../../model/task.ts';
@@ -217,6 +218,8 @@ export const assignedLrpSchema = z.object({
   desired: desiredLrpSchema,
   /** When it changes, the cell rewrites the secrets and files that have a signal. */
   secretsStamp: z.string().optional(),
+  /** Only with `completes`. */
+  run: runOrderSchema.optional(),
 });
 export type AssignedLrp = z.infer<typeof assignedLrpSchema>;
 

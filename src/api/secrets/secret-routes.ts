@@ -22,7 +22,7 @@ const userViewSchema = z.object({
   isSchedule: z.boolean().optional(),
   /** The id of the update, while it is `updating`. */
   update: z.string().optional(),
-  /** Why it is `behind`, or got no signal for the newest version. */
+  /** Why it is `behind`, is `queued` without an update, or got no signal for the newest version. */
   why: z.string().optional(),
   /** What a new version cannot change, such as the password in the data of a database. */
   warning: z.string().optional(),

@@ -1,7 +1,14 @@
 /** What servers tell a cell about its volumes, and what the cell asks and reports. */
+
 import { z } from 'zod';
 import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
-import { drawnIdSchema, volumeDriverSchema, volumeNameSchema } from '../../model/volume.ts';
+import { sidecarsMax } from '../../model/sidecar-use.ts';
+import {
+  discardTermsShape,
+  drawnIdSchema,
+  volumeDriverSchema,
+  volumeNameSchema,
+} from '../../model/volume.ts';
 
 const volumeReportMax = 256;
 
@@ -16,6 +23,8 @@ const toldVolumeSchema = z.object({
   data: drawnIdSchema,
   isNew: z.boolean().optional(),
   startsEmpty: z.boolean().optional(),
+  /** The name is that of a restored store, so another name on the disk may be the later one. */
+  isAsRestored: z.boolean().optional(),
   /** Why nothing that mounts it may run. */
   hold: z.string().optional(),
   /** The complete sets that the record places on this cell, with the active copy. */
@@ -40,7 +49,14 @@ export const assignedVolumesSchema = z.object({
   directoryGrants: z.array(directoryGrantsSchema).optional(),
   records: z.array(toldVolumeSchema),
   /** The sets to delete. `isCopy`: unless it has counted. */
-  discards: z.array(z.object({ id: drawnIdSchema, volumeId: drawnIdSchema, isCopy: z.boolean().optional() })),
+  discards: z.array(
+    z.object({
+      id: drawnIdSchema,
+      volumeId: drawnIdSchema,
+      isCopy: z.boolean().optional(),
+      ...discardTermsShape,
+    }),
+  ),
 });
 export type AssignedVolumes = Readonly<z.infer<typeof assignedVolumesSchema>>;
 
@@ -63,6 +79,10 @@ export const diskWriterSchema = z.object({
   lrpEpoch: z.string().max(256),
   definition: z.number().int(),
   image: z.string().max(2_048),
+  sidecars: z
+    .array(z.object({ name: z.string().max(63), image: z.string().max(2_048) }))
+    .max(sidecarsMax)
+    .optional(),
   /** When the store that started it was restored. 0: never. */
   restoredAt: z.number(),
 });

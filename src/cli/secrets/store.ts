@@ -87,7 +87,10 @@ function tell(cli: Cli, id: SecretId, user: SecretUserView): number {
     signal: `${guid}: its cells rewrite the file and send the signal.`,
     due: `${guid} gets an update. ${watch}`,
     updating: `${guid} gets an update. ${watch}`,
-    queued: `${guid} gets it after the update or restart in progress. ${watch}`,
+    queued:
+      user.why !== undefined
+        ? `${guid} gets it for its next run, because ${escapeText(user.why)}.`
+        : `${guid} gets it after the update or restart in progress. ${watch}`,
     task: `Task ${guid} keeps the version that it began with.`,
   };
   cli.note(lines[state]);

@@ -56,11 +56,14 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
       const all = why.instances.map(({ actual }) => actual);
       const now = io.clock.monotonic();
       const hasCrashed = all.some(({ crashCount, since }) => crashCount > 0 && since >= (restored?.at ?? 0));
-      const isReady = all.every(({ state, routable }) => state === 'RUNNING' && routable);
+      const isReady = all.every(
+        ({ state, routable }) => state === 'COMPLETED' || (state === 'RUNNING' && routable),
+      );
+      const hasCompleted = all.length > 0 && all.every(({ state }) => state === 'COMPLETED');
       readyAt = isReady ? (readyAt ?? now) : undefined;
-      return { why, hasCrashed, isSteady: now - (readyAt ?? now) >= steadyMs };
+      return { why, hasCrashed, hasCompleted, isSteady: hasCompleted || now - (readyAt ?? now) >= steadyMs };
     };
-    const { why, hasCrashed, isSteady } = await follow(cli, {
+    const { why, hasCrashed, hasCompleted, isSteady } = await follow(cli, {
       what: `the start of ${guid} on the new data`,
       howToWatch: `skep why ${guid}`,
       everyMs: pollMs,
@@ -77,7 +80,9 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
         cli.warn(line);
       return exitCodes.failed;
     }
-    if (why.instances.length > 0) cli.note(`${guid} runs on the new data.`);
+    if (hasCompleted)
+      cli.note(`${guid} has completed earlier. If the new data lacks its work: skep restart ${guid}`);
+    else if (why.instances.length > 0) cli.note(`${guid} runs on the new data.`);
   }
   return exitCodes.done;
 }

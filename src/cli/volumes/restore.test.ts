@@ -34,6 +34,7 @@ test.each([
     await vi.waitFor(() => expect(volume().ended?.['restore']).toBeDefined(), { timeout: 60_000 });
     expect(volume().ended?.['restore']?.text).toMatch(text);
     expect(volume().data === 'next').toBe(allowMissing || !('lacks' in answer));
+    expect(volume().gaps?.[0]?.from).toBe(volume().data === 'next' ? backup.at : undefined);
     expect(volume().hold).toBeUndefined();
   },
   120_000,

@@ -6,7 +6,7 @@ import { encode } from '../../store/core/codec.ts';
 import { parseKey, restoredKey } from '../../store/core/keys.ts';
 import { OldCluster } from '../../store/core/old-cluster.ts';
 import type { Put } from '../../store/core/records.ts';
-import { restoredValue } from '../../store/core/restore-plan.ts';
+import { restoredValue } from '../../store/core/restored-orders.ts';
 
 export interface BackupFacts {
   readonly path: string;
@@ -83,7 +83,7 @@ export function recoveryPlan(
   const restored = restoredRecord('survivor', { asOf: 0, revision }, at);
   const puts = [
     ...old.heritage(server, at),
-    ...unbegunTasks(records, at),
+    ...stoppedOrders(records, at),
     { key: restoredKey, value: encode('restored', restored) },
   ];
   const written = new Set(puts.map(({ key }) => key));
@@ -97,8 +97,8 @@ function isOver(key: string): boolean {
   return kind === 'server' || kind === 'presence' || kind === 'strays' || kind === 'strayEnd';
 }
 
-/** Tasks that may have started on a server that is lost must not start again. */
-function unbegunTasks(records: readonly Put[], at: number): Put[] {
+/** The lost servers may have carried them out. */
+function stoppedOrders(records: readonly Put[], at: number): Put[] {
   return records.flatMap(({ key, value }) => {
     const now = restoredValue(key, value, at);
     return now === value ? [] : [{ key, value: now }];

@@ -3,6 +3,7 @@
 import type { Revision } from '../../model/application-record.ts';
 import { placeText } from '../../model/data-places.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountedDataLeft, placesOnCells } from '../volumes/data-places.ts';
 import type { ServiceChange } from './compare-services.ts';
@@ -16,7 +17,12 @@ export function leftDataOf(
   const ran = before ?? current?.services.find(({ lrp }) => lrp.guid === guid)?.lrp;
   if (ran === undefined || next === undefined) return [];
   const startsAnew = action === 'create' || update !== undefined;
-  return startsAnew ? mountedDataLeft(state, ran, next) : leftByScaling(state, next);
+  if (!startsAnew) return leftByScaling(state, next);
+  // In a paused update, instances still run the definition before.
+  const running = [...(state.actual.get(guid)?.values() ?? [])].flatMap(
+    ({ ordinary }) => (before && ordinary && lrpOf(state, ordinary.value)) ?? [],
+  );
+  return [...new Set([...new Set([ran, ...running])].flatMap((one) => mountedDataLeft(state, one, next)))];
 }
 
 /** Mounted data waits for its instance to return. The cell deletes that of a `VOLUME` after some days. */

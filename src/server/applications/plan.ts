@@ -18,6 +18,7 @@ import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import type { ServiceChange } from './compare-services.ts';
 import { unkept } from './image-volumes.ts';
 import { leftDataOf } from './left-data.ts';
+import { migrationNote } from './migrations.ts';
 import { play } from './play.ts';
 import type { Prepared } from './prepare.ts';
 
@@ -33,6 +34,7 @@ export async function planAnswer(
     Promise.all(services.map((service) => outlookOf(context, service, call))),
   ]);
   const leftData = services.map((service) => leftDataOf(prepared.state, prepared.current, service));
+  const migrations = services.map((service) => migrationNote(prepared, service, context.clock.now()));
   const of = <T extends { readonly guid: string }>(all: readonly T[] = [], { guid }: ServiceChange): T[] =>
     all.filter((one) => one.guid === guid);
   return {
@@ -52,6 +54,7 @@ export async function planAnswer(
         leavesData: leftData[place],
         removesSidecars: removedSidecars(service),
         reloads: reloadsOf(service, prepared),
+        mayRepeat: migrations[place]?.mayRepeat,
       };
     }),
     routes: routes.map(({ isFirst: _isFirst, ...route }) => route),
@@ -64,6 +67,7 @@ export async function planAnswer(
       ...new Set([
         ...leftData.flat().map(leftDataWarning),
         ...prepared.warnings,
+        ...migrations.flatMap((one) => one?.warning ?? []),
         ...portWarnings(context, prepared),
         ...ownerWarnings(prepared),
         ...loginWarnings(context, prepared),

@@ -11,6 +11,7 @@ import { parseKey, strayEndKey, taskKey } from '../../store/core/keys.ts';
 import { secretsStamp } from '../../store/core/secrets.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import { directoryGrantsFor } from '../limits/core/directory-grants.ts';
+import { runOrderFor } from '../lrps/earlier-runs.ts';
 import { volumesFor } from '../volumes/cell-view.ts';
 import {
   type AssignmentDifference,
@@ -168,6 +169,12 @@ function claimItem(state: ClusterState, ref: ActualRef, sent: SentAssignments): 
   const stamp = secretsStamp(state, desired);
   // The usual case: nothing changed since the last message.
   if (told?.actual === record.value && told.desired === desired && told.secretsStamp === stamp) return before;
-  const lrp = { actual: record.value, desired, ...(stamp === undefined ? {} : { secretsStamp: stamp }) };
+  const run = runOrderFor(state, desired, record.value);
+  const lrp = {
+    actual: record.value,
+    desired,
+    ...(run && { run }),
+    ...(stamp === undefined ? {} : { secretsStamp: stamp }),
+  };
   return { id, key: record.key, revision: record.revision, lrp };
 }

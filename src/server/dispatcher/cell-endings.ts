@@ -40,11 +40,14 @@ export function endingDecision(
   );
   if (!crashed.ok) return undefined;
   const subject = instanceName(guid, index);
+  const earlierAt = crashCause?.isEarlier === true ? crashCause.endedAt : undefined;
+  const message =
+    earlierAt === undefined ? `completed on ${cellId}` : 'has completed earlier, and did not run again';
   const [next, line] =
     ending === 'completed'
       ? ([
-          complete(record.value, { definition, at: now, cellId }, now),
-          { type: 'instance.completed', subject, message: `completed on ${cellId}` },
+          complete(record.value, { definition, at: earlierAt ?? now, cellId }, now),
+          { type: 'instance.completed', subject, message },
         ] as const)
       : ([
           { ...crashed.next, state: 'CRASHED', isFinal: true },

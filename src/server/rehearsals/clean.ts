@@ -3,6 +3,7 @@
 import { SkepError } from '../../base/core/errors.ts';
 import { removeLrp } from '../../model/desired-lrp.ts';
 import { type Rehearsal, rehearsalLimits } from '../../model/rehearsal.ts';
+import { isAsRestored } from '../../model/volume.ts';
 import { backupKeysKey, desiredKey, discardKey, volumeKey } from '../../store/core/keys.ts';
 import type { Put } from '../../store/core/records.ts';
 import { secretOf } from '../../store/core/secrets.ts';
@@ -101,8 +102,10 @@ async function removeVolumes(
           continue;
         }
         const { home, data, sets, spares = [] } = volume;
+        // Somebody may have made it a real volume since the backup. So the cell keeps and reports what has counted.
+        const terms = isAsRestored(volume) && { isCopy: true };
         for (const { id, cellId } of [...(home ? [{ id: data, cellId: home }] : []), ...sets, ...spares])
-          puts.push(put(discardKey(cellId, id), { v: 1, cellId, id, volumeId, at }));
+          puts.push(put(discardKey(cellId, id), { v: 1, cellId, id, volumeId, at, ...terms }));
         deletes.push(volumeKey(volume), backupKeysKey('backup', volume));
       }
       const volumes = stored.volumes.map(({ set: _set, ...one }) => one);

@@ -17,6 +17,7 @@ import { leaderLoop } from '../leader-loop.ts';
 import { startUpdate } from '../updates/updates.ts';
 import { whyDataNeedsPerson } from '../volumes/image-data.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
+import { redefineEnded, wayToNewVersion } from './one-shot.ts';
 
 export const secretUpdater = leaderLoop({
   name: 'secret-updates',
@@ -60,6 +61,10 @@ async function begin(
 ): Promise<void> {
   const dataRisk = await whyDataNeedsPerson(context, lrp, call.signal);
   if (dataRisk !== undefined) return await skip(context, lrp, due, dataRisk, call);
+  const way = wayToNewVersion(context.replica.state, lrp);
+  if (way === 'later') return;
+  if (way === 'skip')
+    return await skip(context, lrp, due, 'an update repeats its instances that have ended', call);
   // All become the newest, because a certificate works only together with its key.
   const { secrets = [], files = [], sidecars } = withoutVersions(lrp);
   const body = rolloutRoutes.startUpdate.body.parse({
@@ -67,7 +72,8 @@ async function begin(
     ifDefinition: lrp.generation,
     message: clipReason(`new version of ${due.map(secretText).join(', ')}`),
   });
-  await startUpdate(context, { params: { guid: lrp.guid }, body }, call);
+  if (way === 'redefine') await redefineEnded(context, lrp, { ...body, imageDigest: lrp.imageDigest }, call);
+  else await startUpdate(context, { params: { guid: lrp.guid }, body }, call);
 }
 
 async function skip(

@@ -10,6 +10,7 @@ import { dueSecrets, type Need, whySkipped } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { isApplying } from '../applications/records.ts';
 import { passwordWarning } from './database-password.ts';
+import { wayToNewVersion } from './one-shot.ts';
 
 export function secretView(state: ClusterState, secret: Secret, needs: readonly Need[] = []): SecretView {
   return {
@@ -38,7 +39,11 @@ function progressOf(
   if (versions.length === 0) return { state: 'signal', why: whySkipped(newest, lrp.guid) };
   if (versions.every((number) => number === newest.number)) return { state: 'current' };
   const rollout = activeRollout(state, lrp.guid);
-  if (dueSecrets(state, lrp).includes(secret)) return { state: rollout === undefined ? 'due' : 'queued' };
+  if (dueSecrets(state, lrp).includes(secret)) {
+    if (rollout !== undefined) return { state: 'queued' };
+    const isLater = wayToNewVersion(state, lrp) === 'later';
+    return isLater ? { state: 'queued', why: 'a new version does not repeat it' } : { state: 'due' };
+  }
   if (rollout !== undefined && versions.includes(newest.number))
     return { state: 'updating', update: rollout.id };
   const tried = historyOf(state, lrp).find((one) =>

@@ -4,6 +4,7 @@
  */
 
 import { withoutValues } from '../../api/lrps/hidden-values.ts';
+import { withoutRuns } from '../../model/cell.ts';
 import { shownUrl } from '../../model/step-tree.ts';
 import {
   eventPrefix,
@@ -112,8 +113,10 @@ function recordAt(
       return state.actual.get(key.guid)?.get(key.index)?.[key.slot];
     case 'task':
       return state.tasks.get(key.guid);
-    case 'presence':
-      return state.cells.get(key.cellId);
+    case 'presence': {
+      const record = state.cells.get(key.cellId);
+      return record && { ...record, value: withoutRuns(record.value) };
+    }
     case 'cellSpec':
       return state.cellSpecs.get(key.cellId);
     case 'domain':

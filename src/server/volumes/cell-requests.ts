@@ -2,11 +2,11 @@
 
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
 import { hasDrifted } from '../../api/volumes/volume-protocol.ts';
+import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
-import { imageToRun } from '../../model/image-name.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import { isSameVolume, type VolumeId, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { Put } from '../../store/bbs.ts';
@@ -24,9 +24,10 @@ import {
 } from '../cell-report.ts';
 import { put } from '../write.ts';
 import { snapshotDue, type Writing, withSnapshot, withWriter } from './core/volume-snapshots.ts';
-import { earlierData, foundSets, laterSet } from './found.ts';
+import { earlierData, foundSets } from './found.ts';
 import { knownText, waysOn } from './known-text.ts';
-import { olderImageProblem, withLaterWriters } from './later-writers.ts';
+import { laterStateProblem } from './later-state.ts';
+import { olderImageProblem, olderTaskProblem, withLaterWriters } from './later-writers.ts';
 
 type Asked = CellRequestParams<'openVolume'>;
 type Answer = CellRequestResult<'openVolume'>;
@@ -61,15 +62,10 @@ function open(context: CellContext, volume: Volume | undefined, asked: Asked): C
   if (!isAsTold || volume.home !== cellId)
     throw notNow(`cell ${cellId} is not the home of volume ${text} in epoch ${asked.epoch}`);
   if (volume.hold !== undefined) throw notNow(`volume ${text} is held: ${volume.hold.text}`);
-  const found = foundSets(state, volume);
-  const data = earlierData(found, volume);
+  const data = earlierData(foundSets(state, volume), volume);
   if (data !== undefined)
     throw notNow(`${knownText({ wanted: volume, data })}; ${waysOn({ wanted: volume, data })}`);
-  const later = state.restored && laterSet(found, volume);
-  if (later !== undefined) {
-    const what = `the store was restored, and cell ${later.cellId} has seen a later state of volume ${text}`;
-    throw notNow(`${what}. Choose the active copy: skep volume use ${text}`);
-  }
+  waitFor(volume, laterStateProblem(state, volume));
   const writing = writingOf(state, cellId, asked, volume);
   if (asked.isInUse === true) return { next: volume, answer: {} };
   const { isNew, startsEmpty: _chosen, ...made } = volume;
@@ -119,7 +115,7 @@ function writingOf(state: ClusterState, cellId: CellId, asked: Asked, volume: Vo
   if (user.kind === 'task') {
     const task = state.tasks.get(user.guid)?.value;
     if (task?.cellId !== cellId) throw notNow(`task ${user.guid} is not assigned to cell ${cellId}`);
-    if (writes(volumesOf(task))) refuseOlderImage(state, volume, task.image);
+    if (writes(volumesOf(task))) waitFor(volume, olderTaskProblem(state, volume, task.image));
     const rollout = [...state.rollouts.values()]
       .map(({ value }) => value)
       .find(({ change, ended }) => ended === undefined && change?.before?.task === user.guid);
@@ -138,12 +134,11 @@ function writingOf(state: ClusterState, cellId: CellId, asked: Asked, volume: Vo
   const rollout = activeRollout(state, lrp.guid);
   const writing = { lrp: lrp.guid, lrpEpoch: lrp.epoch, definition: lrp.generation, isTask: false, rollout };
   if (!writes(volumesOf(lrp, actual))) return undefined;
-  refuseOlderImage(state, volume, imageToRun(lrp), lrp.guid);
+  waitFor(volume, olderImageProblem(state, volume, lrp));
   return writing;
 }
 
-function refuseOlderImage(state: ClusterState, volume: Volume, image: string, guid?: string): void {
-  const problem = olderImageProblem(state, volume, image, guid);
+function waitFor(volume: Volume, problem: VolumeProblem | undefined): void {
   if (problem !== undefined) throw notNow(`volume ${volumeText(volume)}: ${problem.text}; ${problem.hint}`);
 }
 

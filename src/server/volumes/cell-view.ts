@@ -2,7 +2,7 @@
 
 import type { AssignedVolume, AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import type { CellId } from '../../model/ids.ts';
-import type { Volume } from '../../model/volume.ts';
+import { isAsRestored, type Volume } from '../../model/volume.ts';
 import { volumesOf } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesOn } from '../../store/core/volumes.ts';
@@ -24,7 +24,7 @@ export function volumesFor(
   const discards = [...(state.volumes.discards.get(cellId)?.values() ?? [])];
   return {
     records: [...volumes].map((volume) => toldOf(volume, cellId)),
-    discards: discards.map(({ value: { id, volumeId, isCopy } }) => ({ id, volumeId, isCopy })),
+    discards: discards.map(({ value: { v: _v, cellId: _cell, at: _at, ...told } }) => told),
   };
 }
 
@@ -43,6 +43,7 @@ function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
     data,
     isNew,
     startsEmpty: volume.startsEmpty,
+    ...(isAsRestored(volume) && { isAsRestored: true }),
     hold: volume.hold?.text,
     sets: sets.map((set) => ({ id: set.id, bytes: set.bytes })),
     spares: here(spares).map(({ id }) => id),

@@ -18,6 +18,7 @@ import { noSuchCell, noSuchLrp } from '../lookup.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { ensureVolume } from './admit.ts';
 import { changeVolumes } from './change.ts';
+import { refuseLaterState } from './later-state.ts';
 import { existingVolume } from './lookup.ts';
 import { refuseTarget } from './move.ts';
 import { hasSet, refuseFixed, togetherWith, whyOtherOwners } from './targets.ts';
@@ -53,6 +54,7 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
   if (volume.job?.kind === 'move' && volume.job.to === to)
     return { job: volume.job.id, from: volume.job.from, volumes };
   for (const one of all) refuseFixed(state, one);
+  for (const one of all) refuseLaterState(state, one);
   requireCell(state, to);
   if (volume.home === to) throw new SkepError('ResourceExists', `volume ${volumes[0]} is on ${to} already`);
   const from = homeOf(state, volume);

@@ -1,12 +1,17 @@
 /** Sets that cells have on their disks, and that the records do not explain: the store is restored, or of a new cluster. */
 import type { CellId } from '../../model/ids.ts';
-import type { Volume } from '../../model/volume.ts';
+import { type DataSet, isAsRestored, type Volume } from '../../model/volume.ts';
 import { type FoundSet, latestEpoch } from '../../model/volume-disk.ts';
-import { isSameVolume, type VolumeId } from '../../model/volume-use.ts';
+import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 
-export type Found = FoundSet & { readonly cellId: CellId; readonly folder: string };
+export type Found = FoundSet & {
+  readonly cellId: CellId;
+  readonly folder: string;
+  /** The name of the volume in its label. */
+  readonly labelled: string;
+};
 
 /**
  * Of the cells that are present, without what an operator has removed.
@@ -23,7 +28,7 @@ export function foundSets(state: ClusterState, id?: VolumeId): Found[] {
       if (id !== undefined && !isSameVolume(set, id) && set.volumeId !== volumeId) continue;
       const discard = volumes.discards.get(cellId)?.get(set.id)?.value;
       if (discard === undefined || discard.isCopy === true)
-        all.push({ ...set, cellId, folder: `${folder}/${set.id}/data` });
+        all.push({ ...set, cellId, labelled: volumeText(set), folder: `${folder}/${set.id}/data` });
     }
   }
   if (all.length === 0) return all;
@@ -38,12 +43,39 @@ export function foundSets(state: ClusterState, id?: VolumeId): Found[] {
 export const foundLabel = ({ hasCounted, replacedIn }: Found): string =>
   hasCounted !== true ? 'a copy' : replacedIn === undefined ? 'data' : 'older data';
 
-/** A set which shows that the record is not the latest state of this volume. */
-export function laterSet(found: readonly Found[], volume: Volume): Found | undefined {
+/** The active copy, if its label has another name than the restored store knows. */
+export const renamedSet = (found: readonly Found[], volume: Volume): Found | undefined =>
+  found.find(
+    ({ id, labelled }) => isAsRestored(volume) && id === volume.data && labelled !== volumeText(volume),
+  );
+
+/** A set which shows that a restored store does not have the latest state of this volume. */
+export function laterSet(state: ClusterState, volume: Volume): Found | undefined {
+  if (state.restored === undefined) return undefined;
+  const found = foundSets(state, volume);
   const isLater = (set: Found): boolean =>
     set.volumeId === volume.id &&
     (volume.isNew === true ? set.hasCounted === true : latestEpoch(set) > volume.epoch);
-  return found.find(isLater);
+  // A later volume had this name, or another restore has led to another copy in this epoch.
+  const isRival = ({ id, volumeId, hasCounted, replacedIn, epoch, at = 0 }: Found): boolean =>
+    id !== volume.data &&
+    hasCounted === true &&
+    replacedIn === undefined &&
+    (volumeId === volume.id ? epoch === volume.epoch : at > volume.createdAt);
+  return (
+    renamedSet(found, volume) ?? found.find((set) => isLater(set) || (isAsRestored(volume) && isRival(set)))
+  );
+}
+
+/** A set that has counted since the backup is an old copy with later writes, whatever the record says. */
+export function withFoundSets(volume: Volume, found: readonly Found[], now: number): Volume {
+  const sets = volume.sets.map((set): DataSet => {
+    const label = found.find(({ id, hasCounted }) => id === set.id && hasCounted === true);
+    if (label === undefined) return set;
+    const at = label.replacedIn === undefined ? now : (label.at ?? now);
+    return { id: set.id, cellId: set.cellId, kind: 'aside', epoch: label.epoch, at };
+  });
+  return { ...volume, sets };
 }
 
 /** The set with the latest writes, of the volume that was used last. */

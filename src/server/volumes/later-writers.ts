@@ -2,15 +2,22 @@
  * A restored store may not know the last update of a service, but the data of its volume has seen it. The home's disk
  * says which image wrote last, and the image that the store knew then stays off that data. All of it is pure.
  */
+
 import type { DiskWriter } from '../../api/volumes/volume-protocol.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { definitionOf } from '../../model/desired-lrp.ts';
+import { dataPlaces } from '../../model/data-places.ts';
+import type { Defined } from '../../model/definition.ts';
+import { type DesiredLrp, definitionOf } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
+import { changedFields } from '../../model/same-meaning.ts';
+import { withoutVersions } from '../../model/secret-use.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
 import type { Volume } from '../../model/volume.ts';
-import { volumesOf, volumeText } from '../../model/volume-use.ts';
+import { volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { historyOf, lrpAt, lrpOf } from '../../store/core/definitions.ts';
+import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { writerOf } from './core/volume-snapshots.ts';
@@ -18,6 +25,22 @@ import { writerOf } from './core/volume-snapshots.ts';
 type LaterWriter = NonNullable<Volume['laterWriters']>[number];
 
 const lrpNamed = ({ desired }: ClusterState, guid: string) => desired.get(guid as ProcessGuid)?.value;
+
+type ContainerName = Pick<LaterWriter, 'lrp' | 'sidecar'>;
+
+const isSameContainer = (a: ContainerName, b: ContainerName): boolean =>
+  a.lrp === b.lrp && a.sidecar === b.sidecar;
+
+/** The image of one container. Undefined: there is no such sidecar, or it does not write to the volume. */
+function imageOn({ name }: Volume, defined: Defined, sidecar: string | undefined): string | undefined {
+  if (sidecar === undefined) return imageToRun(defined);
+  const container = defined.sidecars?.find((one) => one.name === sidecar);
+  const isWritten = volumeMounts(container ?? {}).some(
+    ({ volume, each, readOnly }) =>
+      readOnly !== true && (each === true ? name.startsWith(`${volume}.`) : name === volume),
+  );
+  return container && isWritten ? imageToRun(container) : undefined;
+}
 
 /** An entry ends when somebody removes its LRP, or restores other data into the volume. */
 const laterWritersOf = (state: ClusterState, { laterWriters = [], restored }: Volume): LaterWriter[] =>
@@ -36,41 +59,53 @@ export function withLaterWriters(
   if (restoredAt === undefined) return volume;
   const known = laterWritersOf(state, volume);
   const found = onDisk.flatMap((writer): LaterWriter[] => {
-    const { lrp, image } = writer;
+    const { lrp } = writer;
     const desired = lrpNamed(state, lrp);
     if (writer.restoredAt === restoredAt || desired === undefined || desired.createdAt > restoredAt)
       return [];
     if (writerOf(volume, writer)?.definition === writer.definition) return [];
-    if (known.some((one) => one.lrp === lrp && one.image === image)) return [];
+    const written = [{ name: undefined, image: writer.image }, ...(writer.sidecars ?? [])];
     const stored = writerOf(volume, { lrp, lrpEpoch: desired.epoch });
     const history = historyOf(state, desired).filter(({ at }) => at <= restoredAt);
     const wanted = history.find(({ number }) => number === desired.generation) ?? history[0];
-    const images = [stored && lrpAt(state, desired, stored.definition), wanted].flatMap((one) =>
-      one === undefined ? [] : imageToRun(one),
-    );
-    const older = [...new Set(images)].filter((one) => one !== image);
-    return [{ lrp, lrpEpoch: desired.epoch, image, older, at: now }];
+    const restored = [stored && lrpAt(state, desired, stored.definition), wanted].flatMap((one) => one ?? []);
+    return written.flatMap(({ name: sidecar, image }) => {
+      const entry = { lrp, lrpEpoch: desired.epoch, sidecar, image };
+      if (known.some((one) => isSameContainer(one, entry) && one.image === image)) return [];
+      const images = restored.flatMap((one) => imageOn(volume, one, sidecar) ?? []);
+      return { ...entry, older: [...new Set(images)].filter((one) => one !== image), at: now };
+    });
   });
   if (found.length === 0) return volume;
-  const others = known.filter(({ lrp }) => !found.some((one) => one.lrp === lrp));
+  const others = known.filter((old) => !found.some((one) => isSameContainer(one, old)));
   return { ...volume, laterWriters: [...others, ...found] };
 }
 
-/**
- * Why this image must not write to the volume. Undefined: it may.
- * @param guid its LRP. Undefined: it is a task, which may be like any LRP
- */
+/** Why an instance with this definition must not write to the volume. Undefined: it may. */
 export function olderImageProblem(
   state: ClusterState,
   volume: Volume,
-  image: string,
-  guid?: string,
+  desired: DesiredLrp,
 ): VolumeProblem | undefined {
   const later = laterWritersOf(state, volume).find(
-    ({ lrp, older }) => (guid ?? lrp) === lrp && older.includes(image),
+    ({ lrp, sidecar, older }) =>
+      lrp === desired.guid && older.includes(imageOn(volume, desired, sidecar) ?? ''),
   );
-  if (later === undefined) return undefined;
-  const { lrp } = later;
+  return later && problemOf(volume, later);
+}
+
+/** The same for a task, which may be like any container. */
+export function olderTaskProblem(
+  state: ClusterState,
+  volume: Volume,
+  image: string,
+): VolumeProblem | undefined {
+  const later = laterWritersOf(state, volume).find(({ older }) => older.includes(image));
+  return later && problemOf(volume, later);
+}
+
+function problemOf(volume: Volume, later: LaterWriter): VolumeProblem {
+  const lrp = withSidecarName(later.lrp, later.sidecar);
   // An image that is named by its digest gets no more updates.
   const name = later.image.replace(/(:[\w.-]+)@sha256:\w+$/, '$1');
   return {
@@ -81,13 +116,13 @@ export function olderImageProblem(
 }
 
 export const laterWriterProblems = (state: ClusterState, volume: Volume): VolumeProblem[] =>
-  laterWritersOf(state, volume).flatMap(({ lrp }) => {
+  [...new Set(laterWritersOf(state, volume).map(({ lrp }) => lrp))].flatMap((lrp) => {
     const desired = lrpNamed(state, lrp);
-    return (desired && olderImageProblem(state, volume, imageToRun(desired), lrp)) ?? [];
+    return (desired && olderImageProblem(state, volume, desired)) ?? [];
   });
 
 /**
- * Whether an instance waits only for the volumes that the unknown container of its index holds.
+ * Whether an instance waits only for the data that the unknown container of its index holds.
  * @param definition that of the container
  */
 export function waitsForStray(
@@ -100,8 +135,27 @@ export function waitsForStray(
   const volumes = volumesOf(lrp, actual).flatMap((use) =>
     use.mount.readOnly === true ? [] : (volumeOf(state, use) ?? []),
   );
-  if (volumes.some((volume) => olderImageProblem(state, volume, imageToRun(lrp), lrp.guid))) return false;
+  if (volumes.some((volume) => olderImageProblem(state, volume, lrp))) return false;
+  const isSame = definition === definitionOf(lrp);
+  // No disk knows which image has written to a directory of the host.
+  const writesToHost = dataPlaces(lrp).some(({ kind, isWritten }) => kind === 'host' && isWritten);
+  if (writesToHost && (isSame || isChosenAnew(state, lrp))) return true;
+  if (volumes.length > 0 && isCreatedAnew(state, lrp)) return true;
   // Without an entry, nobody has compared the images yet.
   const isCompared = (volume: Volume) => laterWritersOf(state, volume).some((one) => one.lrp === lrp.guid);
-  return volumes.some((volume) => definition === definitionOf(lrp) || isCompared(volume));
+  return volumes.some((volume) => isSame || isCompared(volume));
+}
+
+const isCreatedAnew = ({ restored }: ClusterState, { createdAt }: DesiredLrp): boolean =>
+  createdAt > (restored?.value.at ?? 0);
+
+/** Whether somebody has created, updated or restarted the LRP since the restore. A new secret chooses no image. */
+function isChosenAnew(state: ClusterState, lrp: DesiredLrp): boolean {
+  const restoredAt = state.restored?.value.at ?? 0;
+  if (isCreatedAnew(state, lrp)) return true;
+  const { at = 0, change } = activeRollout(state, lrp.guid) ?? {};
+  if (change === undefined) return at > restoredAt;
+  const before = lrpAt(state, lrp, change.from) ?? lrp;
+  const fields = changedFields(withoutVersions(before), withoutVersions(lrp));
+  return change.pause === undefined && fields.length > 0;
 }

@@ -15,11 +15,12 @@ import { isFull } from '../../model/volume-disk.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { waysWithoutHome } from '../../store/core/volume-ways.ts';
-import { usersOf } from '../../store/core/volumes.ts';
+import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import { backupDueAt } from './backups/schedule.ts';
 import { earlierData, type Found, foundLabel, foundSets, laterSet } from './found.ts';
 import { outsideProblems } from './image-data.ts';
 import { waysOn } from './known-text.ts';
+import { laterStateProblem } from './later-state.ts';
 import { laterWriterProblems } from './later-writers.ts';
 import { standbyProblems } from './standby.ts';
 import { changedByUpdate } from './undo-plan.ts';
@@ -76,10 +77,8 @@ function foundProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
     const text = `${data.cellId} has data of it from an earlier cluster, so nothing starts on it`;
     return [{ severity: 'error', text, hint: waysOn({ wanted: volume, data }) }];
   }
-  const later = state.restored && laterSet(found, volume);
-  if (later === undefined) return [];
-  const text = `the store was restored, and ${later.cellId} has seen a later state of it, so nothing starts on it`;
-  return [{ severity: 'error', text, hint: `choose the active copy: skep volume use ${volumeText(volume)}` }];
+  const later = laterStateProblem(state, volume);
+  return later === undefined ? [] : [later];
 }
 
 /** It lasts as long as the record of the update that has returned. */
@@ -192,6 +191,9 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
     }
   }
   for (const set of foundSets(state)) {
+    // Its hint offers to delete what may be the newest data.
+    const volume = volumeOf(state, set);
+    if (volume !== undefined && laterSet(state, volume) !== undefined) continue;
     const name = volumeText(set);
     const subject = `${name}:${set.cellId}:${set.id}`;
     problems.push(
@@ -226,10 +228,10 @@ const draftOf = (code: ProblemCode, name: string, { severity, text, hint, ways }
 });
 
 /** An old copy needs nobody at once, so `skep status` has it among its notes. */
-export function oldCopyNotes({ volumes }: ClusterState): string[] {
-  const aside = [...volumes.all.values()].flatMap(({ value: volume }) =>
+export function oldCopyNotes(state: ClusterState): string[] {
+  const aside = [...state.volumes.all.values()].flatMap(({ value: volume }) =>
     volume.sets
-      .filter(({ kind }) => kind === 'aside')
+      .filter(({ kind }) => kind === 'aside' && laterSet(state, volume) === undefined)
       .map((set) => `${setName(volume, set)} on ${set.cellId}`),
   );
   if (aside.length === 0) return [];

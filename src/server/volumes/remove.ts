@@ -3,11 +3,12 @@
 import { withoutJob } from '../../api/volumes/volume-jobs.ts';
 import { inUse, setName } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { DataSet, Discard, Volume } from '../../model/volume.ts';
+import { type DataSet, type Discard, isAsRestored, type Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import { foundSets } from './found.ts';
+import { refuseLaterState } from './later-state.ts';
 import { isOutOfReach } from './problems.ts';
 
 export interface Removal {
@@ -20,12 +21,13 @@ export interface Removal {
 
 type Named = Pick<DataSet, 'id' | 'cellId'> & Partial<Pick<DataSet, 'kind'>>;
 
-/** The operator was not asked about writes that a copy or a snapshot has got since. */
-const discardOf = ({ id: volumeId }: Volume, { id, cellId, kind }: Named) => ({
+/** The operator was not asked about later writes, or about a later name. A cell that is away has not reported them. */
+const discardOf = (volume: Volume, { id, cellId, kind }: Named) => ({
   id,
   cellId,
-  volumeId,
-  ...(kind !== 'aside' && { isCopy: true }),
+  volumeId: volume.id,
+  ...(kind === 'aside' ? { ifEpoch: volume.epoch } : { isCopy: true }),
+  ...(id === volume.data && isAsRestored(volume) && { ifNamed: volumeText(volume) }),
 });
 
 /** @param isLost the operator gives the data up, and its users begin on an empty volume */
@@ -41,6 +43,7 @@ export function volumeRemoval(state: ClusterState, volume: Volume, isLost: boole
       },
     );
   }
+  if (!isLost) refuseLaterState(state, volume);
   const mountedBy = mountersOf(state, volume).map(({ guid }) => guid);
   const refusal = isLost ? undefined : inUse({ text, users: usersOf(state, volume), mountedBy }, isAway);
   if (refusal !== undefined) throw refusal;
@@ -66,6 +69,7 @@ export function setRemoval(
   setId: string,
 ): Removal {
   const text = volumeText(id);
+  if (volume !== undefined) refuseLaterState(state, volume);
   const set = volume?.sets.find((one) => one.id === setId);
   if (setId === volume?.data || set?.kind === 'standby' || volume?.spares?.some((one) => one.id === setId)) {
     const what = setId === volume?.data ? 'the active copy' : 'a part of the standby copy';

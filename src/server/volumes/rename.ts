@@ -89,6 +89,7 @@ export function renamed(volume: Volume, to: VolumeId, taken: Volume | undefined)
       .filter((text) => text !== volumeText(to))
       .slice(-earlierNamesMax),
     standby: volume.standby ?? taken?.standby,
+    restoredEpoch: undefined,
     backup: backup && { ...backup, runIn },
     backedUpAs: first && volumeText(first) !== volumeText(to) ? first : undefined,
   };

@@ -19,7 +19,7 @@ import { followWarnings, pauseFollowing } from '../follow/records.ts';
 import { refuseRemoved } from '../lrps/lrps.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { changeVolumes } from './change.ts';
-import { type Found, foundSets } from './found.ts';
+import { type Found, foundSets, laterSet } from './found.ts';
 import { noSuchVolume } from './lookup.ts';
 import { undoPlan } from './undo-plan.ts';
 
@@ -164,7 +164,9 @@ function usableSet(state: ClusterState, id: VolumeId, setId: string, now: number
   const hint = `to see its copies: skep volume use ${text}`;
   if (set === undefined)
     throw new SkepError('ResourceNotFound', `volume ${text} has no data ${setId}`, { field: 'set', hint });
-  if (set.kind === 'current')
+  const volume = volumeOf(state, id);
+  // After a restore, the operator may choose the copy that the record names.
+  if (set.kind === 'current' && !(volume && laterSet(state, volume)))
     throw new SkepError('InvalidRequest', `${setId} counts already`, { field: 'set', hint });
   if (set.kind === 'standby')
     throw new SkepError('InvalidRequest', `${setId} is the standby copy`, {

@@ -7,7 +7,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { definedBy } from '../../model/definition.ts';
 import { redefineLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
-import { switchData, type Volume } from '../../model/volume.ts';
+import { gapsAfter, switchData, type Volume } from '../../model/volume.ts';
 import type { JobOf } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { lrpAt } from '../../store/core/definitions.ts';
@@ -16,7 +16,7 @@ import { askCell } from '../ask-cell.ts';
 import { livingLrp } from '../lrps/lrps.ts';
 import { put, putEvent } from '../write.ts';
 import type { Alongside } from './change.ts';
-import { foundSets } from './found.ts';
+import { foundSets, withFoundSets } from './found.ts';
 import type { JobKind } from './jobs.ts';
 import { takeLease } from './lease.ts';
 import type { RunningJob } from './running-job.ts';
@@ -54,13 +54,20 @@ export const switchKind: JobKind<'switch'> = {
     const stoppedAt = await stopUsers(job, 'other data is about to count');
     const [old] = job.volumes;
     await requireReady(job, old, set, false);
-    const found = foundSets(job.context.replica.state, old).find(({ id }) => id === old.data);
+    const onDisks = foundSets(job.context.replica.state, old);
+    const found = onDisks.find(({ id }) => id === old.data);
     const writtenUntil = found?.replacedIn === undefined ? stoppedAt : (found.at ?? stoppedAt);
-    const change = (volume: Volume): Volume => {
+    const change = (stored: Volume): Volume => {
+      const volume = withFoundSets(stored, onDisks, stoppedAt);
       // A restored store may name the right set, but in an old epoch or as not made yet.
       const next =
         set.id === volume.data
-          ? { ...volume, isNew: undefined, home: set.cellId }
+          ? {
+              ...volume,
+              isNew: undefined,
+              home: set.cellId,
+              gaps: gapsAfter(volume, writtenUntil, stoppedAt),
+            }
           : switched(volume, set, writtenUntil);
       return { ...next, epoch: Math.max(volume.epoch + 1, leastEpoch) };
     };

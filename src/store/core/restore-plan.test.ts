@@ -3,7 +3,8 @@ import type { CellId } from '../../model/ids.ts';
 import { desireTask, taskSpecSchema } from '../../model/task.ts';
 import { decode, encode } from './codec.ts';
 import { leaderKey, quorumKey, restoredKey, root, rosterKey, straysKey } from './keys.ts';
-import { restoredValue, treatmentOf } from './restore-plan.ts';
+import { treatmentOf } from './restore-plan.ts';
+import { restoredValue } from './restored-orders.ts';
 
 const key = `${root}task/t1`;
 const pending = desireTask(taskSpecSchema.parse({ guid: 't1', image: 'busybox' }), 1);

@@ -3,10 +3,8 @@
  * does not know.
  */
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
-import { failTask } from '../../model/task.ts';
 import { kindOf } from './backup-format.ts';
-import { decode, encode } from './codec.ts';
-import { parseKey, strayPrefix, tokenPrefix } from './keys.ts';
+import { strayPrefix, tokenPrefix } from './keys.ts';
 import type { ClusterState } from './state.ts';
 
 interface StrayPlace {
@@ -58,16 +56,4 @@ export function treatmentOf(key: string): Treatment {
     default:
       return 'put';
   }
-}
-
-/**
- * The value of a record in the restored store. Only tasks that had not started change: they may have run since the
- * backup, and a task runs at most once, so they fail. Whoever still wants such a task creates it again.
- */
-export function restoredValue(key: string, value: string, now: number): string {
-  if (parseKey(key)?.kind !== 'task') return value;
-  const task = decode('task', value);
-  if (!task.ok || task.value.state !== 'PENDING') return value;
-  const failed = failTask(task.value, 'the state of the cluster was restored: it may have run since', now);
-  return failed.ok ? encode('task', failed.next) : value;
 }

@@ -43,6 +43,10 @@ export class MemoryStore {
     return this.#records.get(key);
   }
 
+  isLeased(key: string): boolean {
+    return this.#leaseOf.has(key);
+  }
+
   /** Records with this prefix, sorted by key. */
   list(prefix: string): StoredRecord[] {
     const found = [...this.#records.values()].filter((record) => record.key.startsWith(prefix));

@@ -21,17 +21,23 @@ export type Stamp = Partial<
 export const keepsAge = (stamp: Stamp): boolean =>
   Object.keys(stamp).every((key) => ['domain', 'name', 'filling', 'writtenBy'].includes(key));
 
+/** The active copy has another name than the restored store knows. */
+const isRenamed = (label: SetLabel, record: AssignedVolume): boolean =>
+  record.isAsRestored === true && label.id === record.data && !isSameVolume(label, record);
+
 /** The set has seen a later state than the record says. The store was restored, or the server's copy is old. */
 function isAhead(label: SetLabel, record: AssignedVolume): boolean {
+  if (label.volumeId !== record.volumeId) return false;
   const isReplaced = label.id === record.data && label.replacedIn === record.epoch;
-  return label.volumeId === record.volumeId && (isReplaced || latestEpoch(label) > record.epoch);
+  return isReplaced || latestEpoch(label) > record.epoch || isRenamed(label, record);
 }
 
-/** Whether the set is to be deleted. One that has counted never goes as a mere copy. */
-export const isDiscarded = (
-  { discards }: AssignedVolumes,
-  { id, hasCounted }: Pick<SetLabel, 'id' | 'hasCounted'>,
-): boolean => discards.some((one) => one.id === id && !(one.isCopy === true && hasCounted === true));
+/** Whether the set is to be deleted. One that has counted goes only if it is as the order expects. */
+export const isDiscarded = ({ discards }: AssignedVolumes, label: SetLabel): boolean =>
+  discards.some(({ id, isCopy, ifEpoch = Infinity, ifNamed = volumeText(label) }) => {
+    const isAsExpected = isCopy !== true && label.epoch <= ifEpoch && ifNamed === volumeText(label);
+    return id === label.id && (isAsExpected || label.hasCounted !== true);
+  });
 
 /** What the label of a set must learn from the record. Undefined: nothing. */
 export function stampFor(label: SetLabel, record: AssignedVolume, cellId: string): Stamp | undefined {
@@ -47,7 +53,8 @@ export function writersWith(
   { writtenBy: writers = [] }: SetLabel,
   writer: DiskWriter,
 ): DiskWriter[] | undefined {
-  const keys = Object.keys(writer) as (keyof DiskWriter)[];
+  // The definition stands for the images of its sidecars.
+  const keys = ['lrp', 'lrpEpoch', 'definition', 'image', 'restoredAt'] as const;
   if (writers.some((one) => keys.every((key) => one[key] === writer[key]))) return undefined;
   return [...writers.filter(({ lrp }) => lrp !== writer.lrp), writer].slice(-diskWritersMax);
 }
@@ -77,6 +84,8 @@ export function disagreement(
   const text = volumeText(record);
   const kept = labels.filter((label) => !isDiscarded(told, label));
   const ahead = kept.find((label) => isAhead(label, record));
+  if (ahead !== undefined && isRenamed(ahead, record))
+    return `the store was restored, but the disk knows volume ${text} as ${volumeText(ahead)}. See what to do: skep volume show ${text}`;
   if (ahead !== undefined) {
     return `the store has epoch ${record.epoch} of volume ${text}, but the disk has seen a later state (epoch ${latestEpoch(ahead)}). If the store was restored, choose the active copy: skep volume use ${text}`;
   }
@@ -98,10 +107,11 @@ export function disagreement(
 export function isCutOff(mounted: MountedSet, told: AssignedVolumes): boolean {
   const record = told.records.find(({ volumeId }) => volumeId === mounted.volumeId);
   if (record?.data === mounted.setId) return false;
-  return (
-    isDiscarded(told, { id: mounted.setId, hasCounted: true }) ||
-    (record !== undefined && record.epoch > mounted.epoch)
+  const isRemoved = told.discards.some(
+    ({ id, isCopy, ifEpoch = Infinity }) =>
+      id === mounted.setId && isCopy !== true && mounted.epoch <= ifEpoch,
   );
+  return isRemoved || (record !== undefined && record.epoch > mounted.epoch);
 }
 
 /** An incomplete set that no job will continue with. */

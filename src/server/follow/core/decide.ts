@@ -30,6 +30,9 @@ function reasonsToWait({ services, volumes }: ApplicationPlan): string[] {
         ...(startsWithout === undefined ? [] : [`it starts ${name} without its data`]),
       ],
     ),
+    ...services.flatMap(({ name, mayRepeat }) =>
+      mayRepeat === true ? `it runs ${name}, which may have run before the store was restored` : [],
+    ),
     ...volumes.flatMap(({ name, action }) =>
       volumeReasons[action] ? `it ${volumeReasons[action]} ${name}` : [],
     ),

@@ -102,7 +102,11 @@ function changesByHand(state: ClusterState, { name, baseline, head }: Follow): s
 export function isBusy(state: ClusterState, name: string): boolean {
   const application = state.applications.get(name)?.value;
   if (application === undefined) return false;
-  const isUpdated = application.services.some(({ guid }) => activeRollout(state, guid) !== undefined);
+  const isUpdated = application.services.some(({ guid }) => {
+    const rollout = activeRollout(state, guid);
+    // The restore has paused following too, and whoever resumes that wants the commit.
+    return rollout !== undefined && rollout.change?.pause?.problem?.code !== 'restored';
+  });
   return application.apply.endedAt === undefined || isUpdated;
 }
 

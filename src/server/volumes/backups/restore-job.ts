@@ -215,7 +215,9 @@ async function activateRestoredCopy(running: Running, set: string): Promise<void
   const change = (one: Volume): Volume => {
     if (job.kind === 'import' && job.ifNew === true) refuseUnlessNew(one);
     const restored = { at, epoch: one.epoch + 1, backup, aside: one.isNew === true ? undefined : one.data };
-    return { ...switchData(one, { id: set, cellId: job.to }, at), restored };
+    // Nobody knows how old an archive is.
+    const madeAt = backup?.at ?? (one.isNew === true ? at : 0);
+    return { ...switchData(one, { id: set, cellId: job.to, at: madeAt }, at), restored };
   };
   const after = switchData(volume, { id: set, cellId: job.to }, at);
   const old = after.sets.find(({ id }) => id === volume.data);

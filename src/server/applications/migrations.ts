@@ -1,0 +1,102 @@
+/** What a plan says about one-shot services when the store, or their data, has gone back. */
+
+import { someOf } from '../../base/core/text.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import { type DesiredLrp, wantedIndexes } from '../../model/desired-lrp.ts';
+import type { CellId, Millis } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumesOf, volumeText } from '../../model/volume-use.ts';
+import { hasOlderHost } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
+import {
+  completedRun,
+  isForgotten,
+  runsOf,
+  volumesOfApplication,
+  wentBackBefore,
+} from '../lrps/earlier-runs.ts';
+import type { ServiceChange } from './compare-services.ts';
+import type { Prepared } from './prepare.ts';
+
+interface MigrationNote {
+  readonly warning: string;
+  /** The apply may repeat what has run, so a person must agree. */
+  readonly mayRepeat?: true;
+}
+
+/** 0: the store knows of no completed run. */
+const completedAt = (state: ClusterState, { guid }: DesiredLrp): Millis =>
+  [...(state.actual.get(guid)?.values() ?? [])].reduce(
+    (latest, { ordinary }) => Math.max(latest, ordinary?.value.completed?.at ?? 0),
+    0,
+  );
+
+export function migrationNote(
+  prepared: Prepared,
+  service: ServiceChange,
+  now: Millis,
+): MigrationNote | undefined {
+  const { name, action, next, update } = service;
+  if (next?.completes === undefined) return undefined;
+  const starts = action === 'create' || action === 'repeat' || update !== undefined;
+  return starts ? afterStoreRestore(prepared, name, next, now) : afterDataRestore(prepared, name, next);
+}
+
+/** Undefined stands for a volume that the apply creates. */
+const writtenVolumes = (state: ClusterState, services: readonly ServiceChange[]): (Volume | undefined)[] =>
+  services
+    .flatMap(({ next }) => (next ? volumesOf(next, { index: 0, cellId: next.cells?.[0] ?? undefined }) : []))
+    .filter(({ mount }) => mount.readOnly !== true)
+    .map((use) => volumeOf(state, use));
+
+function afterStoreRestore(
+  { state, services }: Prepared,
+  name: string,
+  lrp: DesiredLrp,
+  now: Millis,
+): MigrationNote | undefined {
+  const indexes = [...wantedIndexes(lrp)];
+  if (state.restored === undefined || indexes.length === 0) return undefined;
+  const hasAllData = !writtenVolumes(state, services).includes(undefined);
+  const isObeyed = !hasOlderHost(state, capabilities.oneShotRuns);
+  if (hasAllData && isObeyed && indexes.every((index) => completedRun(state, lrp, index, now))) {
+    const warning = `${name} has completed before the store was restored, and does not run again. To run it afterwards: skep restart ${lrp.guid}`;
+    return { warning };
+  }
+  const repeats = (why: string): MigrationNote => ({
+    warning: `${name} may RUN AGAIN: ${why}. If it must not run twice, remove it from the file`,
+    mayRepeat: true,
+  });
+  const [last] = runsOf(state, lrp.guid);
+  const knownAt = completedAt(state, lrp);
+  if (last !== undefined && isForgotten(state, last, now) && last.at > knownAt)
+    return repeats(
+      last.hasCompleted
+        ? 'it has completed before the store was restored, but Skep cannot be sure that this run still counts'
+        : 'it has begun before the store was restored, and no cell saw it complete',
+    );
+  const unheard = Object.entries(state.roster?.value.cells ?? {}).flatMap(([cellId, { awaitedSince }]) =>
+    awaitedSince !== undefined && !state.cells.has(cellId as CellId) ? cellId : [],
+  );
+  if (lrp.completes !== 'must' || unheard.length === 0 || knownAt > state.restored.value.at) return undefined;
+  return repeats(`the store was restored, and Skep does not know what has run on ${someOf(unheard, 3)}`);
+}
+
+function afterDataRestore(prepared: Prepared, name: string, lrp: DesiredLrp): MigrationNote | undefined {
+  const at = completedAt(prepared.state, lrp);
+  const older = at === 0 ? undefined : volumesBehind(prepared, name).find((one) => wentBackBefore(one, at));
+  if (older === undefined) return undefined;
+  const warning = `${name} has completed, but volume ${volumeText(older)} has gone back to data that may be older than that run. To run it again: skep restart ${lrp.guid}`;
+  return { warning };
+}
+
+/** Those of the service and of all that it depends on. If these have none, it may work on any of the application. */
+function volumesBehind({ state, target, services }: Prepared, name: string): Volume[] {
+  const names = new Set([name]);
+  for (const one of target.services.toReversed())
+    if (names.has(one.name)) for (const { service } of one.dependsOn) names.add(service);
+  const needed = services.filter((one) => names.has(one.name));
+  const volumes = writtenVolumes(state, needed).flatMap((volume) => volume ?? []);
+  return volumes.length > 0 ? volumes : volumesOfApplication(state, target.name);
+}

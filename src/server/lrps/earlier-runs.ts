@@ -1,0 +1,86 @@
+/**
+ * Decides whether a one-shot instance starts after a restore of the store. Every start passes here, on its way to the
+ * cell. The notes of the cells say what has run since the backup.
+ */
+import { createHash } from 'node:crypto';
+import type { ActualLrp } from '../../model/actual-lrp.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { Millis } from '../../model/ids.ts';
+import type { Run, RunOrder } from '../../model/one-shot-run.ts';
+import { mayBeForgotten } from '../../model/restored.ts';
+import { workText } from '../../model/same-meaning.ts';
+import { usesOf } from '../../model/secret-use.ts';
+import type { Volume } from '../../model/volume.ts';
+import { activeRollout } from '../../store/core/rollouts.ts';
+import { secretOf } from '../../store/core/secrets.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+const hashes = new WeakMap<DesiredLrp, string>();
+
+function hashOf(lrp: DesiredLrp): string {
+  const hash = hashes.get(lrp) ?? createHash('sha256').update(workText(lrp)).digest('hex').slice(0, 16);
+  hashes.set(lrp, hash);
+  return hash;
+}
+
+/** What the cells that are present have noted, the newest first. */
+export const runsOf = ({ cells }: ClusterState, guid: string): Run[] =>
+  [...cells.values()]
+    .flatMap(({ value }) => value.runs?.filter((run) => run.guid === guid) ?? [])
+    .sort((a, b) => b.restoredAt - a.restoredAt || b.at - a.at);
+
+export const isForgotten = ({ restored }: ClusterState, run: Run, now: Millis): boolean =>
+  restored !== undefined &&
+  run.restoredAt !== restored.value.at &&
+  mayBeForgotten(restored.value, run.at, now);
+
+export const volumesOfApplication = ({ volumes }: ClusterState, domain: string): Volume[] =>
+  [...volumes.all.values()].flatMap(({ value }) => (value.domain === domain ? value : []));
+
+/** Whether the data went back to a state before this time. */
+export const wentBackBefore = ({ gaps = [] }: Volume, at: Millis): boolean =>
+  gaps.some(({ from, until }) => from < at && at <= until);
+
+/** A version that is newer than the restore may have the number of a forgotten one, and another value. */
+const hasNewValues = (state: ClusterState, lrp: DesiredLrp): boolean =>
+  usesOf(lrp).some((use) => {
+    const version = secretOf(state, use)?.versions.find(({ number }) => number === (use.version ?? number));
+    return (version?.at ?? Infinity) > (state.restored?.value.at ?? 0);
+  });
+
+/** The forgotten run that has done exactly this work, on the data that the application still has. */
+export function completedRun(
+  state: ClusterState,
+  lrp: DesiredLrp,
+  index: number,
+  now: Millis,
+): Run | undefined {
+  const run = runsOf(state, lrp.guid).find((one) => one.index === index && one.hash === hashOf(lrp));
+  if (run?.hasCompleted !== true || !isForgotten(state, run, now) || hasNewValues(state, lrp))
+    return undefined;
+  const lacksIt = (volume: Volume) =>
+    wentBackBefore(volume, run.at) || (volume.epoch === 1 && volume.createdAt > run.at);
+  return volumesOfApplication(state, lrp.domain).some(lacksIt) ? undefined : run;
+}
+
+/** Whether a command has touched the LRP since the restore. That has paused all updates and ended all applies. */
+function isAskedFor(state: ClusterState, { guid, domain }: DesiredLrp, restoredRevision: number): boolean {
+  const change = activeRollout(state, guid)?.change;
+  if (change !== undefined) return change.pause === undefined;
+  const records = [state.desired.get(guid), state.applications.get(domain)];
+  return records.some((record) => (record?.revision ?? 0) > restoredRevision);
+}
+
+/** Undefined: the instance cannot complete, or belongs to a rehearsal. */
+export function runOrderFor(state: ClusterState, lrp: DesiredLrp, actual: ActualLrp): RunOrder | undefined {
+  if (lrp.completes === undefined || lrp.rehearsal !== undefined) return undefined;
+  const hash = hashOf(lrp);
+  const { restored } = state;
+  if (restored === undefined) return { hash };
+  const rollout = state.rollouts.get(lrp.guid)?.value;
+  if (rollout?.kind === 'restart' && rollout.at > restored.value.at) return { hash };
+  const run = completedRun(state, lrp, actual.index, actual.since);
+  if (run !== undefined) return { hash, completedAt: run.at };
+  const isOldOrder = actual.since < restored.value.keepUntil && !isAskedFor(state, lrp, restored.revision);
+  return lrp.completes === 'must' && isOldOrder ? { hash, isHeld: true } : { hash };
+}

@@ -1,0 +1,32 @@
+/** Says that the disks are ahead of a restored store. Until a person chooses, nothing starts on the volume or deletes from it. */
+import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { laterSet, renamedSet } from './found.ts';
+import { stopCommands } from './known-text.ts';
+
+export function laterStateProblem(state: ClusterState, volume: Volume): VolumeProblem | undefined {
+  const later = laterSet(state, volume);
+  if (later === undefined) return undefined;
+  const name = volumeText(volume);
+  const problem = (seen: string, hint: string): VolumeProblem => ({
+    severity: 'error',
+    text: `the store was restored, and ${later.cellId} ${seen}, so nothing starts on it`,
+    hint,
+  });
+  if (renamedSet([later], volume) === undefined)
+    return problem('has seen a later state of it', `choose the active copy: skep volume use ${name}`);
+  const commands = [...stopCommands(state, volume), `skep volume rename ${name} ${later.labelled}`];
+  return problem(
+    `knows it as ${later.labelled}`,
+    `to repeat the rename: ${commands.join(' && ')}; or to keep this name: skep volume use ${name} ${later.id}`,
+  );
+}
+
+export function refuseLaterState(state: ClusterState, volume: Volume): void {
+  const { text, hint } = laterStateProblem(state, volume) ?? {};
+  if (text !== undefined)
+    throw new SkepError('InvalidStateTransition', `volume ${volumeText(volume)}: ${text}`, { hint });
+}

@@ -1,0 +1,129 @@
+/**
+ * An order in a restored store may have been carried out, or taken back, since that state was written. So it ends or
+ * pauses, and a person gives it again.
+ */
+import type { Application, Step } from '../../model/application-record.ts';
+import type { Millis } from '../../model/ids.ts';
+import { type Rehearsal, withResult } from '../../model/rehearsal.ts';
+import type { Rollout } from '../../model/rollout.ts';
+import { failTask, type Task } from '../../model/task.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { decode, encode } from './codec.ts';
+import { parseKey } from './keys.ts';
+import type { Kind, RecordOf } from './kinds.ts';
+import { pauseUpdate } from './updates.ts';
+
+const reason = 'the state of the cluster was restored';
+
+function failUnbegunTask(task: Task, now: Millis): Task {
+  if (task.state !== 'PENDING') return task;
+  const failed = failTask(task, `${reason}: it may have run since`, now);
+  return failed.ok ? failed.next : task;
+}
+
+function endApply(application: Application, now: Millis): Application {
+  const { apply, history } = application;
+  if (apply.endedAt !== undefined) return application;
+  const text = `${reason} before this had ended. Repeat the command if you still want it`;
+  const steps = apply.steps.map(
+    (step): Step =>
+      step.state === 'waiting' || step.state === 'going' ? { ...step, state: 'failed', text } : step,
+  );
+  const [newest, ...older] = history;
+  return {
+    ...application,
+    apply: { ...apply, steps, endedAt: now },
+    history: apply.kind === 'down' ? history : [{ ...newest, outcome: 'failed', text }, ...older],
+  };
+}
+
+/** Otherwise it would take a container that was replaced since for a crash, and roll back. A restart changes nothing. */
+function pauseOpenUpdate(rollout: Rollout, now: Millis): Rollout {
+  const { change, ended } = rollout;
+  if (change === undefined || ended !== undefined || change.pause !== undefined) return rollout;
+  return pauseUpdate(rollout, change, { at: now, problem: { code: 'restored', text: reason } });
+}
+
+const cancelRehearsal = (rehearsal: Rehearsal, now: Millis): Rehearsal =>
+  rehearsal.result === undefined
+    ? withResult(rehearsal, { outcome: 'cancelled', at: now, text: reason }, false)
+    : rehearsal;
+
+/** Only a job that leaves the active copy as it is continues. */
+function cancelJob(volume: Volume, now: Millis): Volume {
+  const { job, ...idle } = volume;
+  if (job === undefined || job.kind === 'copy' || job.kind === 'backup') return volume;
+  if (job.kind === 'move' && job.switched !== undefined) return volume;
+  if (volume.isNew !== true) return { ...volume, job: { cancelledBy: 'the restore of the store', ...job } };
+  // A cancellation would let it start empty.
+  const name = volumeText(volume);
+  const text = `${reason} while it got its data. Choose that data: skep volume use ${name}. Or let it begin empty: skep volume cancel ${name}`;
+  return { ...idle, hold: { text, since: now } };
+}
+
+type Change<K extends Kind> = (record: RecordOf<K>, now: Millis) => RecordOf<K>;
+
+/** Every kind has a row, so nobody can add a kind of order without deciding about it. */
+const changes: { readonly [K in Kind]: Change<K> | 'stays' } = {
+  task: failUnbegunTask,
+  application: endApply,
+  rollout: pauseOpenUpdate,
+  rehearsal: cancelRehearsal,
+  volume: (volume, now) => ({ ...cancelJob(volume, now), restoredEpoch: volume.epoch }),
+  // The cell then keeps what containers have written to, and reports it.
+  discard: (discard) => ({ ...discard, isCopy: true }),
+  // Their own code looks at the restore: it pauses a follow, skips slots, and holds one-shot instances.
+  follow: 'stays',
+  schedule: 'stays',
+  actual: 'stays',
+  // It names containers, so it moves none that started later.
+  rebalance: 'stays',
+  // Settings and facts.
+  desired: 'stays',
+  definition: 'stays',
+  revision: 'stays',
+  imageWatch: 'stays',
+  service: 'stays',
+  publicAddresses: 'stays',
+  route: 'stays',
+  edgeSettings: 'stays',
+  secret: 'stays',
+  routeCertificate: 'stays',
+  httpsSettings: 'stays',
+  presence: 'stays',
+  cellSpec: 'stays',
+  settings: 'stays',
+  roster: 'stays',
+  restored: 'stays',
+  quorum: 'stays',
+  strays: 'stays',
+  strayEnd: 'stays',
+  domain: 'stays',
+  grants: 'stays',
+  alertChannel: 'stays',
+  alertMutes: 'stays',
+  alertState: 'stays',
+  sink: 'stays',
+  meshHost: 'stays',
+  leader: 'stays',
+  server: 'stays',
+  revoked: 'stays',
+  trust: 'stays',
+  event: 'stays',
+};
+
+function changedValue<K extends Kind>(kind: K, value: string, now: Millis): string {
+  const change: Change<K> | 'stays' = changes[kind];
+  if (change === 'stays') return value;
+  const record = decode(kind, value);
+  if (!record.ok) return value;
+  const next = change(record.value, now);
+  return next === record.value ? value : encode(kind, next);
+}
+
+/** The value of a record in the restored store. */
+export function restoredValue(key: string, value: string, now: Millis): string {
+  const kind = parseKey(key)?.kind;
+  return kind === undefined ? value : changedValue(kind, value, now);
+}
