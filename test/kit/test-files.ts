@@ -39,6 +39,7 @@ export const slowFiles: readonly string[] = [
   'test/e2e/services/steps',
   'test/e2e/shortage',
   'test/e2e/store/backup',
+  'test/e2e/store/restored-migration',
   'test/e2e/tasks',
   'test/e2e/volumes/volume-homes',
   'test/e2e/volumes/volume-mounts',

@@ -9,6 +9,7 @@ import { intBetween, seededRng } from '../../src/base/core/rng.ts';
 import { wordsOf } from '../../src/model/capabilities.ts';
 import type { CellPresence } from '../../src/model/cell.ts';
 import type { Resources } from '../../src/model/resources.ts';
+import type { Git } from '../../src/server/follow/git.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { serverKey } from '../../src/store/core/keys.ts';
 import { MemoryStore } from '../../src/store/memory/memory-store.ts';
@@ -24,6 +25,7 @@ import { ambush, checkLoopWrite } from './loop-writes.ts';
 import { Network } from './network.ts';
 import { SimProcess } from './process.ts';
 import { SimServer } from './server.ts';
+import { restoreStore } from './store-backups.ts';
 import { StoreChecker } from './store-checker.ts';
 import type { World } from './world.ts';
 
@@ -45,13 +47,16 @@ export interface ClusterOptions {
   readonly lostAnswers: number;
   /** Begin with it: then `cells` does not count. */
   readonly dump?: DumpedCluster | undefined;
+  /** What followed applications read. Absent: the repository of `site`. */
+  readonly git?: Git | undefined;
   fail(message: string): void;
 }
 
 export class Cluster {
   readonly world: World;
   readonly network: Network;
-  readonly store: MemoryStore;
+  /** A restore replaces it. */
+  store: MemoryStore;
   readonly checker: StoreChecker;
   readonly containers: ContainerChecker;
   /** Absent without volumes. */
@@ -92,7 +97,7 @@ export class Cluster {
     this.ledger = options.hasVolumes === true ? new Ledger(this) : undefined;
     this.containers = new ContainerChecker({ store: this.checker, ledger: this.ledger, log, fail });
     this.alerts = this.hasApplications ? new SimAlerts(this, rng) : undefined;
-    this.servers = names.map((name) => this.#server(name, options.lostAnswers));
+    this.servers = names.map((name) => this.#server(name, options));
     this.#alike = options.alike ?? false;
     const cells: readonly (CellPresence | undefined)[] = dump?.cells ?? Array.from({ length: options.cells });
     this.hosts = cells.map((real, n) => this.#host(real?.cellId ?? `c${n + 1}`, n, names, real));
@@ -147,6 +152,18 @@ export class Cluster {
     };
   }
 
+  /** Stops all servers, restores the backup into a new store, and starts them on it. Cells and disks stay as they are. */
+  async restore(backup: Uint8Array): Promise<void> {
+    if (this.ledger !== undefined) throw new Error('the ledger expects that no record ever goes back');
+    for (const server of this.servers) server.kill();
+    this.world.log.add('store', 'is restored');
+    this.store = await restoreStore(backup, this.#storeProcess.clock);
+    for (const { name } of this.servers) this.#announce(name);
+    this.checker.follow(this.store);
+    for (const { agent } of this.hosts) if (agent !== undefined) agent.process.seenRevision = 0;
+    for (const server of this.servers) server.start();
+  }
+
   #announce(name: string): void {
     const record = {
       server: name,
@@ -162,11 +179,12 @@ export class Cluster {
     );
   }
 
-  #server(name: string, lostAnswers: number): SimServer {
+  #server(name: string, { lostAnswers, git }: ClusterOptions): SimServer {
     const server = new SimServer({
       world: this.world,
       name,
-      store: this.store,
+      store: () => this.store,
+      git,
       writing: (writer, fence, write) => this.checker.writing(writer, fence, write),
       loopWriting: (what, write) => checkLoopWrite(this, what, write),
       holdUp: (loop) => {

@@ -69,6 +69,6 @@ export class SimDisk {
       shiftOwners: lacking,
     };
     const backupTools = { files, repositories: { open: lacking } };
-    return { volumeFolders, hostPaths: fakeHostPaths(), copier, backupTools };
+    return { volumeFolders, hostPaths: fakeHostPaths({ writable: ['/srv'] }), copier, backupTools };
   }
 }

@@ -8,6 +8,7 @@ import type { ContainerSpec } from '../../src/agent/runtime.ts';
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
 import type { CellPresence } from '../../src/model/cell.ts';
 import { type CellId, cellIdSchema } from '../../src/model/ids.ts';
+import type { Run } from '../../src/model/one-shot-run.ts';
 import type { Resources } from '../../src/model/resources.ts';
 import { fakeMeter } from '../kit/cells/fake-meter.ts';
 import { type FakeRuntime, fakeRuntime } from '../kit/cells/fake-runtime.ts';
@@ -56,6 +57,7 @@ export class SimHost {
   readonly #options: HostOptions;
   #agent: Agent | undefined;
   #secrets = new SimSecretDirectory();
+  #runNotes: readonly Run[] = [];
   #runs = 0;
   /** Engine calls that the agent may still do before it dies. */
   #callsLeft = Number.POSITIVE_INFINITY;
@@ -116,6 +118,12 @@ export class SimHost {
       dial: (url, { signal }) => world.network.dial(process, this.name, url, signal),
       prober: gatedProber(gate),
       secretFolder: this.#secrets,
+      runFile: {
+        read: () => this.#runNotes,
+        write: async (runs) => {
+          if (process.isAlive) this.#runNotes = runs;
+        },
+      },
       stepHost: this.steps.hostFor(gate),
       meter: fakeMeter(process.clock),
       createEmulator: fakeEmulator,

@@ -68,6 +68,15 @@ function replacedFault(
   return isLost ? undefined : 'replaced although its cell is present';
 }
 
+/** A new secret, an update or a restart, and the return to a definition that has completed. */
+const oneShotMoves = new Set([
+  'COMPLETED → COMPLETED',
+  'CRASHED → CRASHED',
+  'COMPLETED → UNCLAIMED',
+  'UNCLAIMED → COMPLETED',
+  'CRASHED → COMPLETED',
+]);
+
 function movedFault(
   { isLost, isOneShot, now }: ActualChange,
   before: ActualLrp,
@@ -77,6 +86,7 @@ function movedFault(
   const same = before.instanceGuid === after.instanceGuid && before.cellId === after.cellId;
   if (isOneShot && holds(before) && (after.state === 'COMPLETED' || after.state === 'CRASHED'))
     return undefined;
+  if (isOneShot && oneShotMoves.has(move)) return undefined;
   switch (move) {
     case 'UNCLAIMED → UNCLAIMED':
     case 'UNCLAIMED → CLAIMED':

@@ -10,6 +10,7 @@ import type { AlertSender } from '../../src/server/alerts/channels/sender.ts';
 import { watchMajority } from '../../src/server/alerts/majority.ts';
 import type { ApiContext } from '../../src/server/context.ts';
 import { createDispatcher } from '../../src/server/dispatcher/dispatcher.ts';
+import type { Git } from '../../src/server/follow/git.ts';
 import { CellImageLookup } from '../../src/server/images/images.ts';
 import { leaderLoops } from '../../src/server/leader-loops.ts';
 import { LiveMetrics } from '../../src/server/live-metrics.ts';
@@ -41,7 +42,10 @@ interface Running {
 export interface ServerOptions {
   readonly world: World;
   readonly name: string;
-  readonly store: MemoryStore;
+  /** A restore replaces it. */
+  store(): MemoryStore;
+  /** Absent: the repository of `site`. */
+  readonly git: Git | undefined;
   /** Called around each write: `s1` for the API and the cells, `s1.brain` for the brain. */
   writing(writer: string, fence: Fence | undefined, write: () => unknown): unknown;
   /** The same for a leader loop. */
@@ -94,7 +98,7 @@ export class SimServer {
   start(): void {
     if (this.#running?.stop.signal.aborted === true) this.#end('takes too long to stop');
     if (this.#running !== undefined) return;
-    const { world, store, name, writing, loopWriting, holdUp, hasApplications } = this.#options;
+    const { world, name, writing, loopWriting, holdUp, hasApplications } = this.#options;
     const process = new SimProcess(`${name}#${++this.#runs}`, world.clock);
     world.log.add(name, `server ${process.name} starts`);
     const stop = new AbortController();
@@ -103,7 +107,7 @@ export class SimServer {
     const log = world.log.logOf(name);
     const connect = () => {
       const own = seededRng(intBetween(world.rng, 1, 2 ** 31));
-      return { process, world: world.clock, store, rng: own, faults: this.faults };
+      return { process, world: world.clock, store: this.#options.store(), rng: own, faults: this.faults };
     };
     const viewOf = (writer: string, connection = connect()): StoreView =>
       new StoreView({
@@ -141,7 +145,7 @@ export class SimServer {
       planner: createPlanner(),
       explainer: createExplainer(),
       version: '0.0.0',
-      git: siteRepository(clock),
+      git: this.#options.git ?? siteRepository(clock),
       alertSender: this.#options.senderOf(process),
     };
     const api = { ...parts, images: hasApplications ? new CellImageLookup(parts) : undefined };

@@ -53,8 +53,9 @@ export class StoreChecker {
   readonly withdrawnAt = new Map<string, number>();
   /** Tasks that somebody asked to delete. */
   readonly deletable = new Set<string>();
-  readonly #options: StoreCheckerOptions;
-  readonly #policy: PolicyChecker;
+  #options: StoreCheckerOptions;
+  #policy: PolicyChecker;
+  #unsubscribe: () => void;
   readonly #written = new Map<string, string>();
   /** Cells that an operator has drained. */
   readonly drained = new Set<string>();
@@ -75,7 +76,19 @@ export class StoreChecker {
     this.#options = options;
     this.#policy = new PolicyChecker(this, options.now);
     this.#revision = options.store.revision;
-    options.store.subscribe(() => this.#look());
+    this.#unsubscribe = options.store.subscribe(() => this.#look());
+  }
+
+  /** Watches a restored store from now on. What was ever claimed and granted stays known. */
+  follow(store: MemoryStore): void {
+    this.#unsubscribe();
+    this.#options = { ...this.#options, store };
+    this.#policy = new PolicyChecker(this, this.#options.now);
+    this.#revision = store.revision;
+    this.#unsubscribe = store.subscribe(() => this.#look());
+    const records = [this.desired, this.actual, this.tasks, this.presences, this.#services, this.rollouts];
+    for (const known of [...records, this.drained, this.withdrawnAt, this.#written]) known.clear();
+    this.adopt();
   }
 
   /** Takes what the store begins with as it is: how it came about was not seen. */

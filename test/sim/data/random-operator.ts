@@ -1,0 +1,218 @@
+/** Types ordinary commands in a random order. After a restore it follows Skep's advice, but not always at once. */
+
+import { SkepError } from '../../../src/base/core/errors.ts';
+import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
+import type { ProcessGuid } from '../../../src/model/ids.ts';
+import { allMounts, volumeIdOf, volumeText } from '../../../src/model/volume-use.ts';
+import { foundSets, laterSet, latestSet, renamedSet } from '../../../src/server/volumes/found.ts';
+import { lrpAt } from '../../../src/store/core/definitions.ts';
+import { activeRollout } from '../../../src/store/core/rollouts.ts';
+import type { Shop } from './shop.ts';
+import { type Database, databases } from './shop-file.ts';
+
+const withVolumes = ['db', 'vpn'] as const;
+
+export class RandomOperator {
+  readonly #shop: Shop;
+  readonly #rng: Rng;
+  #backup: Uint8Array | undefined;
+  #names = 0;
+
+  readonly #commands: Readonly<Record<string, () => Promise<unknown>>> = {
+    'update an image': () => this.#raise(this.#oneOf(databases)),
+    'add a migration': () => this.#raise('migrate'),
+    'mount other data': () => this.#mountOther(),
+    'set the secret': () => this.#shop.setSecret(),
+    restart: () => this.#shop.restart(this.#oneOf(databases)),
+    'run a job': () => this.#runJob(),
+    rehearse: () => this.#rehearse(),
+    'move a volume': () => this.#shop.move(this.#volumeOf(this.#oneOf(withVolumes))),
+    'rename a volume': () => this.#rename(),
+    'use an old copy': () => this.#useOldCopy(),
+    'remove old copies': () => this.#removeOldCopies(),
+  };
+
+  constructor(shop: Shop, seed: number) {
+    this.#shop = shop;
+    this.#rng = seededRng(seed);
+  }
+
+  /** Some commands, a restore to a backup from their time, and the way back to the newest state. */
+  async playRound(): Promise<void> {
+    await this.#save();
+    for (let count = intBetween(this.#rng, 2, 4); count > 0; count--) await this.#typeAny();
+    await this.#type('restore the store', () => this.#restore());
+    if (this.#isTrue(0.5)) await this.#type('remove old copies', () => this.#removeOldCopies());
+    if (this.#isTrue(0.3)) await this.#typeAny();
+    // Unknown containers stop within a minute, and kept rehearsals end.
+    await this.#shop.stage.advance(65_000);
+    for (const service of withVolumes) await this.#type('choose the data', () => this.#chooseNewest(service));
+    await this.#type('deploy', () => this.#deploy());
+    await this.#bringAllUp();
+  }
+
+  /** Rows count as readable only if the advice leads to services that run. */
+  async #bringAllUp(): Promise<void> {
+    const shop = this.#shop;
+    const isUp = (service: Database) => shop.instance(service)?.state === 'RUNNING';
+    if (!isUp('files')) await this.#type('restart as advised', () => shop.restart('files'));
+    await shop.stage.until(() => databases.every(isUp), 120_000);
+    await shop.settle();
+  }
+
+  #typeAny(): Promise<void> {
+    return this.#type(...this.#oneOf(Object.entries(this.#commands)));
+  }
+
+  async #type(name: string, command: () => Promise<unknown>): Promise<void> {
+    const { log } = this.#shop.stage;
+    log.add('operator', name);
+    try {
+      await command();
+    } catch (error) {
+      if (!(error instanceof SkepError) || error.code === 'Internal') throw error;
+      log.add('operator', `is refused: ${error.message}`);
+    }
+    await this.#maySave(0.15);
+    await this.#shop.settle();
+  }
+
+  #oneOf<T>(all: readonly T[]): T {
+    return all[intBetween(this.#rng, 0, all.length - 1)] as T;
+  }
+
+  #isTrue(chance: number): boolean {
+    return this.#rng.next() < chance;
+  }
+
+  #newName(): string {
+    return `new${++this.#names}`;
+  }
+
+  #volumeOf(service: Database): string {
+    return `shop/${this.#shop.file.places[service]}`;
+  }
+
+  async #save(): Promise<void> {
+    this.#backup = await this.#shop.save();
+  }
+
+  /** Backups come by the clock, so also in the middle of a command. */
+  async #maySave(chance: number): Promise<void> {
+    if (!this.#isTrue(chance)) return;
+    await this.#shop.stage.advance(intBetween(this.#rng, 0, 1_500));
+    await this.#save();
+  }
+
+  async #deploy(): Promise<unknown> {
+    const shop = this.#shop;
+    if (this.#isTrue(0.5)) return await shop.up();
+    await shop.push();
+    return shop.state.follows.get('shop')?.value.head?.state === 'waiting' && (await shop.approve());
+  }
+
+  #raise(service: Database | 'migrate'): Promise<unknown> {
+    this.#shop.file.versions[service] += 1;
+    return this.#deploy();
+  }
+
+  #mountOther(): Promise<unknown> {
+    this.#shop.file.places[this.#oneOf(databases)] = this.#newName();
+    return this.#deploy();
+  }
+
+  /** Without a command, the job is a second database. */
+  async #runJob(): Promise<void> {
+    const shop = this.#shop;
+    const [guid, params] = [this.#newName(), { guid: `shop_${this.#oneOf(['db', 'files'])}` }];
+    const change = this.#isTrue(0.5) ? { action: { kind: 'run', args: ['dump'] } } : {};
+    await shop.ask('desireTaskLike', { params, body: { guid, change } });
+    await shop.settle();
+    await shop.ask('cancelTask', { params: { guid } });
+  }
+
+  async #rehearse(): Promise<void> {
+    const shop = this.#shop;
+    await shop.rehearse(40_000);
+    await shop.settle();
+    await this.#maySave(0.5);
+    if (shop.keptRehearsal !== undefined && this.#isTrue(0.6))
+      await shop.promote(shop.keptRehearsal, this.#newName());
+  }
+
+  /** Afterwards the operator changes the file, asks for an empty volume, or forgets both. */
+  async #rename(): Promise<unknown> {
+    const [shop, service, name] = [this.#shop, this.#oneOf(withVolumes), this.#newName()];
+    const text = this.#volumeOf(service);
+    await shop.down();
+    await shop.rename(text, `shop/${name}`);
+    if (this.#isTrue(0.3)) await this.#type('deploy the old file', () => this.#deploy());
+    if (this.#isTrue(0.5)) shop.file.places[service] = name;
+    else {
+      await shop.ask('createVolume', { params: volumeIdOf(text), body: { empty: true } });
+      shop.writes.agreeToLeave(service);
+    }
+    return await this.#deploy();
+  }
+
+  async #useOldCopy(): Promise<void> {
+    const [shop, service] = [this.#shop, this.#oneOf(withVolumes)];
+    const text = this.#volumeOf(service);
+    await shop.move(text);
+    await shop.settle();
+    await this.#maySave(0.5);
+    const set = shop.volume(text)?.sets.findLast(({ kind }) => kind === 'aside');
+    if (set === undefined) return;
+    await shop.use(text, set.id);
+    shop.writes.agreeToLeave(service);
+  }
+
+  async #removeOldCopies(): Promise<void> {
+    const shop = this.#shop;
+    for (const text of withVolumes.map((service) => this.#volumeOf(service)))
+      for (const { id, at } of shop.volume(text)?.sets.filter(({ kind }) => kind === 'aside') ?? []) {
+        shop.writes.agreeToDelete(id, at);
+        await shop.ask('removeVolume', { params: volumeIdOf(text), query: { set: id } });
+      }
+  }
+
+  /** The command says that definitions go back. So a service may get the volume or directory that it mounted then. */
+  async #restore(): Promise<void> {
+    const shop = this.#shop;
+    if (this.#backup === undefined) return;
+    await shop.stage.cluster.restore(this.#backup);
+    await shop.stage.until(() => shop.state.restored !== undefined, 5_000);
+    for (const service of databases) {
+      const guid = `shop_${service}` as ProcessGuid;
+      const [desired, { change } = {}] = [
+        shop.state.desired.get(guid)?.value,
+        activeRollout(shop.state, guid),
+      ];
+      const before = desired && change && lrpAt(shop.state, desired, change.from);
+      const mounts = [desired, before].flatMap((lrp) => allMounts(lrp ?? {}));
+      const names = mounts.map((mount) =>
+        mount.kind === 'volume' ? mount.volume : mount.source.slice('/srv/'.length),
+      );
+      if (names.some((name) => name !== shop.file.places[service])) shop.writes.agreeToLeave(service);
+    }
+    await shop.stage.advance(4_000);
+  }
+
+  /** Repeats a rename that the store has forgotten, and chooses the data that the disks have used last. */
+  async #chooseNewest(service: Database): Promise<void> {
+    const shop = this.#shop;
+    const volumes = [...shop.state.volumes.all.values()];
+    for (const { value: stored } of volumes) {
+      const set = renamedSet(foundSets(shop.state, stored), stored);
+      if (set === undefined) continue;
+      await shop.down();
+      await shop.rename(volumeText(set), set.labelled);
+      await shop.settle();
+    }
+    const text = this.#volumeOf(service);
+    const volume = shop.volume(text);
+    const newest = latestSet(foundSets(shop.state, volumeIdOf(text)).filter(({ hasCounted }) => hasCounted));
+    if (newest && (volume === undefined || volume.isNew === true || laterSet(shop.state, volume)))
+      await shop.use(text, newest.id);
+  }
+}

@@ -1,0 +1,172 @@
+/** The disks are ahead of a restored store. The checker of writes watches each case, too. */
+import { expect, test } from 'vitest';
+import { allVolumeProblems, oldCopyNotes } from '../../../src/server/volumes/problems.ts';
+import { Shop } from './shop.ts';
+
+const data = { domain: 'shop', name: 'data' };
+const problemsOf = (shop: Shop) => allVolumeProblems(shop.state, shop.stage.now);
+
+test('the older image of a sidecar waits until its update is repeated', async () => {
+  const shop = await Shop.open();
+  const backup = await shop.save();
+  shop.file.versions.vpn = 2;
+  await shop.up();
+  await shop.settle();
+  await shop.restore(backup);
+  await shop.stage.advance(70_000);
+  expect(problemsOf(shop)).toContainEqual(
+    expect.objectContaining({
+      code: 'volume.newer',
+      hint: expect.stringContaining('skep update shop_vpn:db --image db:2'),
+    }),
+  );
+  await shop.up();
+  await shop.stage.until(() => shop.instance('vpn')?.state === 'RUNNING', 90_000);
+});
+
+test('the end of an old rehearsal keeps a volume that has become a real one', async () => {
+  const shop = await Shop.open();
+  await shop.rehearse(60_000);
+  await shop.settle();
+  const backup = await shop.save();
+  await shop.promote(shop.keptRehearsal ?? '', 'new');
+  await shop.settle();
+  const set = shop.volume('shop/new')?.data;
+  shop.writes.agreeToLeave('db');
+  await shop.restore(backup);
+  await shop.stage.advance(90_000);
+  await shop.settle();
+  expect(shop.keptRehearsal).toBeUndefined();
+  expect(
+    problemsOf(shop)
+      .map(({ hint }) => hint)
+      .join(),
+  ).toContain(`skep volume use shop/new ${set}`);
+});
+
+async function usedOldCopy() {
+  const shop = await Shop.open();
+  const { data: set, home } = shop.volume('shop/data') ?? {};
+  await shop.move('shop/data');
+  await shop.settle();
+  const backup = await shop.save();
+  shop.writes.agreeToLeave('db');
+  await shop.use('shop/data', set);
+  await shop.stage.advance(10_000);
+  const remove = () => shop.ask('removeVolume', { params: data, query: { set } });
+  return { shop, backup, set, remove, host: shop.stage.cluster.hosts.find(({ cellId }) => cellId === home) };
+}
+
+test('the newest data is not offered or deleted as an old copy', async () => {
+  const { shop, backup, set, remove } = await usedOldCopy();
+  await shop.restore(backup);
+  expect(oldCopyNotes(shop.state)).toEqual([]);
+  expect(problemsOf(shop).map(({ code }) => code)).toEqual(['volume.conflict']);
+  await expect(remove()).rejects.toThrow('has seen a later state');
+  await expect(shop.move('shop/data')).rejects.toThrow('has seen a later state');
+  await shop.use('shop/data', set);
+  await shop.stage.until(() => shop.instance('db')?.state === 'RUNNING', 90_000);
+});
+
+test('a cell that was away keeps a set that was used after the state which the order knew', async () => {
+  const { shop, backup, set = '', remove, host } = await usedOldCopy();
+  const { hosts } = shop.stage.cluster;
+  for (const one of hosts) one.lose();
+  await shop.restore(backup);
+  await remove();
+  for (const one of hosts) one.startAgent();
+  await shop.stage.until(() => shop.state.volumes.discards.size === 0, 60_000);
+  expect(host?.disk?.folders.sets.has(set)).toBe(true);
+});
+
+async function renamedAndRestored() {
+  const shop = await Shop.open();
+  const backup = await shop.save();
+  const old = shop.volume('shop/data')?.data;
+  await shop.down();
+  await shop.rename('shop/data', 'shop/old');
+  await shop.ask('createVolume', { params: data, body: { empty: true } });
+  shop.writes.agreeToLeave('db');
+  await shop.up();
+  await shop.settle();
+  const newer = shop.volume('shop/data')?.data;
+  await shop.restore(backup);
+  await shop.stage.advance(10_000);
+  expect(shop.instance('db')?.state).toBe('CLAIMED');
+  expect(problemsOf(shop).map(({ hint }) => hint)).toEqual([
+    `to repeat the rename: skep down shop && skep volume rename shop/data shop/old; or to keep this name: skep volume use shop/data ${old}`,
+  ]);
+  return { shop, old, newer };
+}
+
+test('a service waits on a volume that was renamed, and gets its newer data when the rename is repeated', async () => {
+  const { shop, newer } = await renamedAndRestored();
+  await shop.down();
+  await shop.rename('shop/data', 'shop/old');
+  await expect(shop.up()).rejects.toMatchObject({
+    hint: expect.stringContaining(`skep volume use shop/data ${newer}`),
+  });
+  await shop.use('shop/data', newer);
+  await shop.up();
+  await shop.settle();
+  expect([shop.instance('db')?.state, problemsOf(shop)]).toEqual(['RUNNING', []]);
+});
+
+test('a person may choose the data from before the rename', async () => {
+  const { shop, old } = await renamedAndRestored();
+  shop.writes.agreeToLeave('db');
+  await shop.use('shop/data', old);
+  await shop.stage.until(() => shop.instance('db')?.state === 'RUNNING', 90_000);
+});
+
+test('a move from before the restore does not continue', async () => {
+  const shop = await Shop.open();
+  const { home } = shop.volume('shop/data') ?? {};
+  await shop.move('shop/data');
+  await shop.restore(await shop.save());
+  expect(shop.volume('shop/data')).toMatchObject({ home, ended: { move: { outcome: 'cancelled' } } });
+});
+
+test.each(['up', 'restart'])(
+  'an instance waits for the unknown writer of its host directory until `skep %s`',
+  async (way) => {
+    const shop = await Shop.open();
+    const backup = await shop.save();
+    shop.file.versions.files = 2;
+    await shop.up();
+    await shop.settle();
+    await shop.restore(backup);
+    await shop.stage.advance(40_000);
+    expect(shop.instance('files')?.state).toBe('CLAIMED');
+    await (way === 'up' ? shop.up() : shop.restart('files'));
+    await shop.stage.until(() => shop.instance('files')?.state === 'RUNNING', 45_000);
+  },
+);
+
+test('a service that the backup lacks takes its data over from its unknown container', async () => {
+  const shop = await Shop.open();
+  await shop.down();
+  const backup = await shop.save();
+  await shop.up();
+  await shop.settle();
+  await shop.restore(backup);
+  await shop.up();
+  await shop.settle();
+  expect(['db', 'vpn', 'files', 'migrate'].map((name) => shop.instance(name)?.state).join()).toBe(
+    'RUNNING,RUNNING,RUNNING,COMPLETED',
+  );
+});
+
+test('an update pauses, and the commit that continues it names the data which it leaves', async () => {
+  const shop = await Shop.open();
+  await shop.push();
+  shop.file.places.db = 'other';
+  await shop.up();
+  await shop.stage.until(() => shop.state.rollouts.size > 0, 5_000);
+  await shop.restore(await shop.save());
+  await shop.push();
+  expect(shop.state.follows.get('shop')?.value.head).toMatchObject({
+    state: 'waiting',
+    text: expect.stringContaining('shop/data'),
+  });
+});

@@ -1,0 +1,31 @@
+/**
+ * Whatever ordinary commands follow each other, every write is still readable by its service, or a person has agreed to
+ * its loss. `DATA_SEEDS=7` plays one seed, and `DATA_SEEDS=100-199` many.
+ */
+import { afterAll, expect, test } from 'vitest';
+import { messageOf } from '../../../src/base/core/errors.ts';
+import { isLongRun } from '../../kit/long-run.ts';
+import { RandomOperator } from './random-operator.ts';
+import { Shop } from './shop.ts';
+
+const [first = 1, last = first] = (process.env['DATA_SEEDS'] ?? (isLongRun ? '1-100' : '1-16'))
+  .split('-')
+  .map(Number);
+const seeds = Array.from({ length: last - first + 1 }, (_, place) => first + place);
+const rounds = 2;
+let reads = 0;
+
+test.each(seeds)('seed %i loses no write, and repeats no migration', async (seed) => {
+  const shop = await Shop.open(seed);
+  const operator = new RandomOperator(shop, seed);
+  try {
+    for (let round = 0; round < rounds; round++) await operator.playRound();
+  } catch (cause) {
+    const commands = shop.stage.log.lines.filter((line) => / (operator|client|BROKEN) /.test(line));
+    throw new Error([messageOf(cause), ...commands].join('\n'), { cause });
+  }
+  reads += shop.writes.reads;
+});
+
+// A checker that no longer recognises the databases would find nothing wrong.
+afterAll(() => expect(reads).toBeGreaterThan(0));
