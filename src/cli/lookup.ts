@@ -20,8 +20,6 @@ import { applicationHere, namesApplication } from './applications/here.ts';
 import type { Cli } from './cli.ts';
 import { escapeText } from './core/escape.ts';
 
-export { allPages };
-
 const pageQuery = (after: string | undefined) => (after === undefined ? {} : { after });
 
 export function listLrps({ client, signal }: Cli, domain?: string): Promise<LrpView[]> {

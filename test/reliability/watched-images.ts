@@ -111,7 +111,7 @@ async function restored(fixture: Fixture, backup: string): Promise<void> {
   if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
   await says(fixture, `backup restore ${backup} --config ${agent.configPath} --yes`, /records restored/);
   cluster.start(agent);
-  const way = /skep (update db --image \S+:1\.2)\./;
+  const way = /skep (update db --image \S+:1\.2)\b/;
   const [, words = ''] = way.exec(await says(fixture, 'status', way)) ?? [];
   await says(fixture, 'why db', way);
   await says(fixture, 'exec web/0 -- cat /data/writers', /first\nfirst\nfirst/);

@@ -115,7 +115,7 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
     ...silent.map((one) => ({
       ...one,
       hint: sentence.hint,
-      ways: [{ text: sentence.hint }],
+      ways: undefined,
       lines: [lineOf(sentence)],
     })),
   ];

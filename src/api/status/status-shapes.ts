@@ -23,7 +23,7 @@ const problemSchema = z.object({
   text: z.string(),
   /** What to do. */
   hint: z.string(),
-  /** The same as data, the safest way first. Absent: the server is older. */
+  /** The same as data, the safest way first. Absent: there is only the hint. */
   ways: waysSchema.optional(),
   /** The problems that explain this one, and have no cause themselves. */
   causedBy: z.array(z.object({ code: z.string(), subject: z.string() })).optional(),

@@ -2,6 +2,7 @@
 
 import { hash } from 'node:crypto';
 import { SkepError } from '../../base/core/errors.ts';
+import { allPages } from '../../client/pages.ts';
 import {
   type Architecture,
   architectureFor,
@@ -18,7 +19,7 @@ import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { pushAll } from '../images/push.ts';
-import { allPages, ifAllowed } from '../lookup.ts';
+import { ifAllowed } from '../lookup.ts';
 import { commandWarning, runBuildCommand } from './build-command.ts';
 import { madeHere, runBuild } from './build-docker.ts';
 import { type BuildEnvironment, type Inputs, inputsOf } from './build-inputs.ts';

@@ -1,6 +1,8 @@
 /** `skep export`: writes the Compose file of an application. */
+
 import { Command } from 'commander';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { allPages } from '../../client/pages.ts';
 import { exportApplication, exportLrps } from '../../compose/export/export.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -9,7 +11,6 @@ import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeData, escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { allPages } from '../lookup.ts';
 import { parse } from '../yaml.ts';
 
 const manual = `

@@ -120,15 +120,15 @@ function parseChange(text: string): readonly [Name, number | boolean | string | 
 }
 
 const manual = `
-'skep settings' is another name for 'skep settings'.
+'skep settings' changes how instances are placed.
 
 Example:
   $ skep brain confirm-loss`;
 
 export function brainCommand(host: Host): Command {
   return new Command('brain')
-    .summary('change how instances are placed; confirm that cells are lost')
-    .description('Shows and changes how the cluster places and replaces instances.')
+    .summary('confirm that many cells are lost')
+    .description('Lets the cluster replace the instances of cells that were lost together.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(settingsCommand(host))
     .addCommand(confirmLossCommand(host))

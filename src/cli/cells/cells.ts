@@ -3,12 +3,12 @@
 import { Command } from 'commander';
 import type { AwayCell } from '../../api/cells/cell-shapes.ts';
 import type { CellView } from '../../api/endpoints.ts';
+import { allPages } from '../../client/pages.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
 import { cellColumns, cellRowColumns } from '../core/rows.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { liveTable } from '../live-table.ts';
-import { allPages } from '../lookup.ts';
 import { isMesh, printPaths } from '../mesh/paths.ts';
 
 const manual = `

@@ -5,6 +5,7 @@ import type { CellView } from '../../api/endpoints.ts';
 import { nameAmong } from '../../api/names.ts';
 import type { PlanRequest } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { maxInstances } from '../../model/instance-name.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -12,7 +13,7 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { allPages, findLrp } from '../lookup.ts';
+import { findLrp } from '../lookup.ts';
 import { askPlan, printPlan } from '../prompt.ts';
 
 const manual = `

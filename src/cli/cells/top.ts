@@ -1,8 +1,10 @@
 /** `skep top`: shows what cells and instances use now, or used in the past. */
+
 import { Command } from 'commander';
 import { type StatsSample, statsSampleSchema } from '../../api/cells/stats-shapes.ts';
 import { pause, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { allPages } from '../../client/pages.ts';
 import { readData } from '../../client/stream.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printListing, runCli } from '../cli.ts';
@@ -12,7 +14,7 @@ import { type Column, renderTable } from '../core/table.ts';
 import { parseTarget } from '../core/target.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { allPages, findLrp, listInstances } from '../lookup.ts';
+import { findLrp, listInstances } from '../lookup.ts';
 import { redrawer } from '../redraw.ts';
 import { topOfAll } from './top-all.ts';
 import { asksForHistory, type HistoryFlags, topOfHistory } from './top-history.ts';

@@ -1,8 +1,10 @@
 /** `skep console ls` lists the consoles that cells keep, and `skep console close` ends them. */
+
 import { Command } from 'commander';
 import { type ConsoleInfo, type ConsoleList, consoleRuns } from '../../api/cells/console-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { closeConsole, listConsoles } from '../../client/console-sessions.ts';
+import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -12,7 +14,7 @@ import type { Column } from '../core/table.ts';
 import { parseTarget } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { allPages, findLrp, listInstances } from '../lookup.ts';
+import { findLrp, listInstances } from '../lookup.ts';
 
 const closeManual = `
 The program gets SIGHUP, and SIGKILL two seconds later. Everybody who is connected sees who

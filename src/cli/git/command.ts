@@ -18,6 +18,7 @@ A commit that has failed is not tried again by itself.
 'skep rollback' and 'skep down' pause the following.
 
 Examples:
+  $ skep app ls
   $ skep app follow shop git@git.example.com:ops/stacks.git shop
   $ skep app status shop
   $ skep app approve shop`;

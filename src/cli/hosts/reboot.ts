@@ -1,16 +1,17 @@
 /** `skep host reboot`: reboots hosts one after the other, while the services run on. */
+
 import { Command, Option } from 'commander';
 import type { RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { hostBootHere } from '../../base/host-boot.ts';
+import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { allPages } from '../lookup.ts';
 import { askPlan, confirm } from '../prompt.ts';
 import { pauseText, type Roles, rebootLines, rebootOrder } from './core/reboot-plan.ts';
 import { awaitReturn, orderReboot } from './reboot-one.ts';

@@ -1,4 +1,5 @@
 /** `skep host rm`. Each step looks at the cluster first, so the same command continues where it stopped. */
+
 import { Command } from 'commander';
 import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
@@ -6,12 +7,12 @@ import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { didYouMean } from '../../base/core/words.ts';
+import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { allPages } from '../lookup.ts';
 import { confirm } from '../prompt.ts';
 import type { ExpectedHost } from './core/wrong-host.ts';
 import { handOverKey } from './hand-over.ts';

@@ -4,6 +4,7 @@ import type { LogSearch } from '../../api/logs/log-search.ts';
 import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
 import { nameAmong } from '../../api/names.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { allPages } from '../../client/pages.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -11,14 +12,7 @@ import { instanceName } from '../../model/instance-name.ts';
 import { orApplication, requireApplicationHere, wholeApplication } from '../applications/here.ts';
 import type { Cli } from '../cli.ts';
 import { parseTarget, splitSidecar, type Target } from '../core/target.ts';
-import {
-  allPages,
-  type FoundContainer,
-  findContainer,
-  listInstances,
-  listLrps,
-  noSuchInstance,
-} from '../lookup.ts';
+import { type FoundContainer, findContainer, listInstances, listLrps, noSuchInstance } from '../lookup.ts';
 import { namedIfAny } from '../named.ts';
 import { hasStored } from './stored-logs.ts';
 

@@ -1,12 +1,13 @@
 /** `skep services`: lists services with their names, addresses and ports. */
+
 import { Command } from 'commander';
 import type { ServiceView } from '../../api/services/service-shapes.ts';
 import { portsText } from '../../api/services/service-text.ts';
+import { allPages } from '../../client/pages.ts';
 import { printListing, runCli } from '../cli.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { allPages } from '../lookup.ts';
 
 const manual = `
 A service is an LRP with ports. Its address stays the same for as long as the LRP exists, and

@@ -1,4 +1,5 @@
 /** All commands of `skep`: those that talk to a cluster, those that care for it, and its programs. */
+import { otherNames } from '../core/spellings.ts';
 import { clusterVerbs, type Verb } from '../verbs.ts';
 
 const programs = 'Programs:';
@@ -57,4 +58,13 @@ export const verbs: readonly Verb[] = [
     isProgram: true,
     load: async () => (await import('./dev-command.ts')).devCommand,
   },
+];
+
+/** Every first word, for the terminal UI. */
+export const verbsAndOtherNames = [
+  ...verbs,
+  ...[...otherNames].map(([name, words]) => ({
+    ...(words.endsWith(' ls') ? { reads: true as const } : verbs.find((verb) => verb.name === words)),
+    name,
+  })),
 ];

@@ -72,11 +72,9 @@ function isNested(verb = '', next = '-'): boolean {
   return commands !== undefined && (verb === 'console' ? commands.includes(next) : !next.startsWith('-'));
 }
 
-/** `hosts` is `host ls`, and `hosts add` is `host add`. */
+/** `hosts` is `host ls`, and so is `hosts ls`. */
 function inOwnWords(typed: readonly string[]): readonly string[] {
   const [first = '', ...rest] = typed;
-  const [verb, ...ls] = otherNames.get(first)?.split(' ') ?? [];
-  if (verb === undefined) return typed;
-  const hasVerb = verbs.find(({ name }) => name === verb)?.commands?.includes(rest[0] ?? '');
-  return [verb, ...(hasVerb ? [] : ls), ...rest];
+  const own = otherNames.get(first)?.split(' ');
+  return own === undefined ? typed : [...own, ...rest.slice(rest[0] === own[1] ? 1 : 0)];
 }

@@ -1,10 +1,13 @@
 /** What the terminal UI believes of the commands of `skep`, against the commands themselves. */
+
 import { expect, test } from 'vitest';
+import { isReading } from '../../tui/core/app/shell-language.ts';
 import type { Io } from '../io.ts';
 import { verbs } from './all-verbs.ts';
+import { sortWords } from './program.ts';
 import { shellLanguage } from './ui-shell.ts';
 
-const io: Partial<Io> = {};
+const io: Partial<Io> = { version: '0' };
 
 test.each(verbs)('$name has the commands that the table says', async ({ load, commands = [], reads }) => {
   const make = await load();
@@ -20,4 +23,9 @@ test('flags are known a moment after they were first asked for', async () => {
   await expect.poll(() => flagsOf(['scale'])).toContain('--detach');
   expect(flagsOf(['backup', 'nothing'])).toBeUndefined();
   await expect.poll(() => flagsOf(['backup', 'nothing'])).toEqual([]);
+});
+
+test('a plural only reads, and takes no verb that changes something', () => {
+  expect(isReading(shellLanguage(io as Io), ['users'])).toBe(true);
+  expect(sortWords(['users', 'revoke', 'ann']).words).toEqual(['user', 'ls', 'revoke', 'ann']);
 });

@@ -1,11 +1,15 @@
 /** What the terminal UI knows of the commands of `skep`, and how it runs them: each on a terminal of its own. */
+
 import type { Command } from 'commander';
 import { silentLog } from '../../base/log.ts';
 import type { ShellLanguage } from '../../tui/core/app/shell-language.ts';
 import type { RunProgram } from '../../tui/program-link.ts';
 import type { Cli } from '../cli.ts';
+import { shownFlags } from '../grammar/spell.ts';
 import type { Io } from '../io.ts';
-import { verbs } from './all-verbs.ts';
+import { subcommandOf } from '../usage.ts';
+import { verbsAndOtherNames as verbs } from './all-verbs.ts';
+import { buildProgram, sortWords } from './program.ts';
 
 /** Flags are read from the help of a command, whose module is loaded when somebody types its name. */
 export function shellLanguage(io: Io): ShellLanguage {
@@ -16,7 +20,7 @@ export function shellLanguage(io: Io): ShellLanguage {
       const name = words.join(' ');
       if (!known.has(name)) {
         known.set(name, undefined);
-        readFlags(io, words).then(
+        readFlags(io, sortWords(words).words).then(
           (flags) => known.set(name, flags),
           // Nobody can complete what cannot be loaded, and whoever runs it is told why.
           () => undefined,
@@ -27,11 +31,10 @@ export function shellLanguage(io: Io): ShellLanguage {
   };
 }
 
-async function readFlags(io: Io, [first, second]: readonly string[]): Promise<readonly string[]> {
-  const make = await verbs.find(({ name }) => name === first)?.load();
-  const command: Command | undefined = make?.({ io, setExit: () => undefined });
-  const meant = second === undefined ? command : command?.commands.find((each) => each.name() === second);
-  return (meant?.options ?? []).flatMap(({ long, short }) => long ?? short ?? []);
+async function readFlags(io: Io, words: readonly string[]): Promise<readonly string[]> {
+  let command: Command | undefined = await buildProgram({ io, setExit: () => undefined }, words.slice(0, 1));
+  for (const word of words) command = command && subcommandOf(command, word);
+  return (command?.options ?? []).flatMap((option) => (option.hidden ? [] : shownFlags(option).slice(-1)));
 }
 
 /** Variables with which `skep` in a shell reaches the cluster that this command reaches. */

@@ -1,8 +1,9 @@
 /** Warns of the jobs inside instances that a command is about to stop. */
+
 import { endedJobText } from '../../api/schedules/schedule-text.ts';
+import { allPages } from '../../client/pages.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
-import { allPages } from '../lookup.ts';
 
 /** @param isStopped gets the name of an instance, such as `db/0` */
 export async function warnOfJobsInside(

@@ -75,6 +75,7 @@ const standby = (change: object) => [
   { cells: [cell('a'), cell('b')] },
   volume('a', { standby: { everyMs: 60_000, since: 0, ...change } as Volume['standby'] }),
 ];
+const found = [{ id: 'old', volumeId: 'v', domain: 'default', name: 'data', epoch: 1, hasCounted: true }];
 const db = lrp('db', [running]);
 
 type Scene = readonly [name: string, records: readonly ClusterRecords[], commands: readonly string[]];
@@ -112,14 +113,17 @@ const scenes: readonly Scene[] = [
       {
         cells: [
           cell('a', {
-            found: [
-              { id: 'old', volumeId: 'v', domain: 'default', name: 'data', epoch: 1, hasCounted: true },
-            ],
+            found,
           }),
         ],
       },
     ],
     ['volume use data old', 'volume rm data@old'],
+  ],
+  [
+    'data of an earlier cluster',
+    [{ cells: [cell('a', { found })] }, volume('a', { isNew: true })],
+    ['volume use data old', 'volume create data --empty', 'volume rm data@old'],
   ],
   ['a late backup', [volume('a', { backup: { ...backup, since: 0 } })], ['volume show data']],
   ['a lost zone', [lostHosts(['b', 'c', 'd'], ['a'])], ['brain confirm-loss']],

@@ -6,10 +6,10 @@
 
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
+import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
-import { allPages } from '../lookup.ts';
 import { confirm } from '../prompt.ts';
 import { type HostOutcome, upgradeHost } from './host.ts';
 import type { HostAction, ReleaseFile } from './release-file.ts';

@@ -1,8 +1,10 @@
 /** `skep upgrade` without a file: the release of this command, signed with the key that the servers keep. */
+
 import type { KeyObject } from 'node:crypto';
 import { join } from 'node:path';
 import { SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
+import { allPages } from '../../client/pages.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import type { Arch } from '../hosts/core/facts.ts';
@@ -16,7 +18,6 @@ import {
   withVisits,
 } from '../hosts/members.ts';
 import { inScratch, makeRelease, ownProgram } from '../hosts/release.ts';
-import { allPages } from '../lookup.ts';
 import { openReleaseFile, type ReleaseFile } from './release-file.ts';
 
 const arches: readonly Arch[] = ['x64', 'arm64'];

@@ -5,6 +5,7 @@
 
 import type { DiskWriter } from '../../api/volumes/volume-protocol.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
+import { advice } from '../../base/core/advice.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { dataPlaces } from '../../model/data-places.ts';
 import type { Defined } from '../../model/definition.ts';
@@ -108,10 +109,18 @@ function problemOf(volume: Volume, later: LaterWriter): VolumeProblem {
   const lrp = withSidecarName(later.lrp, later.sidecar);
   // An image that is named by its digest gets no more updates.
   const name = later.image.replace(/(:[\w.-]+)@sha256:\w+$/, '$1');
+  const restore = {
+    text: 'return to older data',
+    command: ['volume', 'restore', volumeText(volume)],
+    loses: 'the writes since the backup',
+  };
   return {
     severity: 'error',
     text: `the store was restored, but ${lrp} has written to it with ${name} since that backup. So its earlier image does not start on this data`,
-    hint: `repeat the update: skep update ${lrp} --image ${name}. Or return to older data: skep volume restore ${volumeText(volume)}`,
+    ...advice(
+      { text: 'repeat the update', command: ['update', lrp, '--image', name] },
+      ...(volume.backup === undefined ? [] : [restore]),
+    ),
   };
 }
 

@@ -19,7 +19,6 @@ import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import { backupDueAt } from './backups/schedule.ts';
 import { earlierData, type Found, foundLabel, foundSets, laterSet } from './found.ts';
 import { outsideProblems } from './image-data.ts';
-import { waysOn } from './known-text.ts';
 import { laterStateProblem } from './later-state.ts';
 import { laterWriterProblems } from './later-writers.ts';
 import { standbyProblems } from './standby.ts';
@@ -75,7 +74,20 @@ function foundProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   const data = earlierData(found, volume);
   if (data !== undefined) {
     const text = `${data.cellId} has data of it from an earlier cluster, so nothing starts on it`;
-    return [{ severity: 'error', text, hint: waysOn({ wanted: volume, data }) }];
+    return [
+      {
+        severity: 'error',
+        text,
+        ...advice(
+          { text: 'to bring the data over', command: ['volume', 'use', volumeText(volume), data.id] },
+          {
+            text: 'to start empty',
+            command: ['volume', 'create', volumeText(volume), '--empty'],
+            loses: 'the use of that data',
+          },
+        ),
+      },
+    ];
   }
   const later = laterStateProblem(state, volume);
   return later === undefined ? [] : [later];
@@ -166,7 +178,7 @@ export function foundProblem(set: Found): VolumeProblem {
     severity: 'warning',
     text: `${cellId} has ${foundLabel(set)} of epoch ${epoch} that the records do not name, in ${folder}`,
     ...advice(
-      { text: 'run on it', command: ['volume', 'use', name, id] },
+      { text: 'run on it', command: ['volume', 'use', name, id], loses: 'the writes that this data lacks' },
       { text: 'delete it', command: ['volume', 'rm', `${name}@${id}`], loses: 'that data' },
     ),
   };

@@ -92,7 +92,9 @@ export const restoredWithout: RowDefinition = {
     const shown = await must('h1', 'skep status; skep cells');
     row.holds(
       'skep status says who was not heard of',
-      /not connected since the restore or recovery: h3, h5/.test(shown),
+      off.every((host) =>
+        new RegExp(`not connected since the restore or recovery: [^.]*${host}`).test(shown),
+      ),
       shown,
     );
     row.holds('skep cells calls neither ready', !/^h[35] +ready/m.test(shown), shown);

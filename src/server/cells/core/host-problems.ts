@@ -2,7 +2,7 @@
 
 import { type FoundProblem, problem, sharingLine, someNames } from '../../../api/status/problem.ts';
 import { hostProblemText, type UnhealthyHost } from '../../../api/status/status-text.ts';
-import { justRun } from '../../../base/core/advice.ts';
+import { advice, justRun } from '../../../base/core/advice.ts';
 import { type HostProblem, type HostProblemCode, hostProblemCodes } from '../../../model/host-problem.ts';
 import { diskBadPercent, diskWarnPercent } from '../../views/core/cell-health.ts';
 
@@ -57,7 +57,9 @@ export function hostProblems(hosts: readonly UnhealthyHost[]): FoundProblem[] {
       },
       (some, { what, remedy, trouble: { reason = '' } }) => ({
         text: `${someNames(some.map(({ host }) => host))}: ${what}`,
-        ...(code === 'network.restart' ? justRun('restart it', 'restart', reason) : { hint: remedy }),
+        ...(remedy === `skep restart ${reason}`
+          ? justRun('restart it', 'restart', reason)
+          : { hint: remedy }),
       }),
     );
   });
@@ -76,7 +78,14 @@ export function diskProblems(
         severity: isBad ? 'error' : 'warning',
         short: `${cellId} disk ${Math.round(percent)}%`,
         text: `${cellId}: a disk is ${Math.round(percent)}% full`,
-        hint: `see which one, on that host: df -h. To delete unused images: skep image prune --cell ${cellId}`,
+        ...advice(
+          { text: 'see which one, on that host: df -h' },
+          {
+            text: 'delete unused images',
+            command: ['image', 'prune', '--cell', cellId],
+            loses: 'images that nothing uses',
+          },
+        ),
       } as const;
       return problem('disk.usage', draft, isBad ? undefined : []);
     });

@@ -2,7 +2,7 @@
 
 import { awaitsRehearsal, headNews, pauseText } from '../../../api/follow/follow-text.ts';
 import { type FoundProblem, problem } from '../../../api/status/problem.ts';
-import { advice, justRun, lookAt } from '../../../base/core/advice.ts';
+import { advice, lookAt } from '../../../base/core/advice.ts';
 import type { Follow } from '../../../model/follow.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -57,7 +57,11 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
       problem('follow.waiting', {
         ...draft,
         short: `a commit of ${name} waits`,
-        ...justRun('see its plan, and approve it', 'app', 'approve', name),
+        ...advice({
+          text: 'see its plan, and approve it',
+          command: ['app', 'approve', name],
+          loses: 'what its plan removes',
+        }),
       }),
     );
   if (head?.state === 'refused' || head?.state === 'failed')
