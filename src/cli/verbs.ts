@@ -250,7 +250,7 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'image',
     summary: 'send images to cells without a registry',
     group: cluster,
-    commands: ['push', 'load', 'ls', 'rm', 'watched'],
+    commands: ['push', 'load', 'ls', 'rm', 'prune', 'watched'],
     reads: ['ls', 'watched'],
     load: async () => (await import('./images/command.ts')).imageCommand,
   },
