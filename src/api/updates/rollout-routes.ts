@@ -123,7 +123,7 @@ export const rolloutRoutes = {
     response: z.object({
       revision: z.number(),
       restarts: z.array(z.object({ guid: z.string(), id: z.string() })),
-      /** Data that a new instance may not find. */
+      /** What somebody should know, such as data that a new instance may not find. */
       notes: z.array(z.string()).optional(),
     }),
   },

@@ -338,4 +338,6 @@ test('with pull_policy always, each apply takes the newest image of a service an
   world.registry.set(vpn.image, { digest: digest('b') });
   await world.up(spec);
   expect([world.lrp('web')?.imageDigest, sidecar()?.imageDigest]).toEqual([digest('b'), digest('b')]);
+  const { notes } = await world.call('restart', { body: { lrps: [{ guid: 'shop_web' }] } });
+  expect(notes?.join()).toContain('To take the newest one: skep up');
 });

@@ -6,6 +6,7 @@ import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp, indexesText, isWanted, wantedInstances } from '../../model/desired-lrp.ts';
 import { instanceName } from '../../model/ids.ts';
 import { endRollout, type Rollout, watchEndOf } from '../../model/rollout.ts';
+import { containersOf } from '../../model/sidecar-use.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
@@ -50,13 +51,22 @@ const restart: Handler<'restart'> = async (context, { body }, call) => {
     return { puts: [...restarts.map((one) => put(rolloutKey(one.guid), one)), ...lines], result: restarts };
   });
   const restarted = lrps.flatMap(({ guid }) => state.desired.get(guid)?.value ?? []);
-  const notes = restarted.flatMap((lrp) => mountedDataLeft(state, lrp, lrp)).map(leftDataWarning);
+  const notes = restarted.flatMap((lrp) => [
+    ...mountedDataLeft(state, lrp, lrp).map(leftDataWarning),
+    ...pinNotes(lrp),
+  ]);
   return {
     revision,
     restarts: result.map(({ guid, id }) => ({ guid, id })),
     ...(notes.length > 0 && { notes }),
   };
 };
+
+/** `skep up` pins the image of a service with `pull_policy: always`, so a restart pulls no newer one. */
+const pinNotes = (lrp: DesiredLrp): string[] =>
+  containersOf<Pick<DesiredLrp, 'image' | 'pull' | 'imageDigest'>>(lrp)
+    .filter(({ pull, imageDigest }) => pull === 'always' && imageDigest !== undefined)
+    .map(({ image }) => `${lrp.guid} keeps its version of ${image}. To take the newest one: skep up`);
 
 function describe({ indexes }: Wish, desired: DesiredLrp, atOnce: number): string {
   const count = new Set(indexes).size || wantedInstances(desired);
