@@ -52,7 +52,7 @@ const update = (data: PlacedData) => plan(data, { kind: 'update', guid, change: 
 
 async function commit({ world, spec }: PlacedData, variant: Variant) {
   const planned = await world.plan(spec(variant));
-  const { text } = decideCommit({}, { digest: '', isRewritten: false }, planned);
+  const { text } = decideCommit({}, { digest: '', isRewritten: false, isFirst: false, dropped: [] }, planned);
   return text;
 }
 
@@ -233,7 +233,7 @@ const harmless = `
   setStandby removeStandby setLrpStandby recoverKeptData removeKeptData
   planApplication planRehearsal startRehearsal endRehearsal planDrill startDrill setDrill rehearsals
   pauseSchedule resumeSchedule removeSchedule surveyEngines removeSecret scanGitHost planFollow removeFollow
-  cordonCell labelCell uncordonCell undrainCell removeImage setRegistry logoutRegistry
+  cordonCell labelCell uncordonCell undrainCell removeImage preparations setRegistry logoutRegistry
   addRoute changeRoute removeRoute setEdge addAddress removeAddress
   addRouteCertificate renewRouteCertificate removeRouteCertificate setHttpsSettings certificates
   addAlertChannel testAlertChannel removeAlertChannel muteAlerts unmuteAlerts alerts addSink testSink removeSink
