@@ -233,7 +233,7 @@ const harmless = `
   setStandby removeStandby setLrpStandby recoverKeptData removeKeptData
   planApplication planRehearsal startRehearsal endRehearsal planDrill startDrill setDrill rehearsals
   pauseSchedule resumeSchedule removeSchedule surveyEngines removeSecret scanGitHost planFollow removeFollow
-  cordonCell labelCell uncordonCell undrainCell removeImage preparations setRegistry logoutRegistry
+  cordonCell labelCell uncordonCell undrainCell removeImage pruneImages preparations setRegistry logoutRegistry
   addRoute changeRoute removeRoute setEdge addAddress removeAddress
   addRouteCertificate renewRouteCertificate removeRouteCertificate setHttpsSettings certificates
   addAlertChannel testAlertChannel removeAlertChannel muteAlerts unmuteAlerts alerts addSink testSink removeSink
