@@ -1,9 +1,11 @@
 /** Keys and commands of the terminal UI, from the tables that the UI itself uses. */
+
 import { type ActionId, actionIds, actions } from '../../src/tui/core/actions.ts';
 import { commands } from '../../src/tui/core/app/command-table.ts';
 import { type ActionGroup, groupOf } from '../../src/tui/core/app/help-page.ts';
 import { paneCommands } from '../../src/tui/core/consoles/workspace-keys.ts';
 import { keyTitle } from '../../src/tui/core/screen/key.ts';
+import { kindsWith } from '../../src/tui/core/things/thing-keys.ts';
 import { table } from './fields.ts';
 
 export const terminalUiPage = (): string => `# Keys and commands of the terminal UI
@@ -48,10 +50,15 @@ function keysTable(group: ActionGroup): string {
   const row = (id: ActionId): readonly string[] => {
     const { keys, help, pages = [], command, changes } = actions[id];
     const shown = titles(keys) || (command ? code(`:${command}`) : '–');
-    return [shown, ...(hasPages ? [pagesText(pages)] : []), changes === true ? `${help} ✎` : help, code(id)];
+    return [
+      shown,
+      ...(hasPages ? [pagesText(pages.length > 0 ? pages : kindsWith(id))] : []),
+      changes === true ? `${help} ✎` : help,
+      code(id),
+    ];
   };
   return table(
-    ['key', ...(hasPages ? ['pages'] : []), 'does', 'action'],
+    ['key', ...(hasPages ? ['on'] : []), 'does', 'action'],
     actionIds.filter((id) => groupOf(id) === group).map(row),
   );
 }

@@ -78,6 +78,15 @@ test('when its server refuses it is on the next one within the same moment, and 
   ]);
 });
 
+test('a move names the failure of the server that it left, and not that of one between', async () => {
+  const { clock, say, moves } = world();
+  await clock.settle();
+  say(0, refused);
+  say(1, new Error('host-02 is off'));
+  await clock.advance(3_000);
+  expect(moves).toEqual(['host-01 → host-03: connection refused']);
+});
+
 test('a server that hangs is given up after three seconds, and not asked a second time before the others', async () => {
   const { clock, say, moves, asked } = world();
   await clock.settle();

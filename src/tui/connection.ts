@@ -109,6 +109,8 @@ class Servers {
   #next = 0;
   #failures = 0;
   #everHeard = false;
+  /** Why the server in use stopped answering. Later failures are those of other servers. */
+  #firstFailure = '';
   #told: Connection;
 
   constructor(options: ConnectionOptions) {
@@ -133,7 +135,7 @@ class Servers {
   heard(status: Status, askedAt: number): boolean {
     const { clock, onStatus, onMoved } = this.#options;
     const isBack = this.#failures > 0;
-    const [was, lost] = [this.#name, this.#told.reason];
+    const [was, lost] = [this.#name, this.#firstFailure];
     const isMove = isBack && this.#everHeard && was !== status.server;
     this.#name = status.server;
     this.#ring = ringOf(status, this.#options.first.address.startsWith('/'));
@@ -148,6 +150,7 @@ class Servers {
 
   /** Continues to the next server; to the same one when no other is known. */
   failed(error: unknown): void {
+    if (this.#failures === 0) this.#firstFailure = messageOf(error);
     this.#failures += 1;
     this.#tell({ state: this.#everHeard ? 'lost' : 'connecting', reason: messageOf(error) });
     if (this.#ring.length === 0) return;

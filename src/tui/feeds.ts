@@ -31,6 +31,8 @@ const settledMs = 5_000;
 /** Each cell is asked. */
 const consolesEveryMs = 3_000;
 const forwardsEveryMs = 500;
+/** A pane keeps wanting its stored lines, and the past changes little. */
+const storedEveryMs = 60_000;
 /** Events that a page begins with. */
 const firstEvents = 50;
 
@@ -157,7 +159,9 @@ async function runFeed(options: FeedsOptions, feed: Feed, client: Client): Promi
       await followLogs(options, want.request, signal, deliver);
       return;
     case 'storedLogs':
-      return deliver({ kind: 'storedLogs', answer: await storedPage(client, want.ask, signal) });
+      deliver({ kind: 'storedLogs', answer: await storedPage(client, want.ask, signal) });
+      await pause(options.clock, storedEveryMs, signal);
+      return;
     case 'events':
       return await follow(client, want, signal, deliver);
     case 'forwards':

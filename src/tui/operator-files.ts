@@ -89,7 +89,7 @@ export function operatorFiles(env: Environment, now: () => number): OperatorFile
       if (read.success) return { ...read.data, problem: '' };
       return { ...nothing, problem: `${statePath}: ${problemOf(read.error)}; using the default settings` };
     },
-    keep({ readOnly: _, ...settings }, commandHistory, onProblem) {
+    keep({ readOnly: _, at: _at, ...settings }, commandHistory, onProblem) {
       next = JSON.stringify({ settings, commandHistory: commandHistory.slice(-historyMax) });
       writing ??= writeAll(onProblem);
       return writing;

@@ -27,7 +27,7 @@ const remoteFrameMs = 66;
 const tickMs = 1_000;
 
 /** A cluster, and how it is reached. */
-export interface ClusterPlace {
+export interface ClusterPlace extends Pick<AppModel, 'roles' | 'isUnnamed'> {
   readonly first: Client;
   connect(apiAddress: string): Client;
   /** What the operator calls it. */
@@ -194,7 +194,9 @@ class Tui {
     const { terminal, themeOf, parts, charts } = this.#options;
     const { screens } = this.#parts;
     const theme = themeOf(this.#model.settings.theme);
-    return terminal.draw(drawApp(this.#model, { theme, keysOf: parts.keysOf, screens, charts }));
+    return terminal.draw(
+      drawApp(this.#model, { theme, keysOf: parts.keysOf, pages: parts.pages, screens, charts }),
+    );
   }
 
   #send(message: AppMessage): void {
@@ -263,10 +265,14 @@ const startModel = ({
   contexts,
   ...more
 }: TuiOptions & Partial<Kept>) => {
-  const { settings, context, commandHistory, messages = [] } = more;
+  const { settings, context, commandHistory, messages = [], roles, isUnnamed } = more;
   const connection = { server: first.address, state: 'connecting', since: clock.now(), reason: '' } as const;
   const start = { now: clock.now(), size: terminal.size, settings, context, commandHistory, messages };
-  return startApp({ ...start, contexts: contexts.names, connection }, home, parts.keysOf('panes')[0]);
+  return startApp(
+    { ...start, contexts: contexts.names, connection, roles, isUnnamed },
+    home,
+    parts.keysOf('panes')[0],
+  );
 };
 
 function connect(

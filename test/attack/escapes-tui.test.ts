@@ -13,6 +13,7 @@ import { forwardsPage } from '../../src/tui/core/forwards/forward-pages.ts';
 import { pathsPage } from '../../src/tui/core/mesh/paths-page.ts';
 import type { Data, Page, Want } from '../../src/tui/core/page.ts';
 import type { PageFactories } from '../../src/tui/core/pages.ts';
+import { problemsPage } from '../../src/tui/core/problems/problems-page.ts';
 import { runsPage, schedulesPage } from '../../src/tui/core/schedules/schedule-pages.ts';
 import { secretsPage } from '../../src/tui/core/secrets/secrets-page.ts';
 import { pageKinds } from '../../src/tui/core/subject.ts';
@@ -84,14 +85,15 @@ const pagesOf = (pages: PageFactories): Page[] => [
   pages.routes([]),
   pages.images(),
   secretsPage(),
-  applicationsPage('', pages),
+  applicationsPage(''),
   pages.application('shop'),
-  volumesPage('', pages),
-  volumePage({ domain: 'shop', name: 'db' }, pages),
+  volumesPage(''),
+  volumePage({ domain: 'shop', name: 'db' }),
   alertsPage(''),
   forwardsPage(),
   pathsPage(),
-  schedulesPage('', pages),
+  problemsPage(),
+  schedulesPage(''),
   runsPage('dump', pages),
   pages.metrics({ kind: 'instance', name: 'web' }),
   pages.pulses(),
@@ -127,6 +129,7 @@ const answers: Readonly<Record<string, unknown>> = {
   images: { rows: [image], silent: [{ cellId: 'host-06', reason: 'it is away' }] },
   secrets: { rows: [secret] },
   alerts: alertsAnswer,
+  status: { problems: ['it is lost'] },
   forwards: [
     { target: 'db', local: 1, remote: 2, instance: 'db/0', connections: 1, startedAt: now, trouble: 'lost' },
   ],
@@ -206,7 +209,15 @@ test.each(Array.from({ length: targetsOf(kinds).length }, (_, i) => i))('dialog 
 
 test('the tricks are drawn, made visible', () => {
   expect([...drawn.values()].filter(Boolean).length).toBeGreaterThan(10);
-  for (const title of ['images', 'secrets and files', 'volumes', 'applications', 'alerts', 'schedules'])
+  for (const title of [
+    'images',
+    'secrets and files',
+    'volumes',
+    'applications',
+    'alerts',
+    'schedules',
+    'problems',
+  ])
     expect(drawn.get(title), title).toBe(true);
   expect(drawn.get('forwards')).toBe(true);
   expect(drawn.get('paths of the mesh')).toBe(true);

@@ -210,7 +210,7 @@ describe('changing', () => {
     const cell = (await instancesOf('api'))[0]?.cellId ?? '';
     const terminal = await openUi();
     await command(terminal, `drain ${cell}`);
-    await terminal.untilScreen(/Drain \S+ on \S+\?[\s\S]*starts on/);
+    await terminal.untilScreen(/Drain \S+ in this cluster\?[\s\S]*starts on/);
     terminal.type(`test${keys.enter.repeat(4)}`);
     await terminal.untilScreen(/the drain has begun/);
     await command(terminal, `cell ${cell}`);

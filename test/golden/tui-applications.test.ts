@@ -147,8 +147,8 @@ const typed = (text: string): string => `${text.split('').join(' ')} enter`;
 test.each<[string, RouteName, object]>([
   ['volumes|t tab enter', 'takeOverVolume', { params: uploads, body: { copies: ['c1'] } }],
   ['volumes|B enter enter tab enter', 'restoreVolume', { params: uploads, body: { backup: '4f2a91c0' } }],
-  [`volumes|S ${typed('shop/uploads')}`, 'removeStandby', { params: uploads }],
-  ['volumes shop/db|m enter enter', 'moveVolume', { params: db, body: { cell: 'host-b' } }],
+  [`volumes|. / o f f enter enter ${typed('shop/uploads')}`, 'removeStandby', { params: uploads }],
+  ['volumes shop/db|M enter enter', 'moveVolume', { params: db, body: { cell: 'host-b' } }],
   [
     'volumes shop/db|s 1 h enter enter enter',
     'setStandby',
@@ -165,7 +165,7 @@ test.each<[string, RouteName, object]>([
   [`volumes shop/old|ctrl-d ${typed('shop/old')}`, 'removeVolume', { query: { ifId: 'id-old' } }],
   ['volumes shop/cache|x tab enter', 'cancelVolumeJob', { params: { name: 'cache' } }],
   ['apps shop|H G B tab enter', 'applyApplication', { body: { to: 1, basis: 'seen' } }],
-  [`|z ${typed('shop')}`, 'removeApplication', { params: { name: 'shop' } }],
+  [`|ctrl-d ${typed('shop')}`, 'removeApplication', { params: { name: 'shop' } }],
 ])('%s calls %s, but not before its last key, and not in read-only mode', (line, route, input) => {
   const ui = open(line.replace(/ enter$/, ''));
   expect(ui.changes()).toEqual([]);
@@ -184,8 +184,8 @@ test.each([
   ['volumes shop/db|t', 'a takeover is for a lost home'],
   ['volumes', 'shop_search; the restore'],
   ['volumes shop/search', 'Last restore: failed 4m ago: host-a is full'],
-  ['volumes|m', 'its home host-c is away'],
-  ['volumes shop/old|b', ':volume backup shop/old --to'],
+  ['volumes|M', 'its home host-c is away'],
+  ['volumes shop/old|b', 'skep volume backup shop/old --to TARGET'],
 ])('%s says: %s', (line, text) => {
   expect(open(line).screen()).toContain(text);
 });

@@ -2,6 +2,7 @@
  * The pictures of the documentation, drawn from the same screens as the golden ones. After a change:
  * `npm run pictures`, then look at them.
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -12,6 +13,7 @@ import { pictureOf } from '../kit/tui/picture.ts';
 import { driveTui } from '../kit/tui/tui-app.ts';
 import { clusterNow, clusterRows, clusterStatusOf, type Situation } from '../kit/tui/tui-cluster.ts';
 import { clusterStatus, now, viewData } from '../kit/tui/tui-data.ts';
+import { openShop } from '../kit/tui/tui-shop.ts';
 import { root } from '../repo/sources.ts';
 
 const folder = join(root, 'docs/pictures');
@@ -65,6 +67,7 @@ async function panes(): Promise<Frame> {
 }
 
 const pictures: Readonly<Record<string, () => Frame | Promise<Frame>>> = {
+  'first-page': () => openShop({ size: { columns: 100, rows: 24 } }).app.draw(),
   trouble: () => cluster('trouble'),
   healthy: () => cluster('healthy'),
   panes,

@@ -41,6 +41,7 @@ export const slowFiles: readonly string[] = [
   'test/e2e/store/backup',
   'test/e2e/store/restored-migration',
   'test/e2e/tasks',
+  'test/e2e/tui-jobs',
   'test/e2e/volumes/volume-homes',
   'test/e2e/volumes/volume-mounts',
   'test/sim/seeds-odd',

@@ -3,6 +3,7 @@
  * data. Whatever comes: no exception, and every frame is exactly as large as the terminal, holds nothing that a terminal
  * would obey, no half of a wide character, and its cursor is inside. What fails says its seed and the last steps.
  */
+
 import { describe, expect, test } from 'vitest';
 import { intBetween, type Rng, seededRng } from '../../src/base/core/rng.ts';
 import type { Millis } from '../../src/model/ids.ts';
@@ -10,6 +11,7 @@ import { createInput } from '../../src/tui/blessed/input.ts';
 import { actionIds, actions } from '../../src/tui/core/actions.ts';
 import { wantsOf } from '../../src/tui/core/app/app.ts';
 import { commands } from '../../src/tui/core/app/command-table.ts';
+import { offersOf } from '../../src/tui/core/app/offers.ts';
 import type { PaneScreen } from '../../src/tui/core/consoles/workspace.ts';
 import { keymapOf } from '../../src/tui/core/keymap.ts';
 import type { Frame } from '../../src/tui/core/screen/frame.ts';
@@ -59,7 +61,14 @@ const names = [
   'nowhere',
   '',
 ];
-const words = [...commands.flatMap((command) => command.names), 'version', 'backup ls', 'server'];
+const words = [
+  ...commands.flatMap((command) => command.names),
+  'version',
+  'backup ls',
+  'server',
+  // No key leads to this page, so chance needs more tries.
+  ...Array<string>(4).fill('route-data'),
+];
 const flags = ['', '', '', ' -p', ' --force', ' "x', ' web/1 web/2'];
 const pastes = [
   'web',
@@ -361,7 +370,9 @@ describe('bytes of a terminal', () => {
     const parser = createInputParser();
     const events = [...parser.push(bytes), ...parser.flush()];
     const isBound = events.some(
-      (event) => event.kind === 'key' && keymap.actionOf('lrps', event.key.name) !== undefined,
+      (event) =>
+        event.kind === 'key' &&
+        offersOf(app.model, { ...keymap, pages: app.pages }).actionOf(event.key.name) !== undefined,
     );
     const before = seen(app);
     app.bytes(bytes);

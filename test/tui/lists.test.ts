@@ -1,14 +1,14 @@
 /** Lists of the terminal UI over the views as a server really answers them: what both ends mean by a query. */
+
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { ViewMessage, ViewQuery } from '../../src/api/views/view-shapes.ts';
-import { viewQuerySchema } from '../../src/api/views/view-shapes.ts';
+import { type ViewMessage, type ViewQuery, viewQuerySchema } from '../../src/api/views/view-shapes.ts';
 import { SkepError } from '../../src/base/core/errors.ts';
 import { silentLog } from '../../src/base/log.ts';
 import type { Millis } from '../../src/model/ids.ts';
 import { ViewHub } from '../../src/server/views/hub.ts';
 import { windowOf } from '../../src/server/views/window.ts';
 import { actualKey } from '../../src/store/core/keys.ts';
-import { contextOf } from '../../src/tui/core/app/app.ts';
+import { contextOf } from '../../src/tui/core/app/app-model.ts';
 import { frameText } from '../../src/tui/core/screen/frame.ts';
 import { buildActual, builtAt } from '../kit/builders.ts';
 import { type StateReplica, stateReplica } from '../kit/store/state-replica.ts';

@@ -11,7 +11,6 @@ import { frameText } from '../../src/tui/core/screen/frame.ts';
 import { buildActual, buildCell, buildDesired, buildTask, builtAt } from '../kit/builders.ts';
 import { stateReplica } from '../kit/store/state-replica.ts';
 import { drivePage } from '../kit/tui/page-driver.ts';
-import { stubPages } from '../kit/tui/stub-pages.ts';
 import { driveTui } from '../kit/tui/tui-app.ts';
 import { virtualClock } from '../kit/virtual-clock.ts';
 
@@ -65,7 +64,7 @@ test.each([
   ],
   [{ kind: 'task', guid: running.guid }, 'task', taskWithPull(replica.state, running), upload],
 ] as const)('the description of %o has the step that runs', (subject, want, value, step) => {
-  const driver = drivePage(describePage(subject, stubPages), { now: builtAt, size });
+  const driver = drivePage(describePage(subject), { now: builtAt, size });
   driver.send({ kind: 'data', want, data: { kind: 'answer', value } });
   expect(driver.screen()).toContain(step);
 });

@@ -31,6 +31,17 @@ export const applicationRowSchema = z.object({
   by: z.string(),
   /** The image of each service. */
   versions: z.array(z.object({ service: z.string(), image: z.string() })),
+  /** Each service with its LRP, the cells of its first 100 instances, and its sidecars. Absent: the server is older. */
+  members: z
+    .array(
+      z.object({
+        service: z.string(),
+        guid: z.string(),
+        cells: z.array(z.string()),
+        sidecars: z.array(z.string()),
+      }),
+    )
+    .optional(),
   /** The names of its routes, and its published ports such as `:8080`. */
   addresses: z.array(z.string()),
   /** Requests and errors a second, on all its routes. Absent: it has no route, or nobody knows. */

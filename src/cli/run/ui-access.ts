@@ -8,3 +8,6 @@ export function refuseLimited(named: NamedContext | undefined): void {
   const identity = named && certificateFacts(named.context.certificate).identity;
   if (identity?.application !== undefined) throw closedTo(identity);
 }
+
+export const rolesOf = (named: NamedContext | undefined) =>
+  named && certificateFacts(named.context.certificate).identity?.roles;

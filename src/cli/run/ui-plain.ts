@@ -5,20 +5,23 @@
 
 import type { RouteInput, RouteName } from '../../api/endpoints.ts';
 import { type ViewKind, type ViewQuery, viewKinds, windowRowsMax } from '../../api/views/view-shapes.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { errorBodyOf, SkepError } from '../../base/core/errors.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { type Client, createClient } from '../../client/client.ts';
 import type { Millis } from '../../model/ids.ts';
 import { startConnection } from '../../tui/connection.ts';
 import { allPages } from '../../tui/core/app/all-pages.ts';
 import { startApp } from '../../tui/core/app/app.ts';
+import { contextOf } from '../../tui/core/app/app-model.ts';
 import { commandLanguage } from '../../tui/core/app/commands.ts';
 import type { Yaml } from '../../tui/core/dialogs/edit-text.ts';
 import { changeLines, rowLine, totalsLine, type ViewRows } from '../../tui/core/lists/plain.ts';
-import type { Data, Page, PageContext, Want } from '../../tui/core/page.ts';
+import type { Data, Effect, Page, PageContext, PageEvent, Want } from '../../tui/core/page.ts';
 import { createFeeds } from '../../tui/feeds.ts';
+import { findThings } from '../../tui/find-things.ts';
 import { type Address, anotherServer, type Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
+import { parseTime } from '../core/period.ts';
 import { clusterVerbs } from '../verbs.ts';
 
 export interface PlainOptions {
@@ -31,7 +34,7 @@ export interface PlainOptions {
 
 /** So large that nothing is cut off. */
 const size = { columns: 200, rows: 10_000 };
-const settings = { readOnly: false, theme: 'mono', times: 'age', wide: true } as const;
+const settings = { readOnly: false, theme: 'mono', times: 'age', wide: true, hidesPane: true } as const;
 /** Nobody listens to more changes than this at one time. */
 const changesMax = 20;
 /** A page may want more data after it has got some. This is how often it may ask. */
@@ -43,7 +46,7 @@ const roundsMax = 3;
  */
 export async function runPlain(options: PlainOptions): Promise<number> {
   const { cli, watch } = options;
-  const page = pageOf(options);
+  const page = await pageOf(options);
   const list = listOf(page);
   if (list !== undefined && watch) return await watchList(cli, list);
   if (watch)
@@ -55,7 +58,27 @@ export async function runPlain(options: PlainOptions): Promise<number> {
   return 0;
 }
 
-function pageOf({ cli, view, yaml }: PlainOptions): Page {
+/** What a command does once the cluster has said what its names mean. */
+async function withNames(
+  { client, signal }: Cli,
+  effects: readonly Effect[],
+  context: PageContext,
+): Promise<readonly Effect[]> {
+  const [first] = effects;
+  if (first?.do !== 'dialog') return effects;
+  const [find] = first.dialog.on({ kind: 'shown' }, context).effects ?? [];
+  if (find?.do !== 'find') return effects;
+  const after = (event: PageEvent) => first.dialog.on(event, context).effects ?? [];
+  try {
+    return after({ kind: 'answer', id: find.id, value: await findThings(client, find, signal) });
+  } catch (error) {
+    const rest = after({ kind: 'failed', id: find.id, error: errorBodyOf(error) });
+    if (rest.some((one) => one.do === 'flash')) throw error;
+    return rest;
+  }
+}
+
+async function pageOf({ cli, view, yaml }: PlainOptions): Promise<Page> {
   const pages = allPages({ yaml });
   const now = cli.io.clock.now() as Millis;
   const model = startApp(
@@ -69,11 +92,12 @@ function pageOf({ cli, view, yaml }: PlainOptions): Page {
     },
     pages.pulses(),
   );
-  const effects = commandLanguage(pages, { verbs: clusterVerbs, flagsOf: () => undefined }).runCommand(
-    view,
-    model,
-  );
-  for (const effect of effects) {
+  const effects = commandLanguage(pages, {
+    verbs: clusterVerbs,
+    parseTime,
+    flagsOf: () => undefined,
+  }).runCommand(view, model);
+  for (const effect of await withNames(cli, effects, contextOf(model))) {
     if (effect.do === 'open' && isPrintable(effect.page)) return effect.page;
     const other = effect.do === 'open' ? effect.page : effect.do === 'dialog' ? effect.dialog : undefined;
     const command = other?.command({ now, cluster: '', size, settings }) ?? '';

@@ -5,6 +5,7 @@ import { silentLog } from '../../base/log.ts';
 import type { ShellLanguage } from '../../tui/core/app/shell-language.ts';
 import type { RunProgram } from '../../tui/program-link.ts';
 import type { Cli } from '../cli.ts';
+import { parseTime } from '../core/period.ts';
 import { shownFlags } from '../grammar/spell.ts';
 import type { Io } from '../io.ts';
 import { subcommandOf } from '../usage.ts';
@@ -16,6 +17,7 @@ export function shellLanguage(io: Io): ShellLanguage {
   const known = new Map<string, readonly string[] | undefined>();
   return {
     verbs,
+    parseTime,
     flagsOf(words) {
       const name = words.join(' ');
       if (!known.has(name)) {

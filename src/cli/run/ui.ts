@@ -25,7 +25,7 @@ import { escapeText } from '../core/escape.ts';
 import { loadContext } from '../load-context.ts';
 import { serverPass } from '../server-pass.ts';
 import { holdWarnings } from './held-warnings.ts';
-import { refuseLimited } from './ui-access.ts';
+import { refuseLimited, rolesOf } from './ui-access.ts';
 import { UiClients } from './ui-clients.ts';
 import { clusterEnv, programs, shellLanguage } from './ui-shell.ts';
 
@@ -67,6 +67,8 @@ export async function runUi(options: UiOptions): Promise<number> {
     first,
     connect: (apiAddress) => clients.client(pass.addressOf(apiAddress), named),
     context: contextName(cli),
+    isUnnamed: named === undefined || 'socketPath' in cli.address,
+    roles: 'socketPath' in cli.address ? undefined : rolesOf(named),
     env: clusterEnv(cli),
   };
   const warnings = holdWarnings();
@@ -119,6 +121,8 @@ function otherContexts(cli: Cli, clients: UiClients, began: ClusterPlace): TuiOp
       const tls = tlsOf(named.context);
       return {
         context: name,
+        isUnnamed: false,
+        roles: rolesOf(named),
         env: { SKEP_CONTEXT: name, SKEP_SERVER: '' },
         first: clients.client({ servers: named.context.servers, tls }, named),
         connect: (apiAddress) => clients.client({ servers: [apiAddress], tls }, named),

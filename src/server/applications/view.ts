@@ -7,6 +7,7 @@ import type {
 } from '../../api/applications/application-shapes.ts';
 import type { RouteView } from '../../api/routes/edge-routes.ts';
 import { routeProblemText } from '../../api/routes/route-text.ts';
+import { firstFew } from '../../api/status/problem.ts';
 import { preparingText } from '../../api/updates/rollout-text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { withPort } from '../../model/address.ts';
@@ -57,6 +58,7 @@ export function applicationRow(seeing: ViewContext, application: Application): A
   const { name, apply, history, middlewares } = application;
   const lrps = application.services.map((one) => ({
     service: one.name,
+    guid: one.guid,
     lrp: ownLrp(seeing.state, name, one.guid),
   }));
   const healths = lrps.map(({ service, lrp }) => ({ service, ...healthOf(seeing, application, lrp) }));
@@ -76,6 +78,12 @@ export function applicationRow(seeing: ViewContext, application: Application): A
     at: apply.at,
     by: apply.by,
     versions: lrps.flatMap(({ service, lrp }) => (lrp === undefined ? [] : [{ service, image: lrp.image }])),
+    members: lrps.map(({ service, guid, lrp }) => ({
+      service,
+      guid,
+      cells: lrp ? cellsOf(seeing.state, lrp) : [],
+      sidecars: lrp?.sidecars?.map((one) => one.name) ?? [],
+    })),
     addresses: [
       ...routes.map((route) => route.name),
       ...published.map(
@@ -89,6 +97,11 @@ export function applicationRow(seeing: ViewContext, application: Application): A
     middlewares,
     follow: seeing.followOf(name),
   };
+}
+
+function cellsOf({ actual }: ClusterState, { guid }: DesiredLrp): string[] {
+  const records = firstFew(actual.get(guid)?.values() ?? []).flatMap((slots) => recordsOf(slots));
+  return [...new Set(records.flatMap(({ cellId }) => cellId ?? []))].sort();
 }
 
 function progressText(state: ClusterState, application: Application): string {

@@ -9,12 +9,14 @@ export interface Action {
   /** The default keys. Hints show the first. */
   readonly keys: readonly string[];
   /**
-   * On which pages the keys are bound; absent: on every page. A page must also name the action in its `actions`, unless
-   * the action is global.
+   * On which pages the keys are bound, if the page names the action. Absent: everywhere. Empty: wherever a row or its
+   * thing has the action.
    */
   readonly pages?: readonly PageKind[];
   /** The action changes the cluster. Read-only mode refuses it. */
   readonly changes?: true;
+  /** What a user needs for it, if that is not the right to change. */
+  readonly right?: 'console';
   /** The word that does the same when typed after `:`. */
   readonly command?: string;
 }

@@ -3,29 +3,19 @@
  * completion, docs/reference/terminal-ui.md and the check of keys.yaml come from this table. The keys are those of k9s
  * where k9s has them.
  */
+
 import type { Action } from './action.ts';
 import { alertActions } from './alerts/alert-actions.ts';
 import { applicationActions } from './applications/application-actions.ts';
 import { forwardActions } from './forwards/forward-actions.ts';
 import { logActions } from './log-actions.ts';
 import { metricActions } from './metrics/metric-actions.ts';
-import {
-  cells,
-  instances,
-  lists,
-  lrps,
-  measured,
-  objects,
-  scrolled,
-  tasks,
-  texts,
-  views,
-  workloads,
-} from './page-groups.ts';
+import { ofRows, scrolled, tables, texts, views } from './page-groups.ts';
 import { routeActions } from './routes/route-actions.ts';
 import { scheduleActions } from './schedules/schedule-actions.ts';
 import { secretActions } from './secrets/secret-actions.ts';
 import { paneActions } from './split/pane-actions.ts';
+import { menuActions } from './things/menu-actions.ts';
 import { updateActions } from './updates/update-actions.ts';
 import { volumeActions } from './volumes/volume-actions.ts';
 
@@ -39,9 +29,21 @@ const table = {
   },
   help: {
     hint: 'help',
-    help: 'All keys of this page; Enter runs the chosen one',
+    help: 'All keys of this page, and all pages; Enter runs the chosen one',
     keys: ['?'],
     command: 'help',
+  },
+  menu: {
+    hint: 'actions',
+    help: 'The menu of all actions of the selected row',
+    keys: ['.'],
+    command: 'menu',
+  },
+  problems: { hint: 'problems', help: 'Problems by cause, with their ways out', keys: ['!'] },
+  setTime: {
+    hint: 'time',
+    help: 'Show logs, charts and reasons of a past time, or of now again',
+    keys: ['@'],
   },
   escape: { hint: 'back', help: 'Clear the filter or the marks, then go back', keys: ['escape'] },
   back: { hint: 'back', help: 'Go back', keys: ['q'] },
@@ -88,12 +90,15 @@ const table = {
   openCells: { hint: 'cells', help: 'To the cells', keys: ['2'] },
   openTasks: { hint: 'tasks', help: 'To the tasks', keys: ['3'] },
   openEvents: { hint: 'events', help: 'To the events', keys: ['4'] },
+  openVolumes: { hint: 'volumes', help: 'To the volumes', keys: ['6'] },
+  openRoutes: { hint: 'routes', help: 'To the routes', keys: ['7'] },
+  openPages: { hint: 'more', help: 'To the list of all pages', keys: ['0'] },
 
   // Moving.
   up: { hint: 'up', help: 'One row up', keys: ['up', 'k'], pages: scrolled },
   down: { hint: 'down', help: 'One row down', keys: ['down', 'j'], pages: scrolled },
-  left: { hint: 'left', help: 'Scroll to the left', keys: ['left', 'h'], pages: scrolled },
-  right: { hint: 'right', help: 'Scroll to the right', keys: ['right'], pages: scrolled },
+  left: { hint: 'left', help: 'Scroll to the left; in a tree, fold', keys: ['left', 'h'], pages: scrolled },
+  right: { hint: 'right', help: 'Scroll to the right; in a tree, unfold', keys: ['right'], pages: scrolled },
   pageUp: { hint: 'page up', help: 'One screen up', keys: ['pageup', 'ctrl-b'], pages: scrolled },
   pageDown: { hint: 'page down', help: 'One screen down', keys: ['pagedown', 'ctrl-f'], pages: scrolled },
   top: { hint: 'top', help: 'To the first row', keys: ['g', 'home'], pages: scrolled },
@@ -106,55 +111,55 @@ const table = {
 
   // Tables.
   enter: { hint: 'open', help: 'Open what the row is about', keys: ['enter'], pages: scrolled },
-  mark: { hint: 'mark', help: 'Mark the row and move to the next', keys: ['space'], pages: views },
+  mark: { hint: 'mark', help: 'Mark the row and move to the next', keys: ['space'], pages: tables },
   fold: { hint: 'fold', help: 'Fold the branch, or unfold it', keys: ['space'], pages: ['tree'] },
   markRange: {
     hint: 'mark range',
     help: 'Mark all rows from the last marked one to here',
     keys: ['V', 'ctrl-space'],
-    pages: views,
+    pages: tables,
   },
-  clearMarks: { hint: 'clear marks', help: 'Unmark all rows', keys: ['U', 'ctrl-\\'], pages: views },
+  clearMarks: { hint: 'clear marks', help: 'Unmark all rows', keys: ['U', 'ctrl-\\'], pages: tables },
   sortLeft: {
     hint: 'sort column left',
     help: 'Sort by the column to the left',
     keys: ['<', 'shift-left'],
-    pages: lists,
+    pages: tables,
   },
   sortRight: {
     hint: 'sort column right',
     help: 'Sort by the column to the right',
     keys: ['>', 'shift-right'],
-    pages: lists,
+    pages: tables,
   },
-  sortReverse: { hint: 'reverse', help: 'Reverse the order', keys: ['O'], pages: lists },
-  sortName: { hint: 'by name', help: 'Sort by name', keys: ['N'], pages: views },
-  sortAge: { hint: 'by age', help: 'Sort by age', keys: ['A'], pages: views },
+  sortReverse: { hint: 'reverse', help: 'Reverse the order', keys: ['O'], pages: tables },
+  sortName: { hint: 'by name', help: 'Sort by name', keys: ['N'], pages: tables },
+  sortAge: { hint: 'by age', help: 'Sort by age', keys: ['A'], pages: tables },
   sortState: {
     hint: 'broken first',
     help: 'Broken rows first, then by name, as at the beginning',
     keys: ['P'],
-    pages: views,
+    pages: tables,
   },
-  sortCpu: { hint: 'by CPU', help: 'Sort by CPU: what uses most comes first', keys: ['C'], pages: measured },
+  sortCpu: { hint: 'by CPU', help: 'Sort by CPU: what uses most comes first', keys: ['C'], pages: tables },
   sortMemory: {
     hint: 'by memory',
     help: 'Sort by memory: what uses most comes first',
     keys: ['M'],
-    pages: measured,
+    pages: tables,
   },
   faults: {
     hint: 'faults',
     help: 'Show only rows with a problem',
     keys: ['ctrl-z'],
-    pages: views,
+    pages: tables,
     command: 'faults',
   },
   wide: {
     hint: 'wide',
     help: 'Show all columns; left and right scroll',
     keys: ['ctrl-w'],
-    pages: views,
+    pages: tables,
     command: 'wide',
   },
   columns: {
@@ -169,67 +174,67 @@ const table = {
     hint: 'copy name',
     help: 'Copy the name to the clipboard of your terminal',
     keys: ['c', 'Y'],
-    pages: [...lists, ...objects, ...texts].filter((page) => !cells.includes(page)),
+    pages: ofRows,
   },
   /** On cells, `c` means cordon, as in k9s. */
   copyCell: {
     hint: 'copy name',
     help: "Copy the cell's name to the clipboard of your terminal",
     keys: ['Y'],
-    pages: cells,
+    pages: ofRows,
   },
 
   // Objects.
-  describe: { hint: 'describe', help: 'Describe it', keys: ['d'], pages: objects },
+  describe: { hint: 'describe', help: 'Describe it', keys: ['d'], pages: ofRows },
   raw: {
     hint: 'yaml',
     help: 'Show its records as YAML; press again for JSON',
     keys: ['y'],
-    pages: [...objects, 'text', 'history'],
+    pages: ofRows,
   },
   events: {
     hint: 'events',
     help: 'Show what happened to it',
     keys: ['v'],
-    pages: [...objects, 'text', 'pulses', 'update'],
+    pages: ofRows,
   },
   why: {
     hint: 'why',
     help: 'Explain its state, or what happened at an event',
     keys: ['W'],
-    pages: [...objects, 'text', 'update', 'apps', 'events'],
+    pages: ofRows,
   },
   tree: {
     hint: 'tree',
     help: 'Show a tree: LRP, instances, cells, or the reverse',
     keys: ['x'],
-    pages: objects,
+    pages: ofRows,
     command: 'tree',
   },
   owner: {
     hint: 'owner',
     help: 'Go to its LRP',
     keys: ['J'],
-    pages: [...instances, 'events', 'edge', 'volumes'],
+    pages: ofRows,
   },
   cellOf: {
     hint: 'cell',
     help: 'Go to its cell: the load, and what runs there',
     keys: ['o'],
-    pages: ['cells', ...instances, ...tasks, 'events'],
+    pages: ofRows,
   },
-  routes: { hint: 'routes', help: 'Show the routes to it', keys: ['o'], pages: lrps },
+  routes: { hint: 'routes', help: 'Show the routes to it', keys: ['o'], pages: ofRows },
   logs: {
     hint: 'logs',
-    help: 'Show its output; for an LRP that of all instances',
+    help: 'Show the output of all its instances',
     keys: ['l'],
-    pages: [...workloads, 'update', 'apps', 'schedules'],
+    pages: ofRows,
   },
   previousLogs: {
     hint: 'previous logs',
     help: 'Show the output of the container that crashed',
     keys: ['p'],
-    pages: [...workloads, 'logs', 'update'],
+    pages: ofRows,
   },
 
   // Changing.
@@ -237,55 +242,58 @@ const table = {
     hint: 'shell',
     help: 'Open a shell in a pane',
     keys: ['s'],
-    pages: [...instances, ...tasks],
+    pages: ofRows,
     changes: true,
+    right: 'console',
   },
   shellFull: {
     hint: 'full-screen shell',
     help: 'Open a shell on the whole terminal',
     keys: ['S'],
-    pages: [...instances, ...tasks],
+    pages: ofRows,
     changes: true,
+    right: 'console',
   },
   hostShell: {
     hint: 'host shell',
     help: 'Open a shell on the host itself, if its settings allow that',
     keys: ['s'],
-    pages: ['cell'],
+    pages: ofRows,
     changes: true,
+    right: 'console',
   },
   attach: {
     hint: 'attach',
     help: 'Watch its main process, or a console of somebody',
     keys: ['a'],
-    pages: [...instances, ...tasks, 'consoles'],
+    pages: ofRows,
   },
   scale: {
     hint: 'scale',
     help: 'Change the number of instances; shows the plan first',
     keys: ['s'],
-    pages: [...lrps, 'tree'],
+    pages: ofRows,
     changes: true,
   },
   restart: {
     hint: 'restart',
     help: 'Replace instances one after another',
     keys: ['r'],
-    pages: [...lrps, ...instances, 'tree'],
+    pages: ofRows,
     changes: true,
   },
   stop: {
     hint: 'stop',
     help: 'Stop all instances and keep the definition',
     keys: ['z'],
-    pages: [...lrps],
+    pages: ofRows,
     changes: true,
   },
   edit: {
     hint: 'edit',
     help: 'Change the whole definition in your editor; shows the plan first',
     keys: ['e'],
-    pages: [...lrps],
+    pages: ofRows,
     changes: true,
   },
   ...forwardActions,
@@ -297,44 +305,40 @@ const table = {
   ...alertActions,
   ...metricActions,
   ...applicationActions,
+  ...menuActions,
   delete: {
     hint: 'remove',
     help: 'Remove it; asks first',
     keys: ['ctrl-d'],
-    pages: [
-      ...lrps,
-      ...instances,
-      ...tasks,
-      'images',
-      'consoles',
-      'secrets',
-      'schedules',
-      'edge',
-      'volumes',
-      'alerts',
-    ],
+    pages: ofRows,
     changes: true,
   },
   drain: {
     hint: 'drain',
     help: 'Move everything off the cell; first shows what finds no place',
     keys: ['r'],
-    pages: cells,
+    pages: ofRows,
     changes: true,
   },
-  cordon: { hint: 'cordon', help: 'Place nothing new on the cell', keys: ['c'], pages: cells, changes: true },
+  cordon: {
+    hint: 'cordon',
+    help: 'Place nothing new on the cell',
+    keys: ['c'],
+    pages: ofRows,
+    changes: true,
+  },
   uncordon: {
     hint: 'uncordon',
     help: 'Allow new work on the cell again; also ends a drain',
     keys: ['u'],
-    pages: [...cells, 'drain'],
+    pages: ofRows,
     changes: true,
   },
   drainProgress: {
     hint: 'drain progress',
     help: 'Show the progress of the drain',
     keys: ['R'],
-    pages: cells,
+    pages: ofRows,
   },
 
   // Text and logs.

@@ -1,14 +1,9 @@
-/**
- * Which key does what on which page: the defaults with the operator's changes. A change that would give one key two
- * meanings on a page is refused, and the default stays.
- */
+/** The keys of each action: the defaults with the operator's changes. A key that the operator chose beats a default. */
 import { type ActionId, actionIds, actions } from './actions.ts';
 import { controlByteOf } from './screen/key.ts';
 import type { PageKind } from './subject.ts';
 
 export interface Keymap {
-  /** What the key does on a page of this kind; undefined when it does nothing there. */
-  actionOf(page: PageKind, key: string): ActionId | undefined;
   /** The keys of an action. Hints show the first. Empty when the operator has removed them. */
   keysOf(action: ActionId): readonly string[];
 }
@@ -37,12 +32,7 @@ export function keymapOf(changes: KeyChanges = {}): { keymap: Keymap; problems: 
     keys.set(action, before);
     problems.push(clash);
   }
-  const order = [...actionIds].sort((a, b) => rank(a) - rank(b));
-  const keymap: Keymap = {
-    actionOf: (page, key) => order.find((id) => acts(id, page) && (keys.get(id) ?? []).includes(key)),
-    keysOf: (action) => keys.get(action) ?? [],
-  };
-  return { keymap, problems };
+  return { keymap: { keysOf: (action) => keys.get(action) ?? [] }, problems };
 }
 
 /** The first key of `panes` is the prefix of the panes. It must be a key that can lead out of a console. */
@@ -52,16 +42,17 @@ function prefixProblem(action: ActionId, [first]: readonly string[]): string | u
 }
 
 /**
- * Names another action that has one of these keys on the same page. An action of a page may hide one that works
- * everywhere.
+ * Names another action for which the operator chose the same key on the same page.
  */
-export function clashOf(
-  keys: ReadonlyMap<ActionId, readonly string[]>,
-  action: ActionId,
-): string | undefined {
-  for (const key of keys.get(action) ?? []) {
+function clashOf(keys: ReadonlyMap<ActionId, readonly string[]>, action: ActionId): string | undefined {
+  for (const key of (keys.get(action) ?? []).filter((one) => isChosen(action, one))) {
     for (const other of actionIds) {
-      if (other === action || !(keys.get(other) ?? []).includes(key) || rank(other) !== rank(action))
+      if (
+        other === action ||
+        !isChosen(other, key) ||
+        !(keys.get(other) ?? []).includes(key) ||
+        rank(other) !== rank(action)
+      )
         continue;
       const page = (actions[action].pages ?? [undefined]).find(
         (each) => each === undefined || acts(other, each),
@@ -71,4 +62,21 @@ export function clashOf(
     }
   }
   return undefined;
+}
+
+const isChosen = (action: ActionId, key: string): boolean => !actions[action].keys.includes(key);
+
+/** Which of these actions each key means. The earlier action gets a key that two have. */
+export function bind(offered: Iterable<ActionId>, keysOf: Keymap['keysOf']): ReadonlyMap<string, ActionId> {
+  const bound = new Map<string, ActionId>();
+  for (const action of offered) {
+    for (const key of keysOf(action)) {
+      const other = bound.get(key);
+      const beats =
+        other === undefined ||
+        (isChosen(action, key) && !isChosen(other, key) && rank(action) <= rank(other));
+      if (beats) bound.set(key, action);
+    }
+  }
+  return bound;
 }

@@ -2,6 +2,12 @@
 import type { Action } from './action.ts';
 
 export const logActions = {
+  logFields: {
+    hint: 'all fields',
+    help: 'Show lines in JSON or logfmt whole, or only their level and message',
+    keys: ['x'],
+    pages: ['logs'],
+  },
   logTimes: { hint: 'timestamps', help: 'Show the time before each line', keys: ['t'], pages: ['logs'] },
   logPrefix: {
     hint: 'names',

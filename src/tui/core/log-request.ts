@@ -30,6 +30,8 @@ export interface LogRequest {
   readonly target: { readonly lrp: string } | { readonly instance: string } | { readonly task: string };
   /** More targets. All lines are sorted by time. */
   readonly beside?: readonly LogRequest['target'][] | undefined;
+  /** The targets are all services of this application. */
+  readonly application?: string | undefined;
   /** Only this sidecar. Absent: all containers. */
   readonly sidecar?: string | undefined;
   /** Only instances that run this definition. During an update, an instance and its replacement have one name. */

@@ -4,7 +4,7 @@ import type { PageKind } from './subject.ts';
 type Group = readonly PageKind[];
 
 export const views: Group = ['cells', 'lrps', 'instances', 'tasks', 'routes', 'services', 'events'];
-export const lists: Group = [
+export const tables: Group = [
   ...views,
   'edge',
   'images',
@@ -12,10 +12,6 @@ export const lists: Group = [
   'consoles',
   'forwards',
   'help',
-  'tree',
-  'brain',
-  'drain',
-  'update',
   'history',
   'paths',
   'secrets',
@@ -23,14 +19,23 @@ export const lists: Group = [
   'schedules',
   'volumes',
   'apps',
+  'problems',
 ];
-export const scrolled: Group = [...lists, 'text', 'logs', 'cell', 'instance', 'task', 'pulses', 'metrics'];
-/** Lists whose rows have CPU and memory. */
-export const measured: Group = ['cells', 'lrps', 'instances', 'tasks'];
-export const cells: Group = ['cells', 'cell'];
-export const lrps: Group = ['lrps'];
-export const instances: Group = ['instances', 'instance'];
-export const tasks: Group = ['tasks', 'task'];
-export const workloads: Group = [...lrps, ...instances, ...tasks, 'tree'];
-export const objects: Group = [...cells, ...workloads, 'services'];
+
+export const scrolled: Group = [
+  ...tables,
+  'tree',
+  'drain',
+  'update',
+  'text',
+  'logs',
+  'cell',
+  'instance',
+  'task',
+  'pulses',
+  'metrics',
+];
 export const texts: Group = ['text', 'task', 'drain', 'logs'];
+
+/** The action belongs to rows and things, and to no page. */
+export const ofRows: Group = [];

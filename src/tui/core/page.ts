@@ -7,7 +7,9 @@
 import type { ConsoleInfo } from '../../api/cells/console-shapes.ts';
 import type { StatsSample } from '../../api/cells/stats-shapes.ts';
 import type { RouteInput, RouteName } from '../../api/endpoints.ts';
+import type { NameQuestion } from '../../api/names.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
+import type { Severity } from '../../api/views/view-columns.ts';
 import type { ViewKind, ViewMessage, ViewQuery, ViewRow } from '../../api/views/view-shapes.ts';
 import type { ErrorBody } from '../../base/core/errors.ts';
 import type { PortPair } from '../../client/core/port-pair.ts';
@@ -22,6 +24,8 @@ import type { Key, Size } from './screen/key.ts';
 import type { Mouse } from './screen/mouse.ts';
 import type { Theme } from './screen/theme.ts';
 import type { PageKind, Subject } from './subject.ts';
+import type { TextLine } from './text-line.ts';
+import type { Thing } from './things/thing.ts';
 import type { EndedUpdate } from './updates/running.ts';
 
 /**
@@ -91,6 +95,8 @@ export type PageEvent =
   | { readonly kind: 'resized' }
   /** The page is on top again, because a dialog was closed or the operator went back. */
   | { readonly kind: 'shown' }
+  /** Another page was in front, so the feeds of this list have rested. Its data is old until they answer. */
+  | { readonly kind: 'resumed' }
   /** Sent once a second while the page is on top. */
   | { readonly kind: 'tick' };
 
@@ -106,6 +112,7 @@ export type Effect =
   /** Closes the dialog that asks for this. */
   | { readonly do: 'close' }
   | CallEffect
+  | FindEffect
   /** Answers after `ms` milliseconds. */
   | { readonly do: 'wait'; readonly id: string; readonly ms: number }
   | {
@@ -147,6 +154,14 @@ export type Effect =
   | { readonly do: 'quit' };
 
 export type FlashLevel = 'info' | 'warn' | 'error';
+
+/** Asks what typed names mean. The answer has a `Thing` for each. */
+export interface FindEffect {
+  readonly do: 'find';
+  readonly id: string;
+  readonly names: readonly string[];
+  readonly question: NameQuestion;
+}
 
 /** One call of the API. */
 export interface CallEffect {
@@ -202,6 +217,8 @@ export interface ConsoleRequest {
 /** What the operator can change while the UI runs. Those marked "Saved" are written to the state file. */
 export interface Settings {
   readonly readOnly: boolean;
+  /** Logs, charts and reasons show this moment, and nothing can be changed. Absent: now. */
+  readonly at?: Millis | undefined;
   readonly theme: string;
   /** How times are written: as an age, by this host's clock, or in UTC. */
   readonly times: 'age' | 'local' | 'utc';
@@ -233,7 +250,9 @@ export interface Connection {
 /** What a page knows about its surroundings when it answers an event. */
 export interface PageContext {
   readonly now: Millis;
-  /** The operator's name for the cluster. */
+  /** See `DrawContext`. */
+  readonly skewMs?: number;
+  /** The operator's name for the cluster; '' when it has none. */
   readonly cluster: string;
   /** The size of the page itself. */
   readonly size: Size;
@@ -289,10 +308,31 @@ export interface Turn {
   readonly effects?: readonly Effect[] | undefined;
 }
 
+/** What a key does. A text says why it does nothing now; such a key has no hint. */
+export type Does = (() => readonly Effect[]) | string;
+export type Keys = Readonly<Partial<Record<ActionId, Does>>>;
+
+/** A row of a list. */
+export interface Row extends ViewRow {
+  readonly severity?: Severity | undefined;
+  readonly thing?: Thing | undefined;
+  /** For completion, if it has no thing. */
+  readonly name?: string;
+  /** Actions besides those of its thing. */
+  readonly keys?: Keys;
+  /** The key of the row above it in a tree. */
+  readonly parent?: string | undefined;
+  /** By column: what to sort by, where the value is a text such as `38M`. */
+  readonly order?: Readonly<Record<string, number | undefined>>;
+  /** For the pane. */
+  details?(): readonly TextLine[];
+}
+
 /** What a list tells the panes beside it. */
 export interface Outline {
   /** The row under the cursor; undefined while it is not loaded. */
-  readonly row: ViewRow | undefined;
+  readonly row: Row | undefined;
+  readonly hasBroken?: boolean;
   /** How many screen rows the whole list needs. 0 when it is empty, undefined while nobody knows. */
   readonly rows: number | undefined;
 }
@@ -317,6 +357,11 @@ export interface Page {
   readonly wants: readonly Want[];
   /** The actions that are possible now, in the order of the hints. */
   actions(context: PageContext): readonly ActionId[];
+  /** What the page or its selected row is about. Its actions work here, unless `actions` or `keys` name them. */
+  readonly thing?: Thing | undefined;
+  readonly marked?: readonly Thing[] | undefined;
+  /** The actions of the selected row that do not change the page. */
+  readonly keys?: Keys | undefined;
   /** Other hints for keys that do something unusual on this page. */
   readonly hintWords?: Readonly<Partial<Record<ActionId, string>>> | undefined;
   /** Actions without a hint, because now they would only say why they are impossible. */

@@ -1,11 +1,12 @@
 /** The functions that make pages. Pages use this table to open each other, and do not import each other. */
+
 import type { StoryQuestion } from '../../api/story/story-command.ts';
 import type { DefinitionView, RolloutView } from '../../api/updates/rollout-routes.ts';
 import type { ViewKind, ViewQuery } from '../../api/views/view-shapes.ts';
-import type { ActionId } from './actions.ts';
 import type { LogRequest } from './log-request.ts';
 import type { Page } from './page.ts';
-import { type InstanceSubject, type MetricSubject, type Subject, seriesOf, type Target } from './subject.ts';
+import type { InstanceSubject, MetricSubject, Subject, Target } from './subject.ts';
+import type { Thing } from './things/thing.ts';
 
 /** Which rows a list shows at first. */
 export interface ListRequest {
@@ -40,6 +41,8 @@ export interface PageFactories {
   tree(subject?: Subject): Page;
   /** Why the subject does not run, or why it runs where it runs. For a cell: what cannot be placed there. */
   why(subject: Subject): Page;
+  /** The same for every kind of thing. */
+  reasons(thing: Thing): Page;
   /** What happened at a time. */
   story(question: StoryQuestion): Page;
   /** The same text about several subjects, one below the other. */
@@ -102,24 +105,4 @@ export interface PageFactories {
   rollbackDialog(guid: string, to: number): Page;
   /** Ends an update in progress, and returns to the definition before. */
   abortDialog(guid: string, rollout: RolloutView): Page;
-}
-
-/** The page about a subject that an action opens; undefined when it opens none. */
-export function pageAbout(action: ActionId, subject: Subject, pages: PageFactories): Page | undefined {
-  switch (action) {
-    case 'describe':
-      return pages.describe(subject);
-    case 'raw':
-      return pages.raw(subject);
-    case 'events':
-      return pages.events(subject);
-    case 'why':
-      return pages.why(subject);
-    case 'metrics':
-      return pages.metrics(seriesOf(subject));
-    case 'tree':
-      return pages.tree(subject);
-    default:
-      return undefined;
-  }
 }

@@ -17,7 +17,7 @@ export const pageKinds = [
   'routes',
   'services',
   'events',
-  'brain',
+
   'messages',
   'images',
   'edge',
@@ -39,6 +39,7 @@ export const pageKinds = [
   'schedules',
   'volumes',
   'apps',
+  'problems',
   'metrics',
   'dialog',
 ] as const;

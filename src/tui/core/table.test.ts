@@ -1,13 +1,14 @@
 /** A table draws only what is seen, lets nothing through that is not a glyph, and says more than colour says. */
+
 import { describe, expect, test } from 'vitest';
 import { roleTheme } from '../../../test/kit/tui/screen-text.ts';
 import { listColumns, viewColumns } from '../../api/views/view-columns.ts';
 import type { ViewRow } from '../../api/views/view-shapes.ts';
+import { arrange } from './lists/local-rows.ts';
 import { canvasOf, createFrame, frameText } from './screen/frame.ts';
 import { unicodeGlyphs } from './screen/theme.ts';
-import { contentWidths, drawTable, type TableView } from './table.ts';
+import { contentWidths, drawTable, localColumn, type TableView } from './table.ts';
 import { moved, positionText, settled } from './table-cursor.ts';
-import { localColumn, localCursor, localTable, withFilter, withRows } from './table-local.ts';
 
 const theme = roleTheme(unicodeGlyphs);
 const time = { now: 100_000, times: 'age' } as const;
@@ -166,7 +167,7 @@ test('says which part of a list is seen, and nothing when that is all of it', ()
 describe('a table of rows that are all here', () => {
   const names = ['alpha', 'beta', 'gamma', 'delta'];
   const rows = names.map((name) => ({ key: name, values: { name } }));
-  const table = localTable([localColumn('name', 'NAME', 1, [5, 20])], rows);
+  const content = { columns: [localColumn('name', 'NAME', 1, [5, 20])], rows, none: '' };
   test.each([
     ['ta', ['beta', 'delta']],
     ['!ta', ['alpha', 'gamma']],
@@ -175,11 +176,8 @@ describe('a table of rows that are all here', () => {
     ['(', []],
     ['!', names],
   ])('is filtered by %s', (filter, wanted) => {
-    expect(withFilter(table, filter, 5).rows.map(({ key }) => key)).toEqual(wanted);
-  });
-  test('keeps its cursor on the row', () => {
-    const at = withFilter({ ...table, at: 3 }, 'ta', 5);
-    expect(localCursor(at)?.key).toBe('delta');
-    expect(localCursor(withRows({ ...table, at: 3 }, rows.slice(0, 2), 5))?.key).toBe('beta');
+    expect(arrange(content, { filter, faults: false, folded: new Set() }).map(({ key }) => key)).toEqual(
+      wanted,
+    );
   });
 });

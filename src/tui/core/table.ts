@@ -245,3 +245,12 @@ export function contentWidths(
   }
   return widths;
 }
+
+/** A column for a table whose rows do not come from a server. */
+export const localColumn = (
+  id: string,
+  title: string,
+  priority: number,
+  width: readonly [number, number],
+  format: ViewColumn['format'] = 'text',
+): ViewColumn => ({ id, title, format, priority, width });

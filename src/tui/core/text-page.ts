@@ -6,9 +6,9 @@ import type { LogLine } from './logs/log-buffer.ts';
 import type { Data, DrawContext, Effect, Page, PageContext, PageEvent, Turn, Want } from './page.ts';
 import type { Canvas } from './screen/frame.ts';
 import { clip, glyphsOf, isPlain, widthOf, wrap } from './screen/text.ts';
-import type { PageKind } from './subject.ts';
-import { problemText } from './subject.ts';
+import { type PageKind, problemText } from './subject.ts';
 import type { TextLine } from './text-line.ts';
+import type { Thing } from './things/thing.ts';
 import { waitingText } from './waiting.ts';
 
 /** Describes a text page. `Facts` are the newest answers of its feeds, by the id of the want. */
@@ -18,6 +18,7 @@ export interface TextSpec {
   readonly crumb: string;
   readonly title: string;
   readonly wants: readonly Want[];
+  thing?(facts: Facts): Thing;
   /** Makes the lines. While a feed has not answered, its lines are missing or say so. */
   lines(facts: Facts, context: PageContext): readonly TextLine[];
   command(context: PageContext): string;
@@ -62,7 +63,10 @@ function pageOf(spec: TextSpec, state: State): Page {
     title: spec.title,
     filter: state.filter,
     typing: false,
+    // Until somebody searches, the keys of its thing are more useful.
+    quiet: spec.thing && state.filter === '' ? [...textActions, 'enter'] : [],
     wants: spec.wants,
+    thing: spec.thing?.(state.facts),
     actions: () => [...(Object.keys(spec.more ?? {}) as ActionId[]), ...textActions],
     on: (event, context) => turnOf(spec, state, event, context),
     draw: (canvas, context) => draw(spec, state, canvas, context),
@@ -137,8 +141,9 @@ function answerAfter(before: unknown, data: Exclude<Data, { kind: 'broken' }>): 
     case 'view':
       return data.message.type === 'rows' ? data.message : undefined;
     case 'consoles':
+      return data;
     case 'storedLogs':
-      return undefined;
+      return data.answer;
   }
 }
 

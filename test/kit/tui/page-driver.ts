@@ -1,10 +1,13 @@
 /** Drives one page of the terminal UI: events in, effects and the drawn screen out. For tests of src/tui/core. */
 
+import { perform } from '../../../src/tui/core/keys.ts';
 import type { DrawContext, Effect, Page, PageContext, PageEvent } from '../../../src/tui/core/page.ts';
 import { canvasOf, createFrame, frameText } from '../../../src/tui/core/screen/frame.ts';
 import type { Key } from '../../../src/tui/core/screen/key.ts';
 import { paletteOf } from '../../../src/tui/core/screen/palettes.ts';
 import { themeOf, unicodeGlyphs } from '../../../src/tui/core/screen/theme.ts';
+import { pageKeys } from '../../../src/tui/core/things/thing-keys.ts';
+import { stubPages } from './stub-pages.ts';
 
 export interface PageDriver {
   readonly page: Page;
@@ -37,7 +40,9 @@ export function drivePage(start: Page, context: Partial<PageContext> = {}): Page
   let page = start;
   const effects: Effect[] = [];
   const send = (event: PageEvent): readonly Effect[] => {
-    const turn = page.on(event, full);
+    const isOfRow = event.kind === 'action' && !page.actions(full).includes(event.action);
+    const does = isOfRow ? pageKeys(page, stubPages, full)[event.action] : undefined;
+    const turn = does === undefined ? page.on(event, full) : { page, effects: perform(does) };
     page = turn.page;
     effects.push(...(turn.effects ?? []));
     return turn.effects ?? [];

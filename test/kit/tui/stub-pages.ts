@@ -36,6 +36,7 @@ export const stubPages: PageFactories = {
   raw: factory('raw'),
   tree: factory('tree'),
   why: factory('why'),
+  reasons: factory('reasons'),
   story: factory('story'),
   several: factory('several'),
   service: factory('service'),

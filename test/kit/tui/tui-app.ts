@@ -1,6 +1,8 @@
 /** The whole terminal UI without a terminal: keys in, screens out, views answered from fixed rows. */
 
+import { partsOfName } from '../../../src/api/names.ts';
 import type { ViewKind, ViewMessage, ViewQuery, ViewRow } from '../../../src/api/views/view-shapes.ts';
+import { parseTime } from '../../../src/cli/core/period.ts';
 import { verbs } from '../../../src/cli/run/all-verbs.ts';
 import { parse, stringify } from '../../../src/cli/yaml.ts';
 import type { Millis } from '../../../src/model/ids.ts';
@@ -11,13 +13,14 @@ import type { AppMessage, AppModel, AppParts, ShellEffect } from '../../../src/t
 import { appParts } from '../../../src/tui/core/app/app-parts.ts';
 import type { ShellLanguage } from '../../../src/tui/core/app/shell-language.ts';
 import type { PaneScreens } from '../../../src/tui/core/consoles/workspace.ts';
-import { keymapOf } from '../../../src/tui/core/keymap.ts';
-import type { Data, Page, Want } from '../../../src/tui/core/page.ts';
+import { type KeyChanges, keymapOf } from '../../../src/tui/core/keymap.ts';
+import type { Data, FindEffect, Page, Want } from '../../../src/tui/core/page.ts';
 import type { PageFactories } from '../../../src/tui/core/pages.ts';
 import type { Frame } from '../../../src/tui/core/screen/frame.ts';
 import { createInputParser, type InputEvent } from '../../../src/tui/core/screen/input-parser.ts';
 import { paletteOf } from '../../../src/tui/core/screen/palettes.ts';
 import { type Theme, themeOf, unicodeGlyphs } from '../../../src/tui/core/screen/theme.ts';
+import { type Thing, thingNamed } from '../../../src/tui/core/things/thing.ts';
 import { keyOf } from './page-driver.ts';
 import { answerView } from './view-server.ts';
 
@@ -39,6 +42,8 @@ export interface TuiApp {
   /** Answers what is wanted now, from rows that may have changed since. */
   feed(): void;
   draw(theme?: Theme): Frame;
+  /** Returns to an earlier state. */
+  reset(model: AppModel): void;
 }
 
 export interface TuiAppOptions {
@@ -50,19 +55,31 @@ export interface TuiAppOptions {
   readonly answer?: (query: ViewQuery) => ViewMessage | undefined;
   /** What feeds other than views bring, once each. */
   readonly data?: (want: Want) => readonly Data[];
+  /** The test answers the effect `find` itself. */
+  readonly leavesNames?: true;
+  readonly keys?: KeyChanges;
+  readonly start?: Pick<AppModel, 'roles' | 'isUnnamed'>;
   readonly settings?: Partial<AppModel['settings']>;
   /** What the console panes show; without it they are not connected yet. */
   readonly screens?: PaneScreens;
 }
 
 /** The real commands, each with one flag. */
-export const testShell: ShellLanguage = { verbs, flagsOf: () => ['--timeout'] };
+export const testShell: ShellLanguage = { verbs, parseTime, flagsOf: () => ['--timeout'] };
 
 export const darkTheme = themeOf('dark', paletteOf('dark', 256), unicodeGlyphs);
 
+/** A name is that of a cell, or else of an LRP. */
+const guessed = ({ names, question }: FindEffect, cells: readonly ViewRow[]): Thing[] =>
+  names.map((typed) => {
+    const usual = cells.some(({ key }) => key === typed) ? 'host' : (question.kinds?.[0] ?? 'lrp');
+    const { kind = usual, lrp: name, index } = partsOfName(typed);
+    return thingNamed({ kind, name, index });
+  });
+
 export function driveTui(options: TuiAppOptions): TuiApp {
   const { size, now, rows, home, answer, data, settings, screens = () => undefined } = options;
-  const { keymap } = keymapOf();
+  const { keymap } = keymapOf(options.keys);
   const pages = allPages({ yaml: { parse, stringify } });
   const parts: AppParts = { ...appParts(pages, keymap, testShell), screens };
   let model = startApp(
@@ -71,6 +88,7 @@ export function driveTui(options: TuiAppOptions): TuiApp {
       size,
       settings: { readOnly: false, theme: 'dark', times: 'age', wide: false, ...settings },
       context: 'prod',
+      ...options.start,
       contexts: ['prod', 'staging'],
       connection: { server: 'host-01', state: 'connected', since: now, reason: '' },
       commandHistory: [],
@@ -86,6 +104,13 @@ export function driveTui(options: TuiAppOptions): TuiApp {
     for (const each of step.effects) {
       if ('effect' in each && each.effect.do === 'wait')
         waits.push({ kind: 'answer', page: each.page, id: each.effect.id, value: undefined });
+      else if ('effect' in each && each.effect.do === 'find' && options.leavesNames !== true)
+        send({
+          kind: 'answer',
+          page: each.page,
+          id: each.effect.id,
+          value: guessed(each.effect, rows('cells')),
+        });
       else effects.push(each);
     }
   };
@@ -97,6 +122,9 @@ export function driveTui(options: TuiAppOptions): TuiApp {
     return asked.get(want)?.seq ?? 1;
   };
   const feedOnce = (): void => {
+    // A feed that has rested answers again.
+    const wanted = new Set(wantsOf(model).map(({ page, want }) => `${page} ${JSON.stringify(want)}`));
+    for (const key of fed) if (!wanted.has(key)) fed.delete(key);
     for (const { page, want } of wantsOf(model)) {
       if (want.kind !== 'view') {
         const key = `${page} ${JSON.stringify(want)}`;
@@ -144,6 +172,7 @@ export function driveTui(options: TuiAppOptions): TuiApp {
     },
     send,
     feed,
-    draw: (theme = darkTheme) => drawApp(model, { keysOf: keymap.keysOf, screens, theme }),
+    reset: (earlier) => void (model = earlier),
+    draw: (theme = darkTheme) => drawApp(model, { keysOf: keymap.keysOf, pages, screens, theme }),
   };
 }

@@ -54,7 +54,7 @@ const backup = {
   last: { ...backups[0], addedBytes: 1, pauseMs: 1 },
 };
 
-const volumes: readonly VolumeView[] = [
+export const volumeViews: readonly VolumeView[] = [
   volume('cache', {
     job: {
       kind: 'move',
@@ -107,7 +107,7 @@ const volumes: readonly VolumeView[] = [
   }),
 ];
 
-function service(
+export function buildServiceView(
   name: string,
   image: string,
   cells: readonly string[],
@@ -176,26 +176,26 @@ function application(
   };
 }
 
-const shop = application(
+export const shop = application(
   'shop',
   [
-    service('db', 'postgres:17', ['host-a'], { volumes: ['db'] }),
-    service('cache', 'redis:7', ['host-a'], { volumes: ['cache'] }),
-    service('migrate', 'shop/web:2.8', ['host-a'], {
+    buildServiceView('db', 'postgres:17', ['host-a'], { volumes: ['db'] }),
+    buildServiceView('cache', 'redis:7', ['host-a'], { volumes: ['cache'] }),
+    buildServiceView('migrate', 'shop/web:2.8', ['host-a'], {
       health: 'idle',
       why: 'completed',
       ready: 0,
       completed: 1,
       instances: ended('COMPLETED'),
     }),
-    service('web', 'shop/web:2.8', ['host-a', 'host-b', 'host-b']),
-    service('worker', 'shop/web:2.8', ['host-b'], {
+    buildServiceView('web', 'shop/web:2.8', ['host-a', 'host-b', 'host-b']),
+    buildServiceView('worker', 'shop/web:2.8', ['host-b'], {
       health: 'bad',
       why: `exit 3: ${hostile}`,
       ready: 0,
       instances: ended('CRASHED'),
     }),
-    service('proxy', 'nginx:1.27', ['host-b']),
+    buildServiceView('proxy', 'nginx:1.27', ['host-b']),
   ],
   {
     health: 'bad',
@@ -221,7 +221,7 @@ const stores = ['postgres', 'redis', 'kafka'];
 const big = application(
   'big',
   [...stores, ...many].map((name, at) =>
-    service(name, `big/${name}:1.${at}`, [`host-${at % 9}`, `host-${(at * 5) % 9}`]),
+    buildServiceView(name, `big/${name}:1.${at}`, [`host-${at % 9}`, `host-${(at * 5) % 9}`]),
   ),
   {
     addresses: ['big.example.com', ':8443'],
@@ -304,8 +304,8 @@ export function applicationData(want: Want): readonly Data[] {
   const answers: Partial<Record<RouteName, unknown>> = {
     listApplications: { rows: applications },
     getApplication: applications.find(({ name }) => name === params?.name),
-    listVolumes: { rows: volumes },
-    getVolume: volumes.find(({ name }) => name === params?.name),
+    listVolumes: { rows: volumeViews },
+    getVolume: volumeViews.find(({ name }) => name === params?.name),
   };
   const value = answers[want.route];
   return value === undefined ? [] : [{ kind: 'answer', value }];

@@ -11,6 +11,9 @@ const change = (key: string, hint: string, help: string): Action => ({
 
 export const alertActions = {
   testChannel: change('t', 'test', 'Send a test message to the channel'),
-  muteAlerts: change('m', 'mute', 'Send no new alerts about something, for a time'),
+  muteAlerts: {
+    ...change('m', 'mute', 'Send no new alerts about something, for a time'),
+    pages: ['alerts', 'problems'],
+  },
   newChannel: change('n', 'new', 'Add a channel'),
 } as const;

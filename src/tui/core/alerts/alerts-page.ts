@@ -15,9 +15,11 @@ import { calmSpan } from '../../../base/core/words.ts';
 import type { Mute } from '../../../model/alert.ts';
 import type { Command } from '../app/command-settings.ts';
 import { withLocalTimes } from '../details/lines.ts';
-import { type Page, type PageContext, poll } from '../page.ts';
-import { asks, brokenFirst, copies, type Keys, type Row, rowsPage } from '../rows-page.ts';
-import { localColumn } from '../table-local.ts';
+import { asks, copies } from '../keys.ts';
+import { brokenFirst } from '../lists/local-rows.ts';
+import { type Keys, type Page, type PageContext, poll, type Row } from '../page.ts';
+import { rowsPage } from '../rows-page.ts';
+import { localColumn } from '../table.ts';
 import type { TextLine } from '../text-line.ts';
 import { muteDialog, removeDialog, testDialog, unmuteDialog } from './alert-dialogs.ts';
 
@@ -104,8 +106,7 @@ export const alertsPage = (filter: string): Page =>
       title: 'alerts',
       want: poll('alerts', 'listAlerts', {}, 2_000),
       newIn: 'alerts',
-      actions: ['testChannel', 'muteAlerts', 'newChannel', 'delete'],
-      detailRows: 6,
+      pane: { rows: 6 },
       content({ firing, channels, mutes }, context) {
         const rows = [
           ...firing.map((alert) => alertRow(alert, context)),

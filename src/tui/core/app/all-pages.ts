@@ -4,12 +4,12 @@ import type { CompileLinear } from '../../../base/core/expression.ts';
 import { applicationPage } from '../applications/application-pages.ts';
 import { consolesPage } from '../consoles/consoles-page.ts';
 import { cellPage } from '../details/cell-page.ts';
-import { describePage, describeText, rawPage, rawText, whyPage, whyText } from '../details/describe-page.ts';
+import { describePage, describeText, rawPage, rawText } from '../details/describe-page.ts';
 import { drainPage } from '../details/drain-page.ts';
 import { instancePage } from '../details/instance-page.ts';
 import { pulsesPage } from '../details/pulses-page.ts';
 import { servicePage } from '../details/service-page.ts';
-import { severalPage } from '../details/several-page.ts';
+import { severalText } from '../details/several-page.ts';
 import { storyPage } from '../details/story-page.ts';
 import { taskPage } from '../details/task-page.ts';
 import { treePage } from '../details/tree-page.ts';
@@ -21,15 +21,19 @@ import type { Yaml } from '../dialogs/edit-text.ts';
 import { restartDialog } from '../dialogs/restart-dialog.ts';
 import { scaleDialog, stopDialog } from '../dialogs/scale-dialog.ts';
 import { abortDialog, imageDialog, rollbackDialog } from '../dialogs/update-dialog.ts';
-import { viewPage } from '../lists/view-page.ts';
+import { viewPage } from '../lists/view-kinds.ts';
 import { logsPage } from '../logs/logs-page.ts';
 import { metricsPage } from '../metrics/metrics-page.ts';
 import { brainPage } from '../pages/brain-page.ts';
 import { imagesPage } from '../pages/images-page.ts';
 import type { PageFactories } from '../pages.ts';
+import { orAway } from '../problems/problems-page.ts';
 import { routesPage } from '../routes/routes-page.ts';
-import { splitPage } from '../split/split-page.ts';
 import { type Subject, subjectName } from '../subject.ts';
+import { textPage } from '../text-page.ts';
+import { reasonText } from '../things/reasons.ts';
+import { thingOf } from '../things/thing.ts';
+import { timedPage } from '../timed-page.ts';
 import { definitionPage } from '../updates/definition-page.ts';
 import { historyPage } from '../updates/history-page.ts';
 import { updatePage } from '../updates/update-page.ts';
@@ -43,7 +47,7 @@ export interface PageParts {
 
 export function allPages({ yaml, linear }: PageParts): PageFactories {
   const pages: PageFactories = {
-    list: (request) => splitPage(viewPage(request, pages), request.kind),
+    list: (request) => viewPage(request, pages),
     events: (subject) =>
       viewPage(
         { kind: 'events', ...(subject === undefined ? {} : { scope: { subject: subjectName(subject) } }) },
@@ -51,29 +55,35 @@ export function allPages({ yaml, linear }: PageParts): PageFactories {
       ),
     brain: brainPage,
     images: (cell) => imagesPage(cell, pages),
-    routes: (guids, filter = '') => routesPage(guids, filter, pages),
-    application: (name) => applicationPage(name, pages),
+    routes: routesPage,
+    application: applicationPage,
     pulses: () => pulsesPage(pages),
-    cell: (id) => cellPage(id, pages),
-    instance: (subject) => instancePage(subject, pages),
-    task: (guid) => taskPage(guid, pages),
-    describe: (subject) => describePage(subject, pages),
-    raw: (subject) => rawPage(subject, yaml),
-    tree: (subject) => treePage(subject, pages),
-    why: whyPage,
-    metrics: metricsPage,
+    cell: (id) => orAway({ kind: 'cell', id }, cellPage(id, pages)),
+    instance: instancePage,
+    task: taskPage,
+    describe: (subject) => orAway(subject, describePage(subject)),
+    raw: (subject) => orAway(subject, rawPage(subject, yaml)),
+    tree: treePage,
+    why: (subject) => pages.reasons(thingOf(subject)),
+    reasons: (thing) =>
+      timedPage((at) => {
+        const page = textPage(reasonText(thing, at));
+        return thing.kind === 'host' ? orAway(thing.subject, page) : page;
+      }),
+    metrics: (subject) => timedPage((at) => metricsPage(subject, at)),
     story: storyPage,
-    several: (what, subjects) => {
-      const texts = {
-        describe: (subject: Subject) => describeText(subject, pages),
-        raw: (subject: Subject) => rawText(subject, yaml),
-        why: whyText,
-      };
-      return severalPage(what, subjects, subjects.map(texts[what]));
-    },
-    service: (guid, to, from) => servicePage({ guid, to, from }, pages),
+    several: (what, subjects) =>
+      timedPage((at) => {
+        const texts = {
+          describe: describeText,
+          raw: (subject: Subject) => rawText(subject, yaml),
+          why: (subject: Subject) => reasonText(thingOf(subject), at),
+        };
+        return textPage(severalText(what, subjects.map(subjectName), subjects.map(texts[what])));
+      }),
+    service: (guid, to, from) => servicePage({ guid, to, from }),
     drainProgress: (cell) => drainPage(cell, pages),
-    logs: (request) => logsPage(request, linear),
+    logs: (request) => timedPage((at) => logsPage(request, linear, at)),
     consoles: consolesPage,
     scaleDialog,
     restartDialog,

@@ -7,6 +7,7 @@ import { takesAlt } from '../consoles/workspace.ts';
 import type { Key } from '../screen/key.ts';
 import { lineEditor, typeKey } from '../screen/line-editor.ts';
 import { type AppModel, type AppParts, topOf } from './app-model.ts';
+import { offersOf } from './offers.ts';
 
 export const escapeKey: Key = { name: 'escape', text: '', bytes: '\x1b' };
 
@@ -15,5 +16,5 @@ export function isAlt(model: AppModel, key: Key, parts: AppParts): boolean {
   const { page } = topOf(model);
   const isTyping = model.prompt !== undefined || page.typing;
   if (isTyping && typeKey(lineEditor(), key) !== undefined) return true;
-  return model.prompt === undefined && parts.actionOf(page.kind, key.name) !== undefined;
+  return model.prompt === undefined && offersOf(model, parts).actionOf(key.name) !== undefined;
 }

@@ -7,13 +7,13 @@ import { drawWorkspace } from '../consoles/workspace.ts';
 import type { Charts, DrawContext } from '../page.ts';
 import { type Canvas, canvasOf, createFrame, type Frame } from '../screen/frame.ts';
 import type { Theme } from '../screen/theme.ts';
-import { contextOf } from './app.ts';
 import { drawKeys } from './app-hints.ts';
-import { type AppModel, type AppParts, bodyOf, pageOf, smallest } from './app-model.ts';
+import { type AppModel, type AppParts, bodyOf, contextOf, pageOf, smallest } from './app-model.ts';
 import { drawHeader } from './header.ts';
+import { offersOf } from './offers.ts';
 import { drawTabs } from './tabs.ts';
 
-export interface DrawParts extends Pick<AppParts, 'keysOf' | 'screens'> {
+export interface DrawParts extends Pick<AppParts, 'keysOf' | 'pages' | 'screens'> {
   readonly theme: Theme;
   readonly charts?: Charts | undefined;
 }
@@ -34,10 +34,11 @@ export function drawApp(model: AppModel, parts: DrawParts): Frame {
     return frame;
   }
   const line = (y: number): Canvas => canvas.within({ x: 0, y, columns: canvas.columns, rows: 1 });
-  drawHeader(model, line(0), theme);
+  const offers = offersOf(model, parts);
+  drawHeader(model, line(0), theme, parts.keysOf);
   drawTabs(model, line(1), parts);
-  drawPage(model, canvas.within(bodyOf(model.size)), parts);
-  drawKeys(model, line(canvas.rows - 1), parts);
+  drawPage(model, canvas.within(bodyOf(model.size)), { ...parts, keysOf: offers.keysOf });
+  drawKeys(model, line(canvas.rows - 1), { theme, offers });
   return frame;
 }
 
@@ -45,7 +46,7 @@ export function drawApp(model: AppModel, parts: DrawParts): Frame {
 function drawPromptOver(model: AppModel, canvas: Canvas, parts: DrawParts): void {
   const line = canvas.within({ x: 0, y: canvas.rows - 1, columns: canvas.columns, rows: 1 });
   line.fill({ x: 0, y: 0, columns: line.columns, rows: 1 }, ' ', parts.theme.attr('text'));
-  drawKeys(model, line, parts);
+  drawKeys(model, line, { theme: parts.theme, offers: offersOf(model, parts) });
 }
 
 function drawPage(model: AppModel, canvas: Canvas, { theme, charts, keysOf }: DrawParts): void {

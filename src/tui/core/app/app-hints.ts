@@ -1,4 +1,5 @@
 /** The last line: which keys do what now. It begins the same at every width. A prompt or a message takes its place. */
+
 import { type ActionId, actions, scrolling, sorting } from '../actions.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { keyName } from '../screen/key.ts';
@@ -6,8 +7,8 @@ import { drawLine } from '../screen/line-editor.ts';
 import { clip, widthOf } from '../screen/text.ts';
 import type { Theme } from '../screen/theme.ts';
 import { problemText } from '../subject.ts';
-import { contextOf } from './app.ts';
-import { type AppModel, type AppParts, type Message, type Prompt, topOf } from './app-model.ts';
+import { type AppModel, type Message, type Prompt, topOf } from './app-model.ts';
+import { hintWord, type Offers } from './offers.ts';
 
 /** Keys that everybody knows. They have no hint. */
 const quiet: ReadonlySet<ActionId> = new Set<ActionId>([
@@ -20,8 +21,6 @@ const quiet: ReadonlySet<ActionId> = new Set<ActionId>([
   'escape',
   'back',
 ]);
-
-const always: readonly ActionId[] = ['filter', 'command', 'help'];
 
 interface Hint {
   readonly key: string;
@@ -37,14 +36,14 @@ const narrowColumns = 60;
 
 interface KeysStyle {
   readonly theme: Theme;
-  readonly keysOf: AppParts['keysOf'];
+  readonly offers: Offers;
 }
 
 export function drawKeys(model: AppModel, canvas: Canvas, style: KeysStyle): void {
   const { prompt, flash } = model;
   if (prompt !== undefined) drawPrompt(prompt, canvas, style.theme);
   else if (flash !== undefined) drawFlash(flash, canvas, style.theme);
-  else drawHints(hintsOf(model, canvas.columns, style.keysOf), canvas, style.theme);
+  else drawHints(hintsOf(model, canvas.columns, style.offers), canvas, style.theme);
 }
 
 const hintOf = ([key, text]: readonly [string, string]): Hint => ({
@@ -57,23 +56,19 @@ const hintOf = ([key, text]: readonly [string, string]): Hint => ({
  * The keys of the page or dialog on top, most useful first. Keys that work everywhere follow the hints that fit into a
  * usual screen.
  */
-function hintsOf(model: AppModel, columns: number, keysOf: AppParts['keysOf']): readonly Hint[] {
+function hintsOf(model: AppModel, columns: number, offers: Offers): readonly Hint[] {
   const { page } = topOf(model);
   const hint = (id: ActionId): readonly Hint[] => {
-    const key = keysOf(id)[0];
-    const isHere = actions[id].pages?.includes(page.kind) ?? true;
-    if (key === undefined || !isHere || quiet.has(id) || (actions[id].changes && model.settings.readOnly))
-      return [];
-    return [hintOf([keyName(key), page.hintWords?.[id] ?? actions[id].hint])];
+    const [key] = quiet.has(id) ? [] : offers.keysOf(id);
+    return key === undefined || offers.obstacleOf(id) ? [] : [hintOf([keyName(key), hintWord(page, id)])];
   };
-  const everywhere = columns < narrowColumns ? always.slice(-1) : always;
-  const common =
-    model.dialogs.length > 0
-      ? []
-      : everywhere.filter((id) => id !== 'filter' || page.noFilter === undefined).flatMap(hint);
-  const acting = page
-    .actions(contextOf(model))
-    .filter((id) => !always.includes(id) && page.quiet?.includes(id) !== true);
+  const filter: readonly ActionId[] = page.noFilter === undefined ? ['filter'] : [];
+  const always: readonly ActionId[] = [...(page.thing ? ['menu' as const] : filter), 'command', 'help'];
+  const common = model.dialogs.length > 0 ? [] : always.slice(columns < narrowColumns ? -1 : 0).flatMap(hint);
+  // The rows of help and of the menu show their keys.
+  const acting = offers.ids.filter((id) =>
+    page.kind === 'help' ? id === 'enter' : actions[id].pages !== undefined && !page.quiet?.includes(id),
+  );
   const own = [...(page.ownKeys ?? []).map(hintOf), ...acting.flatMap(hint)];
   let room = Math.min(columns, usualColumns) - 1;
   for (const { width } of common) room -= width + gap;
@@ -81,7 +76,12 @@ function hintsOf(model: AppModel, columns: number, keysOf: AppParts['keysOf']): 
     room -= width + gap;
     return room < -gap;
   });
-  return first < 0 ? [...own, ...common] : [...own.slice(0, first), ...common, ...own.slice(first)];
+  return own.toSpliced(
+    first < 0 ? own.length : first,
+    0,
+    ...common,
+    ...(page.thing ? filter.flatMap(hint) : []),
+  );
 }
 
 function drawHints(hints: readonly Hint[], canvas: Canvas, theme: Theme): void {
@@ -100,6 +100,7 @@ function drawFlash({ level, text, hint }: Message, canvas: Canvas, theme: Theme)
 }
 
 const filterHelp = '!not  -f fuzzy  -l label=value  column:>3';
+const timeHelp = '15m  03:12  2026-11-21T03:12  nothing: now';
 const commandHelp = 'Tab completes  Up earlier lines';
 /** The typed text has at least this many cells. */
 const leastTyped = 24;
@@ -109,7 +110,7 @@ function drawPrompt(prompt: Prompt, canvas: Canvas, theme: Theme): void {
   const { completions, completion, kind, editor, ghost } = prompt;
   const isCommand = kind === 'command';
   const widest = completions.reduce((most, line) => Math.max(most, widthOf(line)), 0);
-  const help = isCommand ? commandHelp : filterHelp;
+  const help = isCommand ? (editor.text.startsWith('at ') ? timeHelp : commandHelp) : filterHelp;
   const from = completions.length > 0 ? Math.max(leastTyped, widest + 4) : canvas.columns - widthOf(help) - 1;
   const isRoom = from >= leastTyped && 1 + widthOf(editor.text + ghost) + gap < from;
   const typed = canvas.within({ x: 0, y: 0, columns: isRoom ? from : canvas.columns, rows: 1 });

@@ -2,8 +2,10 @@
  * The state of the whole terminal UI as one value: pages, dialogs, the prompt, the console panes, and what is known
  * about the cluster.
  */
+
 import type { Status } from '../../../api/status/status-shapes.ts';
 import type { ErrorBody } from '../../../base/core/errors.ts';
+import type { Role } from '../../../model/identity.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ActionId } from '../actions.ts';
 import {
@@ -13,12 +15,12 @@ import {
   type Workspace,
   type WorkspaceEffect,
 } from '../consoles/workspace.ts';
-import type { Connection, Data, Effect, FlashLevel, Page, Settings, Want } from '../page.ts';
+import type { Connection, Data, Effect, FlashLevel, Page, PageContext, Settings, Want } from '../page.ts';
+import type { PageFactories } from '../pages.ts';
 import type { Rect } from '../screen/frame.ts';
 import type { Key, Size } from '../screen/key.ts';
 import type { LineEditor } from '../screen/line-editor.ts';
 import type { Mouse } from '../screen/mouse.ts';
-import type { PageKind } from '../subject.ts';
 import type { EndedUpdate } from '../updates/running.ts';
 
 /** On a smaller terminal, the UI only says that it is too small. */
@@ -34,6 +36,8 @@ export type PageKey = string;
 export interface Entry {
   readonly key: PageKey;
   readonly page: Page;
+  /** When it was last visible. */
+  readonly leftAt?: Millis;
 }
 
 /** A message that was shown. It is kept, so that the operator can read it later. */
@@ -62,6 +66,10 @@ export interface AppModel {
   readonly settings: Settings;
   /** The operator's name for the context of this cluster. */
   readonly context: string;
+  /** `context` is only the host or the address through which the UI reaches the cluster. */
+  readonly isUnnamed?: boolean | undefined;
+  /** Those of the operator's certificate. Absent: there is none. */
+  readonly roles?: readonly Role[] | undefined;
   /** All contexts that the operator has. */
   readonly contexts: readonly string[];
   readonly connection: Connection;
@@ -119,6 +127,7 @@ export type ShellEffect =
         {
           do:
             | 'call'
+            | 'find'
             | 'wait'
             | 'copy'
             | 'edit'
@@ -144,7 +153,7 @@ export interface AppStep {
 
 /** What app.ts needs to know about pages, keys and commands. */
 export interface AppParts {
-  actionOf(page: PageKind, key: string): ActionId | undefined;
+  readonly pages: PageFactories;
   keysOf(action: ActionId): readonly string[];
   /** The effects of a command line. For a line that makes no sense, a message with the reason. */
   runCommand(line: string, model: AppModel): readonly Effect[];
@@ -153,6 +162,8 @@ export interface AppParts {
   /** Whether the `skep` command with these words only reads. */
   readonly isReading: (words: readonly string[]) => boolean;
   helpPage(model: AppModel): Page;
+  /** Undefined: nothing with actions is selected. */
+  menuPage(model: AppModel): Page | undefined;
   messagesPage(model: AppModel): Page;
   readonly screens: PaneScreens;
 }
@@ -190,4 +201,12 @@ export function flashed(model: AppModel, level: FlashLevel, text: string, hint?:
 export function clampWorkspace(model: AppModel, pane: PaneId): AppModel {
   const workspace = closePane(model.workspace, pane);
   return { ...model, workspace, inPanes: model.inPanes && workspace.panes.length > 0 };
+}
+
+export function contextOf(model: AppModel): PageContext {
+  const { now, settings, status, size, ended, connection, skewMs } = model;
+  const cluster = model.isUnnamed ? '' : model.context;
+  const { columns, rows } = bodyOf(size);
+  const known = status === undefined ? {} : { status };
+  return { now, skewMs, cluster, settings, size: { columns, rows }, ended, connection, ...known };
 }

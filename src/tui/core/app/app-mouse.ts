@@ -21,7 +21,7 @@ export function clickedTab(model: AppModel, { kind, x, y }: Mouse, { keysOf }: A
   if (kind !== 'press' || y !== 1 || model.dialogs.length > 0) return undefined;
   let end = 0;
   for (const tab of shownTabs(model)) {
-    end += tabEdges + widthOf(tabName(tab, keysOf)) + (hasSign(tab.kind) ? tabSign : 0);
+    end += tabEdges + widthOf(tabName(tab, keysOf)) + (hasSign(tab.crumb) ? tabSign : 0);
     if (x < end) return tab;
   }
   return undefined;

@@ -2,11 +2,11 @@
 
 import type { Keymap } from '../keymap.ts';
 import type { PageFactories } from '../pages.ts';
-import { contextOf } from './app.ts';
-import { type AppModel, type AppParts, pageOf } from './app-model.ts';
+import { type AppParts, pageOf } from './app-model.ts';
 import { commandLanguage } from './commands.ts';
-import { helpPage } from './help-page.ts';
+import { helpPage, menuPage } from './help-page.ts';
 import { messagesPage } from './messages-page.ts';
+import { offersOf } from './offers.ts';
 import { isReading, type ShellLanguage } from './shell-language.ts';
 
 export function appParts(
@@ -18,16 +18,9 @@ export function appParts(
     ...keymap,
     ...commandLanguage(pages, shell),
     isReading: (words) => isReading(shell, words),
-    helpPage: (model: AppModel) => {
-      const { page } = pageOf(model);
-      return helpPage({
-        kind: page.kind,
-        title: page.title,
-        actions: page.actions(contextOf(model)),
-        readOnly: model.settings.readOnly,
-        keysOf: keymap.keysOf,
-      });
-    },
+    pages,
+    helpPage: (model) => helpPage(pageOf(model).page, offersOf(model, { ...keymap, pages })),
+    menuPage: (model) => menuPage(pageOf(model).page, offersOf(model, { ...keymap, pages })),
     messagesPage: ({ messages }) => messagesPage(messages),
   };
 }

@@ -7,8 +7,10 @@ export function withSettings(model: AppModel, change: Partial<Settings>): AppMod
   return { ...model, settings: { ...model.settings, ...change } };
 }
 
-/** The value after this one. After the last comes the first. */
-export const nextOf = <T>(all: readonly T[], one: T): T => all[(all.indexOf(one) + 1) % all.length] ?? one;
+export function switchTimes(model: AppModel): AppModel {
+  const times = ({ age: 'local', local: 'utc', utc: 'age' } as const)[model.settings.times];
+  return flashed(withSettings(model, { times }), 'info', `times: ${times}`);
+}
 
 export function switchReadOnly(model: AppModel): AppModel {
   const readOnly = !model.settings.readOnly;

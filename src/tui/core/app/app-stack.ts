@@ -1,32 +1,49 @@
 /** The stack of pages, for going back and forward, and the lists that have a tab. */
+
 import type { ActionId } from '../actions.ts';
 import type { Page } from '../page.ts';
 import { keyName } from '../screen/key.ts';
+import { isResult } from '../updates/running.ts';
 import { type AppModel, type AppParts, type Entry, flashed, pageOf, stackMax } from './app-model.ts';
 
 export interface Tab {
-  readonly kind: 'lrps' | 'cells' | 'tasks' | 'events' | 'apps';
+  /** That of its page, and the command that opens it. */
+  readonly crumb: string;
+  /** On a narrower screen, it is shown only while it is open. */
+  readonly from?: number;
   readonly title: string;
   readonly action: ActionId;
 }
 
 export const tabs: readonly Tab[] = [
-  { kind: 'lrps', title: 'LRPs', action: 'openLrps' },
-  { kind: 'cells', title: 'cells', action: 'openCells' },
-  { kind: 'tasks', title: 'tasks', action: 'openTasks' },
-  { kind: 'events', title: 'events', action: 'openEvents' },
-  { kind: 'apps', title: 'apps', action: 'openApps' },
+  { crumb: 'lrps', title: 'LRPs', action: 'openLrps' },
+  { crumb: 'cells', title: 'cells', action: 'openCells' },
+  { crumb: 'tasks', title: 'tasks', action: 'openTasks' },
+  { crumb: 'events', title: 'events', action: 'openEvents' },
+  { crumb: 'apps', title: 'apps', action: 'openApps' },
+  { crumb: 'volumes', title: 'volumes', action: 'openVolumes', from: 120 },
+  { crumb: 'routes', title: 'routes', action: 'openRoutes', from: 120 },
+  { crumb: 'pages', title: 'more', action: 'openPages', from: 100 },
 ];
 
-/** The tab of applications comes last, so the others do not move when it appears. */
-export const shownTabs = (model: AppModel): readonly Tab[] =>
-  tabs.filter(
-    ({ kind }) => kind !== 'apps' || model.status?.applications !== undefined || openTab(model) === kind,
+export const isChanging = ({ status }: AppModel): boolean =>
+  status?.changes?.some((one) => !isResult(one)) === true;
+
+/** On a narrow screen, one of the last tabs is shown, and only where no other text needs the room. */
+export function shownTabs(model: AppModel): readonly Tab[] {
+  const { page } = pageOf(model);
+  const here = isTabPage(page) ? tabs.find(({ crumb }) => crumb === page.crumb) : undefined;
+  const last = here && (here.from ? here.crumb : page.filter === '' && !isChanging(model) && 'pages');
+  return tabs.filter(({ crumb, from = 0 }) =>
+    crumb === 'apps'
+      ? model.status?.applications !== undefined || openTab(model) === crumb
+      : model.size.columns >= from || crumb === last,
   );
+}
 
 /** The lists whose tab shows their worst state. */
-export const hasSign = (kind: Tab['kind']): kind is 'lrps' | 'cells' | 'tasks' =>
-  kind !== 'events' && kind !== 'apps';
+export const hasSign = (crumb: string): crumb is 'lrps' | 'cells' | 'tasks' =>
+  crumb === 'lrps' || crumb === 'cells' || crumb === 'tasks';
 
 /** `2:cells`. */
 export function tabName({ title, action }: Tab, keysOf: AppParts['keysOf']): string {
@@ -36,17 +53,24 @@ export function tabName({ title, action }: Tab, keysOf: AppParts['keysOf']): str
 
 /** True for the whole list of a tab. A part of it, such as the events of one LRP, is another page. */
 export const isTabPage = ({ kind, crumb }: Page): boolean =>
-  crumb === kind && tabs.some((tab) => tab.kind === kind);
+  kind !== 'routes' && kind !== 'text' && tabs.some((tab) => tab.crumb === crumb);
 
 /** The tab that is shown as open: the list from which the operator came to this page. */
-export const openTab = ({ stack }: AppModel): Page['kind'] | undefined =>
-  stack.findLast(({ page }) => isTabPage(page))?.page.kind;
+export const openTab = ({ stack }: AppModel): string | undefined =>
+  stack.findLast(({ page }) => isTabPage(page))?.page.crumb;
+
+/** A menu acts on the row below it, so it must never return over another one. */
+const isMenu = ({ page }: Entry): boolean => page.kind === 'help' && page.crumb === 'menu';
 
 /** Returns to the list of a tab as it was left; undefined when it is not open yet. */
-export function atTab(model: AppModel, kind: Tab['kind']): AppModel | undefined {
-  const entry = model.stack.findLast(({ page }) => page.kind === kind && isTabPage(page));
+export function atTab(model: AppModel, crumb: string): AppModel | undefined {
+  const entry = model.stack.findLast(({ page }) => page.crumb === crumb && isTabPage(page));
   if (entry === undefined) return undefined;
-  return { ...model, stack: [...model.stack.filter((each) => each !== entry), entry], forward: [] };
+  return {
+    ...model,
+    stack: [...model.stack.filter((each) => each !== entry && !isMenu(each)), entry],
+    forward: [],
+  };
 }
 
 /** Opens a page. If the same page is on top, the new one replaces it, so that Escape leads to another page. */
@@ -64,13 +88,13 @@ export function gone(model: AppModel): AppModel {
   return {
     ...model,
     stack: model.stack.slice(0, -1),
-    forward: [...model.forward, pageOf(model)],
+    forward: [...model.forward, pageOf(model)].filter((entry) => !isMenu(entry)),
     dialogs: [],
   };
 }
 
 export function forwarded(model: AppModel): AppModel {
   const entry = model.forward.at(-1);
-  if (entry === undefined) return model;
+  if (entry === undefined) return flashed(model, 'warn', 'there is no page to go forward to');
   return { ...model, stack: [...model.stack, entry], forward: model.forward.slice(0, -1), dialogs: [] };
 }

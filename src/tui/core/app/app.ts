@@ -2,25 +2,21 @@
  * How the terminal UI reacts: a message comes in, and the next state and the effects go out. A key goes to the prompt
  * if it is open, else to the consoles if they have the screen, else through the keymap to the page or dialog on top.
  */
-import { type ActionId, actions } from '../actions.ts';
-import {
-  emptyWorkspace,
-  focusSession,
-  openTiles,
-  workspaceKey,
-  workspacePaste,
-  workspaceTick,
-} from '../consoles/workspace.ts';
-import type { Effect, Page, PageContext, PageEvent } from '../page.ts';
+
+import type { ActionId } from '../actions.ts';
+import { emptyWorkspace, focusSession, workspacePaste, workspaceTick } from '../consoles/workspace.ts';
+import { perform } from '../keys.ts';
+import type { Effect, Page, PageEvent } from '../page.ts';
 import type { Key } from '../screen/key.ts';
+import { pageKeys } from '../things/thing-keys.ts';
 import { escapeKey, isAlt } from './app-alt.ts';
 import {
   type AppMessage,
   type AppModel,
   type AppParts,
   type AppStep,
-  bodyOf,
   clampWorkspace,
+  contextOf,
   type Entry,
   flashed,
   type PageKey,
@@ -30,11 +26,14 @@ import {
   topOf,
 } from './app-model.ts';
 import { clickedTab, mouseEvents, mouseInPanes } from './app-mouse.ts';
+import { afterClosedPane, enterPanes, openConsole, paneKey } from './app-panes.ts';
 import { type PromptTurn, promptKey, promptPaste, startPrompt } from './app-prompt.ts';
-import { nextOf, switchMouse, switchReadOnly, withSettings } from './app-settings.ts';
+import { newsFor, withLeftAt } from './app-return.ts';
+import { switchMouse, switchReadOnly, switchTimes, withSettings } from './app-settings.ts';
 import { atTab, forwarded, gone, pushed, type Tab, tabs } from './app-stack.ts';
 import { withStatus } from './app-status.ts';
-import { guardConsoles } from './read-only.ts';
+import { offersOf, refuseAction, refuseKey } from './offers.ts';
+import { guardConsoles, lockOf, refusalOf } from './read-only.ts';
 
 /** How long a message stays. An error stays until a key is pressed. A warning also disappears with the next key. */
 const flashMs = 6_000;
@@ -42,7 +41,7 @@ const flashMs = 6_000;
 /** @param prefix the key that must be pressed before each key of the panes */
 export function startApp(
   start: Pick<AppModel, 'now' | 'size' | 'settings' | 'context' | 'connection' | 'commandHistory'> &
-    Partial<Pick<AppModel, 'contexts' | 'messages'>>,
+    Partial<Pick<AppModel, 'contexts' | 'messages' | 'roles' | 'isUnnamed'>>,
   home: Page,
   prefix: string = emptyWorkspace.prefix,
 ): AppModel {
@@ -67,16 +66,14 @@ export function wantsOf(model: AppModel): readonly PageWant[] {
   );
 }
 
-export function contextOf(model: AppModel): PageContext {
-  const { now, settings, status, size, context: cluster, ended, connection } = model;
-  const { columns, rows } = bodyOf(size);
-  const known = status === undefined ? {} : { status };
-  return { now, cluster, settings, size: { columns, rows }, ended, connection, ...known };
-}
-
 /** The next state. A pure function: it depends only on its arguments. */
 export function updateApp(model: AppModel, message: AppMessage, parts: AppParts): AppStep {
-  return guardConsoles(model, react(model, message, parts), parts);
+  const step = guardConsoles(model, react(model, message, parts), parts);
+  const next = afterClosedPane(model, step.model);
+  const told = inTurn(withLeftAt(model, next), newsFor(model, next), (now, event) =>
+    toEntry(now, pageOf(next).key, event, parts),
+  );
+  return { model: told.model, effects: [...step.effects, ...told.effects] };
 }
 
 function react(model: AppModel, message: AppMessage, parts: AppParts): AppStep {
@@ -144,11 +141,12 @@ function keyPressed(model: AppModel, key: Key, parts: AppParts): AppStep {
   if (seen.prompt !== undefined) return prompted(promptKey(seen, key, parts), parts);
   if (model.inPanes) return paneKey(seen, key, parts);
   const { key: page, page: top } = topOf(seen);
-  const action = parts.actionOf(top.kind, key.name);
+  const action = offersOf(seen, parts).actionOf(key.name);
   if (action !== undefined && !(top.typing && key.text !== '')) {
     const step = doAction(seen, action, parts);
     if (step !== undefined) return step;
   }
+  if (top.kind !== 'dialog') return { model: refuseKey(seen, key.name, parts), effects: [] };
   return toEntry(seen, page, { kind: 'key', key }, parts);
 }
 
@@ -162,28 +160,17 @@ function prompted({ model, filter, command }: PromptTurn, parts: AppParts): AppS
   return isShown ? { ...step, model: { ...step.model, inPanes: false } } : step;
 }
 
-function paneKey(model: AppModel, key: Key, parts: AppParts): AppStep {
-  const turn = workspaceKey(model.workspace, key, parts.screens);
-  const next: AppModel = {
-    ...model,
-    workspace: turn.workspace,
-    inPanes: turn.leave !== true && turn.workspace.panes.length > 0,
-  };
-  const effects = turn.effects.map((pane): ShellEffect => ({ pane }));
-  return { model: turn.asks === true ? startPrompt(next, 'command') : next, effects };
-}
-
 /** Undefined when the action does nothing on this page now. */
 export function doAction(model: AppModel, action: ActionId, parts: AppParts): AppStep | undefined {
   const { key, page } = topOf(model);
-  if (actions[action].changes && model.settings.readOnly)
-    return {
-      model: flashed(model, 'warn', 'read-only mode: nothing was changed', '":ro" switches it off'),
-      effects: [],
-    };
+  const refusal = refusalOf(model, action);
+  if (refusal) return { model: flashed(model, 'warn', refusal.message, refusal.hint), effects: [] };
   if (page.actions(contextOf(model)).includes(action))
     return toEntry(model, key, { kind: 'action', action }, parts);
-  return globalAction(model, action, parts);
+  const does = pageKeys(page, parts.pages, contextOf(model))[action];
+  return does === undefined
+    ? globalAction(model, action, parts)
+    : runEffects(model, key, perform(does), parts);
 }
 
 function globalAction(model: AppModel, action: ActionId, parts: AppParts): AppStep | undefined {
@@ -224,6 +211,16 @@ function pageAction(
       return only(startPrompt(model, action));
     case 'help':
       return shown(pushed(model, parts.helpPage(model)), parts);
+    case 'menu': {
+      const menu = parts.menuPage(model);
+      return menu
+        ? shown(pushed(model, menu), parts)
+        : only(flashed(model, 'warn', 'nothing here has actions', '? lists the keys'));
+    }
+    case 'problems':
+      return runEffects(model, pageOf(model).key, parts.runCommand('problems', model), parts);
+    case 'setTime':
+      return only(startPrompt(model, 'command', 'at '));
     case 'messages':
       return shown(pushed(model, parts.messagesPage(model)), parts);
     case 'back':
@@ -234,9 +231,7 @@ function pageAction(
     case 'lastPage':
       return shown(model.forward.length > 0 ? forwarded(model) : gone(model), parts);
     case 'times':
-      return only(
-        withSettings(model, { times: nextOf(['age', 'local', 'utc'] as const, model.settings.times) }),
-      );
+      return only(switchTimes(model));
     case 'readOnly':
       return only(switchReadOnly(model));
     case 'mouse':
@@ -258,11 +253,11 @@ function pageAction(
   }
 }
 
-function toTab(model: AppModel, { kind }: Tab, parts: AppParts): AppStep {
+function toTab(model: AppModel, { crumb }: Tab, parts: AppParts): AppStep {
   const { key } = pageOf(model);
-  const open = atTab(model, kind);
+  const open = atTab(model, crumb);
   return open === undefined
-    ? runEffects(model, key, parts.runCommand(kind, model), parts)
+    ? runEffects(model, key, parts.runCommand(crumb, model), parts)
     : shown(open, parts);
 }
 
@@ -271,11 +266,6 @@ function copyCommand(model: AppModel): AppStep {
   const text = page.command(contextOf(model));
   if (text === '') return { model: flashed(model, 'warn', 'no command does this'), effects: [] };
   return { model, effects: [{ page: key, effect: { do: 'copy', text, what: text } }] };
-}
-
-function enterPanes(model: AppModel): AppModel {
-  if (model.workspace.panes.length > 0) return { ...model, inPanes: true };
-  return flashed(model, 'info', 'no console is open', 's on an instance opens a shell');
 }
 
 function shown(model: AppModel, parts: AppParts): AppStep {
@@ -317,9 +307,12 @@ function runEffects(model: AppModel, key: PageKey, effects: readonly Effect[], p
   const out: ShellEffect[] = [];
   let next = model;
   for (const effect of effects) {
+    // What follows `back` is meant for the page below.
+    const isLast = effect.do === 'back' && next.stack.length === 1;
     const step = runEffect(next, key, effect, parts);
     next = step.model;
     out.push(...step.effects);
+    if (isLast) break;
   }
   return { model: next, effects: out };
 }
@@ -349,10 +342,7 @@ function runEffect(model: AppModel, key: PageKey, effect: Effect, parts: AppPart
     case 'command':
       return runEffects(model, key, parts.runCommand(effect.line, model), parts);
     case 'action': {
-      return (
-        doAction(model, effect.action, parts) ??
-        only(flashed(model, 'warn', 'this key does nothing here', '"?" lists the keys of this page'))
-      );
+      return doAction(model, effect.action, parts) ?? only(refuseAction(model, effect.action));
     }
     case 'call':
       return callOrRefuse(model, key, effect, parts);
@@ -379,23 +369,8 @@ function callOrRefuse(
   effect: Extract<Effect, { do: 'call' }>,
   parts: AppParts,
 ): AppStep {
-  if (!effect.changes || !model.settings.readOnly) return { model, effects: [{ page: key, effect }] };
-  const error = {
-    code: 'Unauthorized' as const,
-    message: 'read-only mode: nothing was changed',
-    hint: '":ro" switches it off',
-  };
+  const lock = effect.changes ? lockOf(model.settings) : undefined;
+  if (lock === undefined) return { model, effects: [{ page: key, effect }] };
+  const error = { code: 'Unauthorized' as const, message: lock.message, hint: lock.hint };
   return toEntry(model, key, { kind: 'failed', id: effect.id, error }, parts);
-}
-
-function openConsole(model: AppModel, key: PageKey, effect: Extract<Effect, { do: 'console' }>): AppStep {
-  if (effect.open.full) return { model, effects: [{ page: key, effect }] };
-  return {
-    model: {
-      ...model,
-      workspace: openTiles(model.workspace, [effect.open, ...(effect.beside ?? [])]),
-      inPanes: true,
-    },
-    effects: [],
-  };
 }

@@ -1,18 +1,22 @@
 /** The commands for settings and clusters: `:theme dark`, `:set times utc`, `:ctx prod`. */
+
+import { messageOf } from '../../../base/core/errors.ts';
 import { didYouMean, nearest } from '../../../base/core/words.ts';
 import type { Effect, Settings } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import { themeNames } from '../screen/palettes.ts';
 import type { AppModel } from './app-model.ts';
 import { contextDialog } from './context-dialog.ts';
+import type { ShellLanguage } from './shell-language.ts';
 
-interface CommandInput {
+export interface CommandInput {
   /** The words after the name of the command, without the filter. */
   readonly words: readonly string[];
   /** The text after `/`; undefined when there is no `/`. */
   readonly filter: string | undefined;
   readonly model: AppModel;
   readonly pages: PageFactories;
+  readonly shell: ShellLanguage;
 }
 
 export interface Command {
@@ -23,6 +27,8 @@ export interface Command {
   readonly help: string;
   /** The flags that the command takes here. With other flags, the real `skep` command runs in a pane. */
   readonly flags?: readonly string[];
+  /** With more words than it takes here, the real `skep` command runs in a pane. */
+  readonly passesOn?: true;
   /** The possible first words, for completion. Absent: the names that the pages know. */
   readonly choices?: (model: AppModel) => readonly string[];
   run(input: CommandInput): readonly Effect[];
@@ -73,7 +79,32 @@ function setSetting({ words: [name, value], model: { settings } }: CommandInput)
   }
 }
 
+function setTime({ words, model, shell }: CommandInput): readonly Effect[] {
+  const text = words.join('T') || 'now';
+  if (text === 'now') return [...set({ at: undefined }), ...flash('info', 'this is the present')];
+  const now = Math.round(model.now + model.skewMs);
+  const offsetMinutes = (at: number): number =>
+    model.settings.times === 'utc' ? 0 : new Date(at).getTimezoneOffset();
+  try {
+    const at = Math.round(shell.parseTime('at', text, { now, offsetMinutes }));
+    if (at < 0 || at > now) return flash('warn', `${text} is not between 1970 and now`);
+    return [
+      ...set({ at }),
+      ...flash('info', 'nothing can be changed in the past', '@ and Enter return to now'),
+    ];
+  } catch (error) {
+    return flash('warn', messageOf(error));
+  }
+}
+
 export const settingCommands: readonly Command[] = [
+  {
+    names: ['at'],
+    takes: '[DAY] [TIME]',
+    help: 'Show logs, charts and reasons of a time such as 15m or 03:12; without one, of now',
+    choices: () => [],
+    run: setTime,
+  },
   {
     names: ['theme', 'skin'],
     takes: '[NAME]',

@@ -42,7 +42,7 @@ test.each([
   ['t', 'tasks', 'tasks'],
   ['route-data web', 'routes', 'routes of web'],
   ['events web/2', 'events', 'events of web/2'],
-  ['brain', 'brain', 'brain'],
+  ['brain', 'text', 'brain'],
   ['INSTA web', 'instances', 'instances of web'],
   ['skep logs web/0 --previous', 'logs', 'previous logs of web/0'],
   [':skep why web', 'text', 'why web'],
@@ -73,13 +73,13 @@ test.each([
   ['s', '"s" may be', 'one letter more'],
   ['cells host-1 nonsense', 'does not take "nonsense"', 'filter begins with /'],
   ['theme drak', 'there is no theme "drak"', 'did you mean dark?'],
-  ['delete web web/2', 'different kinds', 'one kind at a time'],
+
   ['agent', '":agent" does not run inside the UI', '"skep agent" in a shell'],
   ['version "web', 'a quote is not closed', 'version "web'],
   ['theme -x', 'does not take "-x"', ':theme'],
   ['logs web /error', 'takes no filter', ':logs [NAME'],
   ['scale web 3 4', 'does not take "4"', ':scale [NAME [N]]'],
-  ['scale 4', 'there is no LRP "4"', ':scale NAME 4, or press s on a row'],
+  ['scale 4', 'is for a service, not a host', 'lists its actions'],
   ['why web api', 'does not take "api"', ':why [NAME]'],
   ['set wide on off', 'does not take "off"', ':set'],
   ['pulses web', 'does not take "web"', 'it takes nothing'],
@@ -98,6 +98,8 @@ test.each([
   ['scale web 4 --detach', ['scale', 'web', '4', '--detach']],
   ['rm web --yes', ['rm', 'web', '--yes']],
   ['cell drain host-02 --stop', ['cell', 'drain', 'host-02', '--stop']],
+  ['exec web psql', ['exec', 'web', 'psql']],
+  ['exec web /bin/ash', ['exec', 'web', '/bin/ash']],
   ['vers', ['version']],
 ])(':%s runs the command of that name in a pane', (line, args) => {
   const { effects, model } = run(line);
@@ -287,7 +289,7 @@ describe('consoles in read-only mode', () => {
   });
 
   test('a shell from before gets no input, and is neither doubled nor ended', () => {
-    const app = run('sh web');
+    const app = run('sh web/0');
     const switchMode = () => app.press('ctrl-]', ':', 'r', 'o', 'enter');
     switchMode();
     app.press('x', 'ctrl-]', 'c', 'ctrl-]', 'r', 'ctrl-]', 'x', 'y');
@@ -299,7 +301,7 @@ describe('consoles in read-only mode', () => {
   });
 
   test('one may watch a process, and type into a command that only reads', () => {
-    expect(run('attach web', 'cells', true).model.workspace.panes).toHaveLength(1);
+    expect(run('attach web/0', 'cells', true).model.workspace.panes).toHaveLength(1);
     const app = run('doctor', 'cells', true);
     app.press('q');
     expect(app.effects).toMatchObject([{ pane: { do: 'input' } }]);

@@ -2,12 +2,15 @@
  * Understands the text after `:`. The beginning of a command is enough if only one command fits. If the UI has no page
  * for a command, it runs the real `skep` command in a pane. It also completes lines.
  */
+
 import { didYouMean } from '../../../base/core/words.ts';
+import { warn } from '../keys.ts';
 import type { Effect } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { AppModel, AppParts } from './app-model.ts';
 import type { Command } from './command-settings.ts';
 import { commands } from './command-table.ts';
+import { lockOf } from './read-only.ts';
 import { isReading, type ShellLanguage, verbWords, wordsOf } from './shell-language.ts';
 
 /** Nobody goes through more completions than this with Tab. */
@@ -85,14 +88,17 @@ function runCommand(
     case 'ui': {
       const { command, length } = meaning;
       const rest = words.slice(length);
-      const verb = hasOtherFlags(command, rest) ? shellNameOf(command, words, shell) : undefined;
+      const isLonger = command.passesOn && (rest.length > 1 || filter !== undefined);
+      const verb = isLonger || hasOtherFlags(command, rest) ? shellNameOf(command, words, shell) : undefined;
       if (verb !== undefined) return inShell(text, { verb, length }, model, shell);
-      return surplus(command, rest, filter) ?? command.run({ words: rest, filter, model, pages });
+      return surplus(command, rest, filter) ?? command.run({ words: rest, filter, model, pages, shell });
     }
     case 'shell':
       return inShell(text, meaning, model, shell);
     case 'unclear': {
       const { names } = meaning;
+      if (model.stack.some(({ page }) => page.names?.().includes(text.trim())))
+        return runCommand(`open ${text}`, model, pages, shell);
       if (names.length > 0) return warn(`"${typed}" may be ${names.join(', ')}`, 'type one letter more');
       const known = [...commands.flatMap((command) => command.names), ...shell.verbs.map(({ name }) => name)];
       const hint = didYouMean(typed, known) ?? '":help" lists the keys, Tab the commands';
@@ -129,8 +135,8 @@ function inShell(
   if (words === undefined) return warn('a quote is not closed', text.trim());
   if (shell.verbs.some((each) => each.name === verb[0] && each.isProgram === true))
     return warn(`":${name}" does not run inside the UI`, `type "skep ${name}" in a shell`);
-  if (settings.readOnly && !isReading(shell, verb))
-    return warn('read-only mode: nothing was changed', '":ro" switches it off');
+  const lock = isReading(shell, verb) ? undefined : lockOf(settings);
+  if (lock) return warn(lock.message, lock.hint);
   const args = [...verb, ...words.slice(length)];
   const target = `skep ${[...verb, text.trim().split(/\s+/).slice(length).join(' ')].join(' ')}`.trim();
   return [{ do: 'console', open: { target, kind: 'command', args } }];
@@ -157,8 +163,6 @@ function surplus(
   const over = words[most];
   return over === undefined ? undefined : warn(`":${name}" does not take "${over}"`, usage);
 }
-
-const warn = (text: string, hint?: string): readonly Effect[] => [{ do: 'flash', level: 'warn', text, hint }];
 
 /** Completes a line. First come commands, flags and names, then lines that were typed before. */
 function completeCommand(text: string, model: AppModel, shell: ShellLanguage): readonly string[] {

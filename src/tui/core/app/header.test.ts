@@ -41,7 +41,7 @@ describe('the verdict', () => {
   });
   test('of a server that gives none is made of its counts', () => {
     const old = { verdict: undefined, changes: undefined };
-    expect(line(open('trouble', { change: old }), 1)).toBe(' prod  ✗ 1 cell lost');
+    expect(line(open('trouble', { change: old }), 1)).toMatch(/^ prod {2}✗ 1 cell lost +press !$/);
     expect(line(open('healthy', { change: old }), 1)).toBe(' prod  ✓ 36 of 36 instances run');
     expect(line(open('healthy', { change: { ...old, problems: ['a', 'b'] } }), 1)).toContain('! 2 problems');
   });

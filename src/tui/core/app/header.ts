@@ -2,12 +2,14 @@
  * The first line: the name of the cluster, and its problems. The worst problem comes first. If some do not fit, a
  * number at the end says how many.
  */
+
 import { roughSpan } from '../../../base/core/words.ts';
-import { formatClock } from '../columns-format.ts';
+import { formatClock, formatTime } from '../columns-format.ts';
 import type { Canvas } from '../screen/frame.ts';
-import { clip, widthOf } from '../screen/text.ts';
+import { keyName } from '../screen/key.ts';
+import { clip, fit, widthOf } from '../screen/text.ts';
 import type { Theme } from '../screen/theme.ts';
-import type { AppModel } from './app-model.ts';
+import type { AppModel, AppParts } from './app-model.ts';
 import { headlineOf, type Level } from './headline.ts';
 
 interface Fact {
@@ -18,18 +20,28 @@ interface Fact {
 
 const gap = 3;
 
-export function drawHeader(model: AppModel, canvas: Canvas, theme: Theme): void {
+export function drawHeader(model: AppModel, canvas: Canvas, theme: Theme, keysOf: AppParts['keysOf']): void {
   const { glyphs } = theme;
   let x = canvas.text(1, 0, clip(model.context, 24, glyphs.more), theme.attr('strong')) + 2;
   if (model.settings.readOnly) x = canvas.text(x, 0, 'READ-ONLY', theme.attr('strong')) + 2;
+  const { at, times } = model.settings;
+  if (at !== undefined) {
+    const text = ` PAST ${formatTime(at, times === 'utc' ? 'utc' : 'local')} in logs, charts and reasons. Lists show now.`;
+    canvas.text(x, 0, fit(text, canvas.columns - x), theme.attr('flashWarn'));
+    return;
+  }
   const facts = factsOf(model);
-  const shown = fitting(facts, canvas.columns - x);
+  const [key] = model.status && headlineOf(model.status).level !== 'ok' ? keysOf('problems') : [];
+  const way = key === undefined || canvas.columns < 60 ? '' : `  press ${keyName(key)}`;
+  const end = canvas.columns - widthOf(way);
+  const shown = fitting(facts, end - x);
   for (const { level, text } of facts.slice(0, shown)) {
     if (level !== undefined) x = canvas.text(x, 0, `${glyphs.severity[level]} `, theme.attr(level));
     const role = level === 'bad' || level === 'warn' ? level : 'text';
-    x = canvas.text(x, 0, clip(text, canvas.columns - x, glyphs.more), theme.attr(role)) + gap;
+    x = canvas.text(x, 0, clip(text, end - x, glyphs.more), theme.attr(role)) + gap;
   }
   if (shown < facts.length) canvas.text(x, 0, moreText(facts.length - shown), theme.attr('text'));
+  canvas.text(end, 0, way, theme.attr('key'));
 }
 
 const moreText = (count: number): string => `+${count} more`;
@@ -54,12 +66,11 @@ function factsOf(model: AppModel): readonly Fact[] {
     facts.push({ level: 'bad', text: `NO SERVER since ${formatClock(connection.since, settings.times)}` });
   if (status === undefined)
     return facts.length > 0 ? facts : [{ text: `connecting to ${connection.server}` }];
-  for (const [at, { level, text, since, list }] of headlineOf(status).items.entries()) {
+  for (const [at, { level, text, since }] of headlineOf(status).items.entries()) {
     const age = since === undefined ? '' : ` ${roughSpan(now + skewMs - since)}`;
-    // This list has no tab.
-    const where = list === 'volumes' ? ' (:volumes)' : '';
+
     // Only the first fact gets the sign for "all is well". The rest is advice.
-    facts.push({ level: level === 'ok' && at > 0 ? undefined : level, text: text + age + where });
+    facts.push({ level: level === 'ok' && at > 0 ? undefined : level, text: text + age });
   }
   return facts;
 }

@@ -6,7 +6,6 @@ import type { Status } from '../../../api/status/status-shapes.ts';
 import type { PageFactories } from '../pages.ts';
 import { frameText } from '../screen/frame.ts';
 import { keyName, keyTitle } from '../screen/key.ts';
-import { helpPage } from './help-page.ts';
 
 const drive = (home: (pages: PageFactories) => ReturnType<PageFactories['brain']>): TuiApp =>
   driveTui({ size: { columns: 100, rows: 40 }, now, rows: (kind) => viewData[kind].slice(0, 50), home });
@@ -38,12 +37,16 @@ describe('help', () => {
     expect(app.model.stack.at(-1)?.page.kind).toBe('cells');
   });
   test('says what read-only mode keeps from being done, and shows keys as they are bound', () => {
-    const subject = { kind: 'lrps', title: 'LRPs', actions: ['scale'], readOnly: true } as const;
-    const page = helpPage({ ...subject, keysOf: (id) => (id === 'scale' ? ['f5'] : []) });
-    const context = { now, cluster: 'c', size: { columns: 80, rows: 20 } };
-    const settings = { readOnly: true, theme: 'dark', times: 'age', wide: false } as const;
-    const line = page.lines({ ...context, settings }).find((each) => each.includes('number of instances'));
-    expect(line).toMatch(/^f5 .*not in read-only mode/);
+    const app = driveTui({
+      size: { columns: 160, rows: 40 },
+      now,
+      rows: (kind) => viewData[kind].slice(0, 5),
+      home: (pages) => pages.list({ kind: 'lrps' }),
+      settings: { readOnly: true },
+      keys: { scale: ['f5'] },
+    });
+    app.press('?');
+    expect(screen(app)).toMatch(/f5 +Change the number.*not in read-only mode/);
   });
 });
 

@@ -1,30 +1,15 @@
-/** The help page: all keys of the current page. Enter does the chosen action on that page. */
-import type { ViewRow } from '../../../api/views/view-shapes.ts';
-import { type ActionId, actionIds, actions, moving, scrolling, tabling } from '../actions.ts';
-import type { Effect, Page, PageContext, PageEvent, Turn } from '../page.ts';
-import { keyTitle } from '../screen/key.ts';
-import type { PageKind } from '../subject.ts';
-import { visibleRows } from '../table.ts';
-import {
-  drawLocal,
-  type LocalTable,
-  localColumn,
-  localCursor,
-  localMoved,
-  localPlace,
-  localTable,
-  withFilter,
-} from '../table-local.ts';
+/** Help, the menu of a row, and the list of pages. Enter does what is chosen, on the page below. */
 
-export interface HelpSubject {
-  readonly kind: PageKind;
-  /** Title of the page that help is about. */
-  readonly title: string;
-  /** The actions that this page offers now. Help does not list others. */
-  readonly actions: readonly ActionId[];
-  readonly readOnly: boolean;
-  keysOf(action: ActionId): readonly string[];
-}
+import { someOf } from '../../../base/core/text.ts';
+import { type ActionId, actions, scrolling, tabling } from '../actions.ts';
+import { opens } from '../keys.ts';
+import type { Content } from '../lists/list-spec.ts';
+import type { Does, Page, Row } from '../page.ts';
+import { rowsPage } from '../rows-page.ts';
+import { keyTitle } from '../screen/key.ts';
+import { localColumn } from '../table.ts';
+import type { Command } from './command-settings.ts';
+import { hintWord, type Offers } from './offers.ts';
 
 export const actionGroups = ['this page', 'table', 'moving', 'everywhere'] as const;
 export type ActionGroup = (typeof actionGroups)[number];
@@ -43,68 +28,115 @@ const columns = [
   localColumn('group', 'WHERE', 3, [10, 10]),
 ];
 
-/** Lists what the page can do, and what works everywhere. */
-export function helpPage(subject: HelpSubject): Page {
-  return pageOf(localTable(columns, rowsOf(subject)), subject.title);
-}
+const onPageBelow =
+  (action: ActionId): Does =>
+  () => [{ do: 'back' }, { do: 'action', action }];
 
-/** First the actions of the page, in the order of its hints; then the others by group. */
-function rowsOf({ kind, actions: own, readOnly, keysOf }: HelpSubject): readonly ViewRow[] {
-  const everywhere = actionIds.filter((id) => actions[id].pages === undefined);
-  const shown = [...own.filter((id) => actions[id].pages?.includes(kind)), ...everywhere];
-  const row = (id: ActionId): ViewRow => ({
+function actionRow(id: ActionId, page: Page, { keysOf, obstacleOf }: Offers): Row {
+  const { help, command } = actions[id];
+  const obstacle = obstacleOf(id);
+  return {
     key: id,
     values: {
       keys: keysOf(id).map(keyTitle).join(' '),
-      help: actions[id].help + (readOnly && actions[id].changes ? ' (not in read-only mode)' : ''),
-      command: actions[id].command === undefined ? '' : `:${actions[id].command}`,
+      name: id === 'shell' ? 'shell in a pane' : hintWord(page, id),
+      help: obstacle ? `${help} (${obstacle})` : help,
+      now: obstacle ?? help,
+      command: command === undefined ? '' : `:${command}`,
       group: groupOf(id),
     },
-  });
-  return actionGroups.flatMap((group) => shown.filter((id) => groupOf(id) === group).map(row));
-}
-
-function pageOf(table: LocalTable, about: string): Page {
-  const page: Page = {
-    kind: 'help',
-    crumb: 'help',
-    title: `keys: ${about}`,
-    filter: table.filter,
-    place: ({ size }) => localPlace(table, size),
-    typing: false,
-    wants: [],
-    actions: () => ['enter', ...moving],
-    on: (event, context) => answered(table, event, context, { page, about }),
-    draw: (canvas, { theme, now, settings: { times } }) => drawLocal(canvas, table, { theme, now, times }),
-    command: () => 'skep --help',
-    lines: () =>
-      table.rows.map(({ values }) => `${String(values['keys']).padEnd(22)} ${String(values['help'])}`),
+    severity: obstacle ? 'idle' : undefined,
+    keys: { enter: onPageBelow(id) },
   };
-  return page;
 }
 
-function answered(
-  table: LocalTable,
-  event: PageEvent,
-  { size }: PageContext,
-  { page, about }: { readonly page: Page; readonly about: string },
-): Turn {
-  const visible = visibleRows(size.rows);
-  if (event.kind === 'filter') return { page: pageOf(withFilter(table, event.text, visible), about) };
-  if (event.kind !== 'action') return { page };
-  switch (event.action) {
-    case 'escape':
-      return table.filter === ''
-        ? { page, effects: [{ do: 'back' }] }
-        : { page: pageOf(withFilter(table, '', visible), about) };
-    case 'enter': {
-      const action = actionIds.find((id) => id === localCursor(table)?.key);
-      if (action === undefined) return { page };
-      // When help is the first page, there is no page to return to. Enter would only open help again.
-      const chosen: readonly Effect[] = action === 'enter' ? [] : [{ do: 'action', action }];
-      return { page, effects: [{ do: 'back' }, ...chosen] };
-    }
-    default:
-      return { page: pageOf(localMoved(table, event.action, visible), about) };
-  }
+const pageList = {
+  apps: 'Applications, with everything that they have',
+  problems: 'Problems by cause, with their ways out',
+  volumes: 'Volumes, their copies and their backups',
+  routes: 'Routes, their requests and their certificates',
+  schedules: 'Schedules and their runs',
+  alerts: 'Alerts, channels and mutes',
+  secrets: 'Secrets and files',
+  cells: 'Hosts and their load',
+  lrps: 'Services and other long-running processes',
+  instances: 'All instances',
+  tasks: 'Tasks',
+  services: 'Names, addresses and ports of services',
+  images: 'The images of each host',
+  events: 'What happened, newest first',
+  updates: 'The update in progress',
+  consoles: 'Shells that are still open',
+  forwards: 'Ports that this UI forwards',
+  paths: 'The paths of the mesh',
+  brain: 'Servers, leader and settings',
+  pulses: 'The cluster at a glance',
+};
+
+const pageRows = Object.entries(pageList).map(
+  ([line, help]): Row => ({
+    key: `:${line}`,
+    values: { keys: `:${line}`, help, command: '', group: 'pages' },
+    keys: { enter: () => [{ do: 'command', line }] },
+  }),
+);
+
+const listOf = (crumb: string, title: string, content: Omit<Content, 'none'>): Page =>
+  rowsPage({
+    kind: 'help',
+    crumb,
+    title,
+    command: 'skep --help',
+    hintWords: { enter: 'choose' },
+    content: () => ({ ...content, none: '' }),
+  });
+
+export function helpPage(page: Page, offers: Offers): Page {
+  const ids = actionGroups.flatMap((group) => offers.ids.filter((id) => groupOf(id) === group));
+  return listOf('help', `keys: ${page.title}`, {
+    columns,
+    rows: [...ids.map((id) => actionRow(id, page, offers)), ...pageRows],
+  });
 }
+
+const menuColumns = [
+  localColumn('name', 'ACTION', 1, [10, 20]),
+  localColumn('keys', 'KEY', 1, [6, 12]),
+  localColumn('now', 'DOES', 1, [20, 200]),
+];
+
+/** What is possible comes first. The key of an action works in the menu too. */
+export function menuPage(page: Page, offers: Offers): Page | undefined {
+  const ids = Object.keys(offers.row) as ActionId[];
+  if (ids.length === 0 || page.kind === 'help') return undefined;
+  const { thing, marked = [] } = page;
+  const about =
+    marked.length > 0
+      ? someOf(
+          marked.map(({ name }) => name),
+          3,
+        )
+      : thing
+        ? `${thing.kind} ${thing.name}`
+        : 'the selected row';
+  return listOf('menu', 'actions', {
+    above: [{ text: `Actions of ${about}`, role: 'title' }],
+    columns: menuColumns,
+    rows: ids
+      .map((id) => actionRow(id, page, offers))
+      .sort((a, b) => Number(a.severity === 'idle') - Number(b.severity === 'idle')),
+    keys: Object.fromEntries(ids.map((id) => [id, onPageBelow(id)])),
+  });
+}
+
+export const pagesCommand: Command = {
+  names: ['pages'],
+  takes: '',
+  help: 'The list of all pages',
+  run: opens(() =>
+    listOf('pages', 'pages', {
+      columns: [localColumn('keys', 'PAGE', 1, [10, 12]), localColumn('help', 'SHOWS', 1, [20, 200])],
+      rows: pageRows,
+    }),
+  ),
+};

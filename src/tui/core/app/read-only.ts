@@ -1,11 +1,48 @@
-/** Keeps consoles from changing anything in read-only mode, whichever key, page or command leads to them. */
+/** Keeps the UI from changing anything in read-only mode and at a past time, whichever key, page or command asks. */
+
+import { mayDo } from '../../../model/identity.ts';
+import { type ActionId, actions } from '../actions.ts';
 import { isReadOnly, type PaneId, paneOf, typing, withMode } from '../consoles/workspace-model.ts';
-import type { ConsoleRequest } from '../page.ts';
+import type { ConsoleRequest, Settings } from '../page.ts';
 import { type AppModel, type AppParts, type AppStep, flashed, type ShellEffect } from './app-model.ts';
+
+interface Refusal {
+  readonly message: string;
+  readonly hint: string;
+  /** For help and the menu. */
+  readonly brief: string;
+}
+
+/** Undefined: changes are allowed. */
+export function lockOf({ readOnly, at }: Settings): Refusal | undefined {
+  if (readOnly)
+    return {
+      message: 'read-only mode: nothing was changed',
+      hint: '":ro" switches it off',
+      brief: 'not in read-only mode',
+    };
+  if (at === undefined) return undefined;
+  return {
+    message: 'this is the past: nothing was changed',
+    hint: '@ and Enter return to now',
+    brief: 'not in the past',
+  };
+}
+
+/** The server checks the roles too. Here the user learns of it before filling in a plan. */
+export function refusalOf({ settings, roles }: AppModel, action: ActionId): Refusal | undefined {
+  const { changes, right = 'change' } = actions[action];
+  if (!changes) return undefined;
+  if (roles === undefined || mayDo(roles, right)) return lockOf(settings);
+  const hint = `it needs the role ${right === 'console' ? 'console' : 'operator'}`;
+  return { message: `your user (${roles.join('+')}) may not do this`, hint, brief: hint };
+}
 
 /** The step, or a refusal if it opens, feeds or ends a console that is not known only to read. */
 export function guardConsoles(before: AppModel, step: AppStep, { isReading }: AppParts): AppStep {
-  if (!step.model.settings.readOnly) return step;
+  const { settings } = step.model;
+  const lock = lockOf(settings);
+  if (lock === undefined) return step;
   const reads = (request: ConsoleRequest): boolean =>
     request.kind === 'command' ? isReading(request.args ?? []) : isReadOnly({ request });
   const paneReads = (id: PaneId): boolean => {
@@ -27,7 +64,12 @@ export function guardConsoles(before: AppModel, step: AppStep, { isReading }: Ap
     workspace: withMode(before.workspace, typing),
   };
   return {
-    model: flashed(model, 'warn', 'read-only mode allows no shell', '":ro" switches it off'),
+    model: flashed(
+      model,
+      'warn',
+      `${settings.readOnly ? 'read-only mode' : 'the past'} allows no shell`,
+      lock.hint,
+    ),
     effects: [],
   };
 }

@@ -12,6 +12,12 @@ export interface ShellVerb {
 
 export interface ShellLanguage {
   readonly verbs: readonly ShellVerb[];
+  /** Reads a time as `--at` does, and throws for any other text. */
+  parseTime(
+    what: string,
+    text: string,
+    clock: { readonly now: number; offsetMinutes(at: number): number },
+  ): number;
   /**
    * The flags of a command such as `cell drain`. The first call starts to read them from its help. Undefined until that
    * is done.

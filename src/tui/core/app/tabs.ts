@@ -1,16 +1,16 @@
 /**
  * The second line: the lists that a digit opens, each with its worst state. At the right stand warnings about old data,
- * then changes that are going on, then the name of the page and its visible part.
+ * then changes that are going on, then the name of the page and its visible part, then the result of an update.
  */
 
+import type { Headline } from '../../../api/status/status-shapes.ts';
 import { formatClock } from '../columns-format.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip, widthOf } from '../screen/text.ts';
 import type { Role, Theme } from '../screen/theme.ts';
 import { changeText, isResult } from '../updates/running.ts';
-import { contextOf } from './app.ts';
-import { type AppModel, type AppParts, pageOf } from './app-model.ts';
-import { hasSign, isTabPage, openTab, shownTabs, type Tab, tabName } from './app-stack.ts';
+import { type AppModel, type AppParts, contextOf, pageOf } from './app-model.ts';
+import { hasSign, isChanging, isTabPage, openTab, shownTabs, tabName } from './app-stack.ts';
 import { headlineOf } from './headline.ts';
 
 /** A text that is cut below this width is useless. */
@@ -25,7 +25,7 @@ export function drawTabs(
   const open = openTab(model);
   let x = 0;
   for (const tab of shownTabs(model)) {
-    const { kind } = tab;
+    const { crumb: kind } = tab;
     const isOpen = kind === open;
     const look = theme.attr(isOpen ? 'strong' : 'text');
     x = canvas.text(x, 0, `${isOpen ? '[' : ' '}${tabName(tab, keysOf)}`, look);
@@ -37,14 +37,17 @@ export function drawTabs(
 
 /** The sign has its place even before the state is known, so that tabs never move. */
 function drawSign(
-  { status }: AppModel,
+  model: AppModel,
   canvas: Canvas,
   x: number,
-  kind: Exclude<Tab['kind'], 'events' | 'apps'>,
+  kind: keyof Headline['lists'],
   theme: Theme,
 ): number {
+  const { status } = model;
+  const { page } = pageOf(model);
   if (status === undefined) return x + 2;
-  const level = headlineOf(status).lists[kind];
+  // The verdict forgets a failed task once somebody has seen it, but its row stays.
+  const level = page.crumb === kind && page.outline?.hasBroken ? 'bad' : headlineOf(status).lists[kind];
   return canvas.text(x + 1, 0, theme.glyphs.severity[level], theme.attr(level));
 }
 
@@ -70,10 +73,12 @@ function asidesOf(model: AppModel): readonly Aside[] {
   const asides: Aside[] = [];
   if (connection.state === 'connected' && connection.reason !== '')
     asides.push({ text: `STALE since ${formatClock(connection.since, settings.times)}`, role: 'bad' });
-  asides.push(...changes(model));
+
+  if (isChanging(model)) asides.push(...changes(model));
   const place = page.place?.(contextOf(model)) ?? (page.filter === '' ? '' : `/${page.filter}`);
   if (place !== '') asides.push({ text: place, role: 'text' });
   if (!isTabPage(page)) asides.push({ text: page.title, role: 'strong' });
+  if (!isChanging(model)) asides.push(...changes(model));
   const consoles = workspace.panes.length;
   if (consoles > 0)
     asides.push({ text: consoles === 1 ? '1 console' : `${consoles} consoles`, role: 'text' });

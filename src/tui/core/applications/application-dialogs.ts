@@ -1,4 +1,5 @@
 /** Changes an application: by its edited file, to an earlier revision, or down. */
+
 import type { ApplicationPlan, ApplicationRow } from '../../../api/applications/application-shapes.ts';
 import { planEntries, planQuestion } from '../../../api/applications/application-text.ts';
 import type { RouteInput } from '../../../api/endpoints.ts';
@@ -11,10 +12,13 @@ import { lostLoginLines } from '../dialogs/action-spec.ts';
 import { type Asking, askFirst, askNow, refusalPage } from '../dialogs/ask-first.ts';
 import { startEditing } from '../dialogs/editing.ts';
 import { type Line, say } from '../dialogs/plan-lines.ts';
+import { commandQuestion } from '../dialogs/question.ts';
+import { restartDialog } from '../dialogs/restart-dialog.ts';
 import { call, type Page } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { Role } from '../screen/theme.ts';
 import { problemText } from '../subject.ts';
+import { thingOf } from '../things/thing.ts';
 import { fileOf, readFile } from './edited-file.ts';
 
 const warn = (text: string): Line => ({ text, role: 'warn' });
@@ -177,3 +181,43 @@ export const downDialog = ({ name, versions, wanted, addresses, revision }: Appl
     command: () => `skep down ${name}`,
     done: () => `${name} goes down`,
   });
+
+const wholeChanges = {
+  stop: { verb: 'Stop', does: 'All its services stop', undo: 'start' },
+  start: { verb: 'Start', does: 'Its stopped services start', undo: 'stop' },
+} as const;
+
+/** The real command does it, because that knows the order of the services. */
+export function wholeDialog(word: keyof typeof wholeChanges, { name, versions }: ApplicationRow): Page {
+  const { verb, does, undo } = wholeChanges[word];
+  return commandQuestion([word, `app:${name}`], {
+    title: `${verb} application ${name}`,
+    verb,
+    ...(word === 'stop' && { danger: true }),
+    parts: {
+      changes: say(does, `It has ${versions.map(({ service }) => service).join(', ')}`),
+      keeps: say('its definitions, routes and volumes'),
+      undo: say(`skep ${undo} ${name}`),
+    },
+  });
+}
+
+/** Services that are stopped or have completed stay so. */
+export function restartAllDialog(name: string): Page {
+  const title = `Restart ${name}`;
+  return askFirst({
+    title,
+    route: 'getApplication',
+    input: { params: { name } },
+    answered({ services }) {
+      const running = services.filter(({ wanted, completed }) => wanted > completed);
+      const targets = running.map(({ guid, wanted }) => thingOf({ kind: 'lrp', guid }, { desired: wanted }));
+      return {
+        page:
+          targets.length === 0
+            ? refusalPage(title, `No service of ${name} runs.`)
+            : restartDialog(targets, `application ${name}`),
+      };
+    },
+  });
+}

@@ -5,11 +5,13 @@ import type {
   ApplicationView,
 } from '../../../api/applications/application-shapes.ts';
 import type { ViewColumn } from '../../../api/views/view-columns.ts';
-import type { Content, Keys, Row, RowsContext } from '../rows-page.ts';
+import type { Content, RowsContext } from '../lists/list-spec.ts';
+import type { Row } from '../page.ts';
 import { widthOf } from '../screen/text.ts';
 import type { Glyphs } from '../screen/theme.ts';
-import { localColumn } from '../table-local.ts';
+import { localColumn } from '../table.ts';
 import type { TextLine } from '../text-line.ts';
+import { thingOf } from '../things/thing.ts';
 import { instanceSeverity, readyText, signOf, volumesOf } from './service-facts.ts';
 import { type Link, usersFirst, wiring } from './wiring.ts';
 
@@ -91,11 +93,7 @@ function details(view: ApplicationView, service: ApplicationServiceView): TextLi
   ];
 }
 
-export function drawing(
-  view: ApplicationView,
-  { size, glyphs }: RowsContext,
-  keysOf: (service: ApplicationServiceView) => Keys,
-): Omit<Content, 'none'> {
+export function drawing(view: ApplicationView, { size, glyphs }: RowsContext): Omit<Content, 'none'> {
   const links = linksOf(view);
   const entries = distinct(links.map(({ from }) => from)).filter((from) => from.includes(' '));
   const order = usersFirst([...entries, ...view.services.map(({ name }) => name)], links);
@@ -137,7 +135,7 @@ export function drawing(
       values: { ...values, ready: readyText(service), uses: usesText(view, key) },
       severity: signOf(service),
       details: () => details(view, service),
-      keys: keysOf(service),
+      thing: thingOf({ kind: 'lrp', guid: service.guid }, { desired: service.wanted }),
     };
   });
   const numbers = places.flatMap(({ title, cells }) =>

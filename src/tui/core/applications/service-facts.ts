@@ -38,9 +38,3 @@ const isAmong = (mounted: readonly string[], name: string): boolean =>
 
 export const volumesOf = ({ volumes }: ApplicationView, service: ApplicationServiceView) =>
   volumes.filter(({ name }) => isAmong(service.volumes, name));
-
-/** `vpn`, or `vpn (sidecar cache)` when sidecars of it mount the volume. */
-export function mounterText({ name, sidecars = [] }: ApplicationServiceView, volume: string): string {
-  const own = sidecars.filter(({ volumes }) => isAmong(volumes, volume)).map((one) => one.name);
-  return own.length === 0 ? name : `${name} (sidecar ${own.join(', ')})`;
-}

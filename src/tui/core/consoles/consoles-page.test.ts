@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ConsoleInfo } from '../../../api/cells/console-shapes.ts';
 import type { ActionId } from '../actions.ts';
+import { perform } from '../keys.ts';
 import type { Effect, Page, PageContext, PageEvent } from '../page.ts';
 import { canvasOf, createFrame, frameText } from '../screen/frame.ts';
 import { palettes } from '../screen/palettes.ts';
@@ -47,7 +48,8 @@ class World {
     for (const event of events) {
       const { page, effects = [] } = this.page.on(event, context);
       this.page = page;
-      this.effects = effects;
+      const does = event.kind === 'action' && page.keys?.[event.action];
+      this.effects = does ? perform(does) : effects;
     }
     return this;
   }
@@ -74,7 +76,7 @@ test('times are seen whole when they are no ages', () => {
 
 test('lists sessions, those of panes here marked, and which cell did not answer', () => {
   const world = new World();
-  expect(world.text()).toContain('for the consoles of the cells');
+  expect(world.text()).toContain('for consoles');
   world.on(answer());
   expect(world.text()).toContain('No console is open');
   world.on(
@@ -85,7 +87,7 @@ test('lists sessions, those of panes here marked, and which cell did not answer'
   );
   expect(world.text()).toMatch(/web\/0 +here/);
   expect(world.text()).toMatch(/night +detached/);
-  expect(world.page.place?.(context)).toContain('no answer from cell-9: no answer');
+  expect(world.text()).toContain('no answer from cell-9: no answer');
 });
 
 test('Enter takes a session up, a watches it, one that is here is gone to; the same as a command', () => {

@@ -41,7 +41,7 @@ describe('its instances', () => {
     const { driver, act } = open();
     driver.send(answer('cell', cellViewOf('host-05')));
     driver.send(rows());
-    expect(act('enter')).toEqual([]);
+    expect(act('enter')).toEqual(['flash']);
     expect(act('down')).toEqual([]);
     expect(driver.screen()).toContain('no instance is here');
   });
@@ -111,16 +111,25 @@ describe('its drain', () => {
 });
 
 test.each([
-  ['cordon', 'cordonDialog [[{"subject":{"kind":"cell","id":"host-08"},"values":{"state":"draining"}}]]'],
-  ['uncordon', 'uncordonDialog [[{"subject":{"kind":"cell","id":"host-08"},"values":{"state":"draining"}}]]'],
-  ['drain', 'drainDialog [[{"subject":{"kind":"cell","id":"host-08"},"values":{"state":"draining"}}]]'],
+  [
+    'cordon',
+    'cordonDialog [[{"subject":{"kind":"cell","id":"host-08"},"values":{"state":"draining","hostShell":false}}]]',
+  ],
+  [
+    'uncordon',
+    'uncordonDialog [[{"subject":{"kind":"cell","id":"host-08"},"values":{"state":"draining","hostShell":false}}]]',
+  ],
+  [
+    'drain',
+    'drainDialog [[{"subject":{"kind":"cell","id":"host-08"},"values":{"state":"draining","hostShell":false}}]]',
+  ],
   ['drainProgress', 'drainProgress ["host-08"]'],
   ['describe', 'describe [{"kind":"cell","id":"host-08"}]'],
   ['raw', 'raw [{"kind":"cell","id":"host-08"}]'],
   ['events', 'events [{"kind":"cell","id":"host-08"}]'],
   ['why', 'why [{"kind":"cell","id":"host-08"}]'],
   ['tree', 'tree [{"kind":"cell","id":"host-08"}]'],
-  ['copy', 'copy'],
+  ['copyCell', 'copy'],
   ['escape', 'back'],
 ])('%s leads to %s', (action, crumb) => {
   const { driver, act } = open('host-08');
@@ -133,20 +142,18 @@ describe('a shell on its host', () => {
     const view = cellViewOf('host-05');
     return { ...view, presence: { ...view.presence, hostShell } };
   };
-  test('is hinted at and opened where the cell lets one have it', () => {
+  test('is opened where the cell lets one have it', () => {
     const { driver } = open();
     driver.send(answer('cell', cellWith(true)));
-    expect(driver.page.quiet).toEqual([]);
     expect(driver.send({ kind: 'action', action: 'hostShell' })).toEqual([
       { do: 'console', open: { target: 'host-05', host: true, kind: 'shell' } },
     ]);
   });
-  test('says elsewhere why not and what to do, and is no hint', () => {
+  test('says elsewhere why not and what to do', () => {
     const { driver } = open();
     driver.send(answer('cell', cellWith(false)));
-    expect(driver.page.quiet).toEqual(['hostShell']);
     expect(driver.send({ kind: 'action', action: 'hostShell' })).toEqual([
-      expect.objectContaining({ do: 'flash', hint: expect.stringContaining('hostShell: true') }),
+      expect.objectContaining({ do: 'flash', text: expect.stringContaining('hostShell: true') }),
     ]);
   });
 });

@@ -3,22 +3,21 @@
 import type { ViewMessage, ViewRow } from '../../../api/views/view-shapes.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import type { Yaml } from '../dialogs/edit-text.ts';
-import type { Effect, Page, PageContext } from '../page.ts';
-import type { PageFactories } from '../pages.ts';
+import type { Page, PageContext } from '../page.ts';
 import { type Subject, subjectName } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
 import { type Facts, type TextSpec, textPage } from '../text-page.ts';
-import { cannotLandLines, cellLines } from './describe-cell.ts';
+import { type Thing, thingOf } from '../things/thing.ts';
+import { cannotLandLines, cellLines, cellState } from './describe-cell.ts';
 import { lrpLines, taskLines } from './describe-workload.ts';
 import { eventLines } from './event-lines.ts';
 import { crashLines, factLines } from './instance-lines.ts';
 import { answerOf, eventsOf, gap, heading, problemLines, whyLines } from './lines.ts';
 import { eventsWant, largestWant, recordWants, whyWant } from './subject-feeds.ts';
 
-export const describePage = (subject: Subject, pages: PageFactories): Page =>
-  textPage(describeText(subject, pages));
+export const describePage = (subject: Subject): Page => textPage(describeText(subject));
 
-export function describeText(subject: Subject, pages: PageFactories): TextSpec {
+export function describeText(subject: Subject): TextSpec {
   const name = subjectName(subject);
   const isCell = subject.kind === 'cell';
   return {
@@ -31,15 +30,9 @@ export function describeText(subject: Subject, pages: PageFactories): TextSpec {
       ...endLines(facts, context, name),
     ],
     command: () => commandOf(subject),
-    more: {
-      raw: () => open(pages.raw(subject)),
-      why: () => open(pages.why(subject)),
-      events: () => open(pages.events(subject)),
-    },
+    thing: (facts) => thingIn(subject, facts),
   };
 }
-
-const open = (page: Page): readonly Effect[] => [{ do: 'open', page }];
 
 function describedLines(facts: Facts, context: PageContext): readonly TextLine[] {
   const cell = answerOf(facts, 'cell', 'getCell');
@@ -127,14 +120,12 @@ function rawCommand(subject: Subject, as: string): string {
   }
 }
 
-/** Why the subject does not run, or why it runs where it runs. For a cell: what cannot be placed there. */
-export const whyPage = (subject: Subject): Page => textPage(whyText(subject));
-
 export function whyText(subject: Subject): TextSpec {
   const name = subjectName(subject);
   const isCell = subject.kind === 'cell';
   return {
     crumb: `why(${name})`,
+    thing: (facts) => thingIn(subject, facts),
     title: isCell ? `what cannot run on ${name}` : `why ${name}`,
     wants: isCell ? [...recordWants(subject), largestWant, eventsWant(subject)] : [whyWant(subject)],
     lines: (facts, context) => {
@@ -155,4 +146,15 @@ export function whyText(subject: Subject): TextSpec {
 function largestOf({ answers }: Facts): readonly ViewRow[] {
   const message = answers[largestWant.id] as Extract<ViewMessage, { type: 'rows' }> | undefined;
   return (message?.rows ?? []).filter((row): row is ViewRow => typeof row !== 'string');
+}
+
+/** With what dialogs and keys need to know about it. */
+export function thingIn(subject: Subject, facts: Facts): Thing {
+  if (subject.kind === 'cell')
+    return thingOf(subject, { state: cellState(answerOf(facts, 'cell', 'getCell')) });
+  const why = answerOf(facts, 'why', 'why');
+  const task = answerOf(facts, 'task', 'getTask') ?? why?.task?.task;
+  if (task === undefined) return thingOf(subject, { cell: why?.instances[0]?.actual.cellId ?? '' });
+  const state = task.state !== 'COMPLETED' ? task.state : task.failed ? 'FAILED' : 'SUCCEEDED';
+  return thingOf(subject, { state, cell: task.cellId ?? '' });
 }

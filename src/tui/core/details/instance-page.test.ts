@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
-import { leadsTo, stubPages } from '../../../../test/kit/tui/stub-pages.ts';
+import { leadsTo } from '../../../../test/kit/tui/stub-pages.ts';
 import { now } from '../../../../test/kit/tui/tui-data.ts';
 import { actualOf } from '../../../../test/kit/tui/tui-details-data.ts';
 import { sampleOf } from '../../../../test/kit/tui/tui-samples.ts';
@@ -21,7 +21,7 @@ const measured = (at: number) =>
   ({ kind: 'data', want: 'stats', data: { kind: 'stats', sample: sampleOf(at, false) } }) as const;
 
 function open(size = { columns: 80, rows: 30 }) {
-  const driver = drivePage(instancePage(subject, stubPages), { now, size });
+  const driver = drivePage(instancePage(subject), { now, size });
   const act = (action: string) => leadsTo(driver.send({ kind: 'action', action: action as 'up' }));
   return { driver, act, ids: () => driver.page.wants.map(({ id }) => id) };
 }
@@ -133,16 +133,16 @@ describe('keys', () => {
     ['shell', 'shell payments-worker/18'],
     ['shellFull', 'shell payments-worker/18 full'],
     ['attach', 'attach payments-worker/18'],
-    ['logs', 'logs [{"target":{"instance":"payments-worker/18"},"tail":500,"previous":false}]'],
-    ['previousLogs', 'logs [{"target":{"instance":"payments-worker/18"},"tail":500,"previous":true}]'],
-    ['restart', `restartDialog [[{"subject":${instance},"values":{}}]]`],
-    ['delete', `deleteDialog [[{"subject":${instance},"values":{}}]]`],
+    ['logs', 'logs [{"target":{"instance":"payments-worker/18"},"tail":200,"previous":false}]'],
+    ['previousLogs', 'logs [{"target":{"instance":"payments-worker/18"},"tail":200,"previous":true}]'],
+    ['restart', `restartDialog [[{"subject":${instance},"values":{"cell":""}}]]`],
+    ['delete', `deleteDialog [[{"subject":${instance},"values":{"cell":""}}]]`],
     ['owner', 'list [{"kind":"lrps","cursor":"payments-worker"}]'],
     ['events', `events [${instance}]`],
     ['why', `why [${instance}]`],
     ['describe', `describe [${instance}]`],
     ['raw', `raw [${instance}]`],
-    ['tree', 'tree [{"kind":"lrp","guid":"payments-worker"}]'],
+    ['tree', 'tree [{"kind":"instance","guid":"payments-worker","index":18}]'],
     ['copy', 'copy'],
     ['escape', 'back'],
     ['cellOf', 'flash'],

@@ -5,7 +5,6 @@ import type { Why } from '../../../api/status/why-shapes.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
 import { type Data, poll, type Want } from '../page.ts';
-import type { PageFactories } from '../pages.ts';
 import { type InstanceSubject, problemText, subjectName } from '../subject.ts';
 import { type History, type Measure, measuresOf, noMeasures, withSample } from './chart.ts';
 import { type ListedEvent, withEvents } from './event-lines.ts';
@@ -17,7 +16,7 @@ const eventsMax = 200;
 
 export interface InstanceState {
   readonly subject: InstanceSubject;
-  readonly pages: PageFactories;
+
   /** Undefined before the first answer. Empty when the instance does not exist. */
   readonly records?: readonly ActualLrp[] | undefined;
   readonly why?: Why | undefined;
@@ -36,8 +35,8 @@ export interface InstanceState {
   readonly filter: string;
 }
 
-export function newInstance(subject: InstanceSubject, pages: PageFactories): InstanceState {
-  return { subject, pages, events: [], history: noMeasures, lastLines: [], problems: {}, top: 0, filter: '' };
+export function newInstance(subject: InstanceSubject): InstanceState {
+  return { subject, events: [], history: noMeasures, lastLines: [], problems: {}, top: 0, filter: '' };
 }
 
 /** The record that counts. If there is none, the one that stays until its replacement runs. */

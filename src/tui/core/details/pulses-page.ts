@@ -29,6 +29,7 @@ function pageOf(state: PulsesState): Page {
     filter: '',
     noFilter: 'press Enter to open the list, which has one',
     typing: false,
+    ownKeys: [['!', 'problems with ways out']],
     wants: [
       ...pulseKinds.map((kind) => ({
         kind: 'view' as const,

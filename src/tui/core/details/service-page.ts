@@ -4,10 +4,10 @@ import type { ListedInstance } from '../../../api/services/service-list.ts';
 import type { TraceStep } from '../../../api/services/service-shapes.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { type Page, poll } from '../page.ts';
-import type { PageFactories } from '../pages.ts';
 import type { Subject } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
+import { thingOf } from '../things/thing.ts';
 import { answerOf, gap, heading, problemLines, tableLines } from './lines.ts';
 
 const everyMs = 2_000;
@@ -18,7 +18,7 @@ interface Connection {
   readonly from: string;
 }
 
-export function servicePage({ guid, to, from }: Connection, pages: PageFactories): Page {
+export function servicePage({ guid, to, from }: Connection): Page {
   const lrp: Subject = { kind: 'lrp', guid };
   return textPage({
     crumb: `service(${guid})`,
@@ -36,10 +36,7 @@ export function servicePage({ guid, to, from }: Connection, pages: PageFactories
       ];
     },
     command: () => `skep why ${to} --from ${from}`,
-    more: {
-      why: () => [{ do: 'open', page: pages.why(lrp) }],
-      events: () => [{ do: 'open', page: pages.events(lrp) }],
-    },
+    thing: () => thingOf(lrp),
     names: [guid],
   });
 }

@@ -1,10 +1,11 @@
 /** The page of `skep why --at`, for the time of an event. */
+
 import { type StoryQuestion, storyCommand, storyKinds } from '../../../api/story/story-command.ts';
 import { storyPage as pageLines } from '../../../api/story/story-page.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { type Page, poll } from '../page.ts';
 import { instanceNamed } from '../subject.ts';
-import { textPage } from '../text-page.ts';
+import { type TextSpec, textPage } from '../text-page.ts';
 import { answerOf, problemLines } from './lines.ts';
 
 /** Each answer makes cells search their files, and the past changes little. */
@@ -19,11 +20,13 @@ export function questionOfEvent({ values }: ViewRow): StoryQuestion | undefined 
   return kind && { kind, name: String(name), at: Number(values['at']) };
 }
 
-export function storyPage(question: StoryQuestion): Page {
+export const storyPage = (question: StoryQuestion): Page => textPage(storyText(question));
+
+export function storyText(question: StoryQuestion): TextSpec {
   const { kind, name, at } = question;
   const instance = instanceNamed(name);
   const input = { params: { name: instance?.guid ?? name }, query: { at, kind, index: instance?.index } };
-  return textPage({
+  return {
     crumb: `why(${name})`,
     title: `what happened to ${name}`,
     wants: [poll('story', 'story', input, everyMs)],
@@ -41,5 +44,5 @@ export function storyPage(question: StoryQuestion): Page {
       ];
     },
     command: () => storyCommand(question),
-  });
+  };
 }

@@ -1,4 +1,5 @@
 /** Describe, records, why, drain and task: what they say of records, and what keys lead to. */
+
 import { describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
@@ -8,7 +9,8 @@ import { cellViewOf, detailData, drainView, lrpView } from '../../../../test/kit
 import type { CellView } from '../../../api/endpoints.ts';
 import type { Page } from '../page.ts';
 import type { Subject } from '../subject.ts';
-import { describePage, rawPage, whyPage } from './describe-page.ts';
+import { textPage } from '../text-page.ts';
+import { describePage, rawPage, whyText } from './describe-page.ts';
 import { drainPage, progressOf } from './drain-page.ts';
 import { taskPage } from './task-page.ts';
 
@@ -29,7 +31,7 @@ function fed(page: Page) {
 
 describe('describe', () => {
   test('an LRP in words with units', () => {
-    const { screen } = fed(describePage(lrp, stubPages));
+    const { screen } = fed(describePage(lrp));
     expect(screen).toContain('36 of 40 ready');
     expect(screen).toMatch(/memory: +512M\n/);
     expect(screen).toMatch(/all together: +20G of memory/);
@@ -37,7 +39,7 @@ describe('describe', () => {
     expect(screen).not.toMatch(/memoryMb|isHere|\[object/);
   });
   test('what is unlimited is said to be so, and a removal is seen', () => {
-    const { driver } = fed(describePage(lrp, stubPages));
+    const { driver } = fed(describePage(lrp));
     const desired = { ...lrpView.desired, memoryMb: 0, cpuMilli: 1_500, privileged: true, removedAt: now };
     driver.send(answer('lrp', { ...lrpView, desired }));
     expect(driver.screen()).toMatch(/memory: +no limit\n/);
@@ -46,18 +48,18 @@ describe('describe', () => {
     expect(driver.screen()).toContain('being removed');
   });
   test.each([
-    ['cell', fed(describePage(cell('host-08'), stubPages)), 'In 51m Skep stops what is still here.'],
-    ['task', fed(describePage({ kind: 'task', guid: 'nightly-003' }, stubPages)), 'COMPLETED: failed'],
+    ['cell', fed(describePage(cell('host-08'))), 'In 51m Skep stops what is still here.'],
+    ['task', fed(describePage({ kind: 'task', guid: 'nightly-003' })), 'COMPLETED: failed'],
     [
       'instance',
-      fed(describePage({ kind: 'instance', guid: 'payments-worker', index: 18 }, stubPages)),
+      fed(describePage({ kind: 'instance', guid: 'payments-worker', index: 18 })),
       'exited with status 137 (out of memory)',
     ],
   ])('a %s', (_kind, { screen }, text) => {
     expect(screen).toContain(text);
   });
   test('keys', () => {
-    const { act } = fed(describePage(lrp, stubPages));
+    const { act } = fed(describePage(lrp));
     expect(act('raw')).toEqual(['raw [{"kind":"lrp","guid":"payments-worker"}]']);
     expect(act('why')).toEqual(['why [{"kind":"lrp","guid":"payments-worker"}]']);
     expect(act('events')).toEqual(['events [{"kind":"lrp","guid":"payments-worker"}]']);
@@ -79,18 +81,18 @@ describe('records', () => {
 
 describe('why', () => {
   test('an instance is where it is: scores with the best first, its own cell told', () => {
-    const { screen } = fed(whyPage({ kind: 'instance', guid: 'payments-worker', index: 0 }));
+    const { screen } = fed(textPage(whyText({ kind: 'instance', guid: 'payments-worker', index: 0 })));
     expect(screen).toContain('21 of 27 cells could take it: fewest in label, in zone, lower score:');
     expect(screen).toMatch(/host-11 +1000\.412/);
     expect(screen).toMatch(/host-05 \(here\) +2000\.881/);
   });
   test('what is said of one instance is not said twice', () => {
-    const { screen } = fed(whyPage({ kind: 'instance', guid: 'payments-worker', index: 36 }));
+    const { screen } = fed(textPage(whyText({ kind: 'instance', guid: 'payments-worker', index: 36 })));
     expect(screen.match(/nearest is cell host-03/g)).toHaveLength(1);
     expect(screen).toContain('24 of 27 cells: memory');
   });
   test('what cannot run on a cell: what is too large for it, and what stands against all', () => {
-    const { driver } = fed(whyPage(cell('host-05')));
+    const { driver } = fed(textPage(whyText(cell('host-05'))));
     const row = (key: string, memoryMb: number) => ({ key, values: { memoryMb } });
     const message = {
       type: 'rows',
@@ -123,7 +125,7 @@ describe('why', () => {
       ...view,
       used: { ...view.used, memoryMb: view.presence.capacity.memoryMb + 1_024 },
     };
-    const { driver } = fed(whyPage(cell('host-05')));
+    const { driver } = fed(textPage(whyText(cell('host-05'))));
     driver.send(answer('cell', over));
     expect(driver.screen()).toContain('0M free of 64G, 1G too much is reserved');
   });
@@ -172,23 +174,23 @@ describe('drain', () => {
 
 describe('a task', () => {
   test('that has ended is deleted, with its state known', () => {
-    const { act, screen } = fed(taskPage('nightly-003', stubPages));
+    const { act, screen } = fed(taskPage('nightly-003'));
     expect(screen).toMatch(/exit code: +2/);
     expect(screen).toMatch(/ran for: +36 min/);
     expect(act('delete')).toEqual([
-      'deleteDialog [[{"subject":{"kind":"task","guid":"nightly-003"},"values":{"state":"FAILED"}}]]',
+      'deleteDialog [[{"subject":{"kind":"task","guid":"nightly-003"},"values":{"state":"FAILED","cell":"host-04"}}]]',
     ]);
   });
   test('is told with the last lines of its output', () => {
     const line = { at: 1, source: 'nightly-003', cell: 'host-05', stream: 'stderr' } as const;
-    const driver = drivePage(taskPage('nightly-003', stubPages));
+    const driver = drivePage(taskPage('nightly-003'));
     const texts = ['one', '\u001b[31mno space left\u001b[0m'];
     const lines = texts.map((text) => ({ ...line, text }));
     driver.send({ kind: 'data', want: 'output', data: { kind: 'logs', lines } });
     expect(driver.screen()).toMatch(/Its last lines\s+one\s+no space left\n/);
   });
   test.each([
-    ['logs', 'logs [{"target":{"task":"nightly-003"},"tail":500,"previous":false}]'],
+    ['logs', 'logs [{"target":{"task":"nightly-003"},"tail":200,"previous":false}]'],
     ['shell', 'shell nightly-003'],
     ['shellFull', 'shell nightly-003 full'],
     ['attach', 'attach nightly-003'],
@@ -197,6 +199,6 @@ describe('a task', () => {
     ['describe', 'describe [{"kind":"task","guid":"nightly-003"}]'],
     ['raw', 'raw [{"kind":"task","guid":"nightly-003"}]'],
   ])('%s leads to %s', (action, crumb) => {
-    expect(fed(taskPage('nightly-003', stubPages)).act(action)).toEqual([crumb]);
+    expect(fed(taskPage('nightly-003')).act(action)).toEqual([crumb]);
   });
 });

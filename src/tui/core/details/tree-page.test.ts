@@ -1,7 +1,7 @@
 /** The tree: what is unfolded is asked for, the cursor follows its node, and what keys lead to. */
 import { describe, expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
-import { leadsTo, stubPages } from '../../../../test/kit/tui/stub-pages.ts';
+import { leadsTo } from '../../../../test/kit/tui/stub-pages.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import type { Subject } from '../subject.ts';
 import { treePage } from './tree-page.ts';
@@ -30,7 +30,7 @@ const instance = (key: string, state = 'RUNNING'): ViewRow => ({
 });
 
 function open(subject?: Subject) {
-  const driver = drivePage(treePage(subject, stubPages), { size: { columns: 70, rows: 12 } });
+  const driver = drivePage(treePage(subject), { size: { columns: 70, rows: 12 } });
   const act = (...actions: readonly string[]) =>
     actions.flatMap((action) => leadsTo(driver.send({ kind: 'action', action: action as 'up' })));
   return { driver, act, wants: () => driver.page.wants.map(({ id }) => id) };

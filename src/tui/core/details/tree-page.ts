@@ -1,21 +1,20 @@
 /** The cluster as a tree: LRPs with their instances, or a cell with its LRPs. Branches can be folded. */
 
 import { type ActionId, scrolling } from '../actions.ts';
-import type { DrawContext, Effect, Page, PageContext, PageEvent, Turn } from '../page.ts';
-import type { PageFactories } from '../pages.ts';
+import type { DrawContext, Page, PageContext, PageEvent, Turn } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip } from '../screen/text.ts';
 import type { Theme } from '../screen/theme.ts';
 import { type Subject, subjectName } from '../subject.ts';
 import { moved, settled } from '../table-cursor.ts';
+import { thingOf } from '../things/thing.ts';
 import { waitingText } from '../waiting.ts';
 import type { TreeNode } from './tree-nodes.ts';
 import { folded, type TreeState, treeNodes, treeWants, treeWithData } from './tree-state.ts';
 
-export function treePage(subject: Subject | undefined, pages: PageFactories): Page {
+export function treePage(subject: Subject | undefined): Page {
   return pageOf({
     subject: subject?.kind === 'instance' ? { kind: 'lrp', guid: subject.guid } : subject,
-    pages,
     feeds: {},
     filter: '',
     turned: [],
@@ -27,6 +26,8 @@ export function treePage(subject: Subject | undefined, pages: PageFactories): Pa
 
 function pageOf(state: TreeState): Page {
   const { subject, filter } = state;
+  const nodes = treeNodes(state);
+  const selected = nodes[Math.min(state.view.at, nodes.length - 1)]?.subject;
   const name = subject === undefined ? 'all' : subjectName(subject);
   return {
     kind: 'tree',
@@ -35,25 +36,14 @@ function pageOf(state: TreeState): Page {
     filter,
     typing: false,
     wants: treeWants(state),
-    actions: () => treeActions,
+    actions: () => ['fold', 'escape', ...scrolling],
+    thing: selected && thingOf(selected),
     on: (event, context) => turnOf(state, event, context),
     draw: (canvas, context) => draw(state, canvas, context),
     command: () => commandOf(subject),
     lines: () => treeNodes(state).map(({ depth, text }) => '  '.repeat(depth) + text),
   };
 }
-
-const treeActions: readonly ActionId[] = [
-  'enter',
-  'fold',
-  'describe',
-  'why',
-  'logs',
-  'events',
-  'copy',
-  'escape',
-  ...scrolling,
-];
 
 function commandOf(subject: Subject | undefined): string {
   if (subject === undefined) return 'skep ps';
@@ -83,54 +73,7 @@ function acted(state: TreeState, action: ActionId, { size }: PageContext): Turn 
     return { page: pageOf(folded({ ...state, cursor: node.key }, node, action)) };
   if (action === 'escape' && state.filter !== '')
     return { page: pageOf({ ...state, filter: '', cursor: '', view: { at: 0, top: 0 } }) };
-  return { page: pageOf(state), effects: effectsOf(state, node, action) };
-}
-
-function effectsOf(state: TreeState, node: TreeNode | undefined, action: ActionId): readonly Effect[] {
-  const { pages } = state;
-  if (action === 'escape') return [{ do: 'back' }];
-  const subject = node?.subject;
-  if (subject === undefined) return [];
-  const name = subjectName(subject);
-  const open = (page: Page): readonly Effect[] => [{ do: 'open', page }];
-  switch (action) {
-    case 'enter':
-      return open(pageFor(subject, pages));
-    case 'describe':
-      return open(pages.describe(subject));
-    case 'why':
-      return open(pages.why(subject));
-    case 'events':
-      return open(pages.events(subject));
-    case 'copy':
-      return [{ do: 'copy', text: name, what: name }];
-    case 'logs':
-      if (subject.kind === 'cell')
-        return [
-          {
-            do: 'flash',
-            level: 'warn',
-            text: 'this page shows no logs of cells',
-            hint: 'type "journalctl -u skep" on the host',
-          },
-        ];
-      return open(
-        pages.logs({
-          target: subject.kind === 'instance' ? { instance: name } : { lrp: name },
-          tail: 200,
-          previous: false,
-        }),
-      );
-    default:
-      return [];
-  }
-}
-
-function pageFor(subject: Subject, pages: PageFactories): Page {
-  if (subject.kind === 'cell') return pages.cell(subject.id);
-  if (subject.kind === 'instance') return pages.instance(subject);
-  if (subject.kind === 'task') return pages.task(subject.guid);
-  return pages.list({ kind: 'instances', scope: { guid: subject.guid } });
+  return { page: pageOf(state), effects: action === 'escape' ? [{ do: 'back' }] : [] };
 }
 
 function draw(state: TreeState, canvas: Canvas, context: DrawContext): void {

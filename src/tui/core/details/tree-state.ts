@@ -2,7 +2,6 @@
 import type { ViewMessage, ViewQuery, ViewRow } from '../../../api/views/view-shapes.ts';
 import { grouped } from '../columns-format.ts';
 import type { Data, Want } from '../page.ts';
-import type { PageFactories } from '../pages.ts';
 import { type Subject, subjectName } from '../subject.ts';
 import type { Viewport } from '../table-cursor.ts';
 import { byLrp, countedNode, instanceNodes, lrpNode, noteNode, type TreeNode } from './tree-nodes.ts';
@@ -18,7 +17,7 @@ const rootWant = 'rows';
 
 export interface TreeState {
   readonly subject: Subject | undefined;
-  readonly pages: PageFactories;
+
   /** The data of the feeds, by their ids. */
   readonly feeds: Readonly<Record<string, { readonly rows: readonly ViewRow[]; readonly matched: number }>>;
   readonly filter: string;

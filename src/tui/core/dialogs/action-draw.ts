@@ -26,7 +26,11 @@ export function drawAction(spec: ActionSpec, state: ActionState, canvas: Canvas,
   const now = { ...state, seen: { ...state.seen, status } };
   const layout = planLayout(spec, now, canvas);
   canvas.fill({ x: 0, y: 0, columns, rows: canvas.rows }, ' ', theme.attr('text'));
-  const question = clip(`${spec.title} on ${cluster}?`, columns - 2, theme.glyphs.more);
+  const question = clip(
+    `${spec.title} ${cluster === '' ? 'in this cluster' : `on ${cluster}`}?`,
+    columns - 2,
+    theme.glyphs.more,
+  );
   canvas.text(1, 0, question, theme.attr(spec.danger ? 'danger' : 'title'));
   const shown = layout.rows.slice(layout.scroll, layout.scroll + layout.room);
   for (const [at, { label, text, role, field }] of shown.entries()) {

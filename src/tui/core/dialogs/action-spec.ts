@@ -147,7 +147,10 @@ export function workLines({ work }: ActionState): readonly Line[] {
   const { calls, ended, failures } = work;
   const running = ended < calls.length;
   const head: Line = running
-    ? { text: `doing it: ${ended} of ${calls.length}`, role: 'warn' }
+    ? {
+        text: calls.length === 1 ? 'waiting for the server' : `${ended} of ${calls.length} are done`,
+        role: 'warn',
+      }
     : { text: `${failures.length} of ${calls.length} failed`, role: 'bad' };
   const more = failures.length - failuresShown;
   return [

@@ -68,7 +68,7 @@ export interface Asking<N extends RouteName> {
 export const askFirst = <N extends RouteName>(asking: Asking<N>): Page =>
   notePage(asking.title, waiting, () => askNow(asking));
 
-const waiting: readonly Line[] = [{ text: 'asking the cluster', role: 'dim' }];
+export const waiting: readonly Line[] = [{ text: 'asking the cluster', role: 'dim' }];
 
 export function askNow<N extends RouteName>({
   title,

@@ -1,4 +1,6 @@
 /** A question without fields, before one call that changes the cluster. */
+import { commandText } from '../../../base/core/advice.ts';
+import { runs } from '../keys.ts';
 import type { CallEffect, Page } from '../page.ts';
 import { actionDialog } from './action-dialog.ts';
 import type { ActionSpec } from './action-spec.ts';
@@ -21,4 +23,20 @@ export const question = ({ parts, call: made, command, done, danger, ...more }: 
     act: () => [made],
     command: () => command,
     done: () => done,
+  });
+
+/** The same before a `skep` command, which then runs in a pane. */
+export const commandQuestion = (
+  args: readonly string[],
+  { parts, danger, ...more }: Omit<Question, 'call' | 'command' | 'done'>,
+): Page =>
+  actionDialog({
+    ...more,
+    danger: danger ?? false,
+    fields: [],
+    parts: () => parts,
+    act: () => [],
+    command: () => commandText(args),
+    done: () => '',
+    after: runs(...args),
   });

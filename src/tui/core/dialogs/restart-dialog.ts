@@ -12,11 +12,11 @@ const atOnceMax = 50;
 /** How many LRPs the server accepts in one request. */
 const lrpsMax = 50;
 
-export function restartDialog(targets: readonly Target[]): Page {
+export function restartDialog(targets: readonly Target[], name?: string): Page {
   const isLrp = targets[0]?.subject.kind !== 'instance';
-  const title = titleOf(targets, isLrp ? 'LRPs' : 'instances');
+  const title = name ?? titleOf(targets, isLrp ? 'LRPs' : 'instances');
   const lrps = optionsOf(targets);
-  const stop = `skep restart --stop ${lrps.length === 1 ? lrps[0]?.guid : 'NAME'}`;
+  const stop = `skep restart --stop ${lrps.length === 1 || name ? lrps.map(({ guid }) => guid).join(' ') : 'NAME'}`;
   return actionDialog({
     title: `Restart ${title}`,
     verb: 'Restart',

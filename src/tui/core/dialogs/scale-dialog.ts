@@ -39,7 +39,13 @@ export function stopDialog(targets: readonly Target[]): Page {
     parts: (_, seen) => ({
       changes: [
         ...targetLines(targets),
-        ...say(totalOf(seen) === 0 ? 'no instance is to run already' : `all ${totalOf(seen)} instances stop`),
+        ...say(
+          totalOf(seen) === 0
+            ? 'no instance is to run already'
+            : totalOf(seen) === 1
+              ? 'one instance stops'
+              : `all ${totalOf(seen)} instances stop`,
+        ),
         ...lostLoginLines(seen, namesOf(targets)),
         ...(seen.plan === undefined ? [] : planLines(seen.plan)),
       ],

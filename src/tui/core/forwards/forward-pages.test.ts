@@ -1,13 +1,9 @@
 import { expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
-import type { Page } from '../page.ts';
 import type { Target } from '../subject.ts';
-import { forwardEffects, forwardsPage, type ShownForward, wholeTarget } from './forward-pages.ts';
+import { forwardDialog, forwardsPage, type ShownForward, wholeTarget } from './forward-pages.ts';
 
-function dialogOf(target: Target) {
-  const [effect] = forwardEffects('forward', target) ?? [];
-  return drivePage((effect as { dialog: Page }).dialog);
-}
+const dialogOf = (target: Target) => drivePage(forwardDialog(target));
 
 const web = { kind: 'instance', guid: 'web', index: 1 } as const;
 

@@ -1,18 +1,19 @@
 /** Starts and lists the forwards of this UI. They end with it. */
+
 import type { InstanceView } from '../../../api/endpoints.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { knownPorts, offeredPair, parsePortPair, portPairForms } from '../../../client/core/port-pair.ts';
 import { lrpNameOf } from '../../../model/application-names.ts';
-import type { ActionId } from '../actions.ts';
 import type { Command } from '../app/command-settings.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import type { Field } from '../dialogs/action-spec.ts';
 import { say } from '../dialogs/plan-lines.ts';
-import { type Effect, type ForwardRequest, type Page, poll } from '../page.ts';
-import { asks, copies, opens, type Row, rowsPage } from '../rows-page.ts';
+import { copies } from '../keys.ts';
+import { type Effect, type ForwardRequest, type Page, poll, type Row } from '../page.ts';
+import { rowsPage } from '../rows-page.ts';
 import { subjectName, type Target } from '../subject.ts';
-import { localColumn } from '../table-local.ts';
+import { localColumn } from '../table.ts';
 
 /** The answer of the want `forwards` is a list of these. */
 export interface ShownForward extends ForwardRequest {
@@ -64,9 +65,8 @@ export const forwardsPage = (filter = ''): Page =>
       crumb: 'forwards',
       title: 'forwards',
       want: { kind: 'forwards', id: 'forwards' },
-      actions: ['endForward'],
       hintWords: { copy: 'copy address' },
-      detailRows: 3,
+      pane: { rows: 3 },
       command: 'skep forward --help',
       content: (forwards) => ({
         columns,
@@ -116,7 +116,7 @@ function start(to: Pick<ForwardRequest, 'target' | 'task'>, ports: string): Effe
   return { do: 'forward', request: { ...to, ...pair } };
 }
 
-function forwardDialog(chosen: Target): Page {
+export function forwardDialog(chosen: Target): Page {
   const to = { target: subjectName(chosen.subject), task: chosen.subject.kind === 'task' };
   return actionDialog({
     title: `Forward a port to ${to.target}`,
@@ -141,18 +141,6 @@ function forwardDialog(chosen: Target): Page {
     after: ({ ports = '' }) => [start(to, ports)],
   });
 }
-
-/** Undefined for other actions. */
-export function forwardEffects(action: ActionId, chosen: Target): readonly Effect[] | undefined {
-  if (action === 'forward') return [{ do: 'dialog', dialog: forwardDialog(chosen) }];
-  return action === 'forwards' ? [{ do: 'open', page: forwardsPage() }] : undefined;
-}
-
-/** The same as a table of keys. */
-export const forwardKeys = (subject: Target['subject']) => ({
-  forward: asks(() => forwardDialog({ subject, values: {} })),
-  forwards: opens(forwardsPage),
-});
 
 export const forwardCommands: readonly Command[] = [
   {

@@ -2,21 +2,15 @@
  * The dialog that chooses the columns of a list and their order. A choice counts at once for all lists of that kind,
  * and is saved.
  */
+
 import { listColumns } from '../../../api/views/view-columns.ts';
 import type { ViewKind, ViewRow } from '../../../api/views/view-shapes.ts';
 import { drawBox } from '../dialogs/box.ts';
 import type { DrawContext, Effect, Page, PageEvent, Settings, Turn } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip } from '../screen/text.ts';
-import {
-  drawLocal,
-  type LocalTable,
-  localColumn,
-  localCursor,
-  localMoved,
-  localTable,
-  withRows,
-} from '../table-local.ts';
+import { contentWidths, drawTable, localColumn } from '../table.ts';
+import { settled, type Viewport } from '../table-cursor.ts';
 
 interface Chooser {
   readonly kind: ViewKind;
@@ -24,7 +18,7 @@ interface Chooser {
   /** The ids of all columns in their order. A hidden column keeps its place while the dialog is open. */
   readonly order: readonly string[];
   readonly hidden: ReadonlySet<string>;
-  readonly table: LocalTable;
+  readonly view: Viewport;
 }
 
 const columns = [
@@ -38,7 +32,7 @@ const hint = 'Space: show or hide, < >: move, D: reset, Enter: close';
 export function columnsDialog(kind: ViewKind, settings: Settings): Page {
   const chosen = settings.views?.[kind]?.columns;
   const start = chosen === undefined ? byDefault(kind) : asChosen(kind, chosen);
-  return pageOf({ kind, settings, ...start, table: localTable(columns, rowsOf(kind, start)) });
+  return pageOf({ kind, settings, ...start, view: { at: 0, top: 0 } });
 }
 
 type Choice = Pick<Chooser, 'order' | 'hidden'>;
@@ -74,7 +68,7 @@ function pageOf(chooser: Chooser): Page {
     draw: (canvas, context) => drawChooser(chooser, canvas, context),
     command: () => '',
     lines: () =>
-      chooser.table.all.map(
+      rowsOf(chooser.kind, chooser).map(
         ({ values }) => `${String(values['title'])} ${values['shown'] === true ? 'yes' : 'no'}`,
       ),
   };
@@ -84,15 +78,18 @@ function pageOf(chooser: Chooser): Page {
 function answered(chooser: Chooser, event: PageEvent, page: Page, visible: number): Turn {
   if (event.kind === 'action' && event.action === 'escape') return { page, effects: [{ do: 'close' }] };
   if (event.kind !== 'key') return { page };
-  const { table } = chooser;
-  const key = localCursor(table)?.key ?? '';
+  const { order, view } = chooser;
+  const key = order[view.at] ?? '';
+  const move = (step: number): Turn => ({
+    page: pageOf({ ...chooser, view: settled({ ...view, at: view.at + step }, order.length, visible) }),
+  });
   switch (event.key.name) {
     case 'up':
     case 'k':
-      return { page: pageOf({ ...chooser, table: localMoved(table, 'up', visible) }) };
+      return move(-1);
     case 'down':
     case 'j':
-      return { page: pageOf({ ...chooser, table: localMoved(table, 'down', visible) }) };
+      return move(1);
     case 'space':
       return chosen(chooser, toggled(chooser, key), visible);
     case '<':
@@ -129,24 +126,31 @@ function swapped({ order, hidden }: Chooser, id: string, step: number): Choice {
 
 /** @param request undefined: the default columns, also when a later version changes them */
 function chosen(chooser: Chooser, request: Choice | undefined, visible: number): Turn {
-  const { kind, settings, table } = chooser;
+  const { kind, settings, order, view } = chooser;
   const choice = request ?? byDefault(kind);
   const ids = choice.order.filter((id) => !choice.hidden.has(id));
   const shown = { ...settings.views?.[kind], columns: request === undefined ? undefined : ids };
   const views = { ...settings.views, [kind]: shown };
   const effect: Effect = { do: 'setting', change: { views } };
-  const next = withRows(table, rowsOf(kind, choice), visible);
+  const next = settled({ ...view, at: choice.order.indexOf(order[view.at] ?? '') }, order.length, visible);
   return {
-    page: pageOf({ ...chooser, ...choice, table: next, settings: { ...settings, views } }),
+    page: pageOf({ ...chooser, ...choice, view: next, settings: { ...settings, views } }),
     effects: [effect],
   };
 }
 
-function drawChooser({ kind, table }: Chooser, canvas: Canvas, { theme, now, settings }: DrawContext): void {
-  const rows = Math.min(table.all.length, rowsMax(canvas.rows)) + rowsAround;
+function drawChooser(
+  { kind, view, ...choice }: Chooser,
+  canvas: Canvas,
+  { theme, now, settings }: DrawContext,
+): void {
+  const all = rowsOf(kind, choice);
+  const rows = Math.min(all.length, rowsMax(canvas.rows)) + rowsAround;
   const box = drawBox(canvas, theme, { title: `columns of ${kind}`, rows, danger: false });
   const inner = box.within({ x: 0, y: 0, columns: box.columns, rows: box.rows - 1 });
-  drawLocal(inner, table, { theme, now, times: settings.times });
+  const style = { theme, now, times: settings.times };
+  const table = { ...view, columns, contents: contentWidths(columns, all, {}, style), count: all.length };
+  drawTable(inner, { ...table, wide: false, skip: 0, rowAt: (at) => all[at], isMarked: () => false }, style);
   box.text(0, box.rows - 1, clip(hint, box.columns, theme.glyphs.more), theme.attr('hint'));
 }
 

@@ -1,20 +1,25 @@
 /** Marked rows: each action of each list is about all of them, or says that it takes one. */
+
 import { expect, test } from 'vitest';
 import { stubPages } from '../../../../test/kit/tui/stub-pages.ts';
 import { driveTui } from '../../../../test/kit/tui/tui-app.ts';
 import { now, viewData } from '../../../../test/kit/tui/tui-data.ts';
-import { viewKinds } from '../../../api/views/view-shapes.ts';
-import { type ActionId, moving, tabling } from '../actions.ts';
+import type { ActionId } from '../actions.ts';
+import { contextOf, topOf } from '../app/app-model.ts';
+import { perform } from '../keys.ts';
 import type { Effect } from '../page.ts';
-import { subjectName } from '../subject.ts';
-import { listKinds } from './view-kinds.ts';
-import { rowAction } from './view-row-actions.ts';
+import { thingActions } from '../things/thing-actions.ts';
+import { pageKeys } from '../things/thing-keys.ts';
 
-const cases = viewKinds.flatMap((kind) =>
-  listKinds[kind].actions
-    // The list of forwards is about no row.
-    .filter((action) => !moving.includes(action) && !tabling.includes(action) && action !== 'forwards')
-    .map((action) => [kind, action] as const),
+const cases = (
+  [
+    ['cells', 'host'],
+    ['lrps', 'service'],
+    ['instances', 'instance'],
+    ['tasks', 'task'],
+  ] as const
+).flatMap(([list, kind]) =>
+  (Object.keys(thingActions[kind]) as ActionId[]).map((action) => [list, action] as const),
 );
 
 /** What an effect says of the rows, in one text. */
@@ -24,12 +29,17 @@ const said = (effects: readonly Effect[]): string =>
     .join(' ');
 
 test.each(cases)('%s: %s', (viewKind, action: ActionId) => {
-  const kind = listKinds[viewKind];
-  const rows = viewData[viewKind].filter((row) => kind.subjectOf(row) !== undefined).slice(0, 4);
-  const [row] = rows;
-  if (row === undefined || rows.length < 4) throw new Error(`the test data has too few ${viewKind}`);
-  const names = rows.map((each) => subjectName(kind.subjectOf(each) ?? { kind: 'lrp', guid: '' }));
-  const effects = rowAction(action, { kind, pages: stubPages, row, rows }) ?? [];
+  const app = driveTui({
+    size: { columns: 80, rows: 24 },
+    now,
+    rows: (kind) => viewData[kind].slice(0, 5),
+    home: (pages) => pages.list({ kind: viewKind }),
+  });
+  app.press('space', 'space', 'space', 'space');
+  const { page } = topOf(app.model);
+  const names = (page.marked ?? []).map(({ name }) => name);
+  expect(names).toHaveLength(4);
+  const effects = perform(pageKeys(page, stubPages, contextOf(app.model))[action] ?? '');
   expect(effects).not.toEqual([]);
   const text = said(effects);
   const takesOne = /takes one row/.test(text);

@@ -1,19 +1,25 @@
 /** How a list page answers data, filters and keys. */
-import { viewColumns } from '../../../api/views/view-columns.ts';
+
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ActionId } from '../actions.ts';
 import { skipMax } from '../columns-layout.ts';
 import type { Data, Effect, PageContext, PageEvent } from '../page.ts';
-import type { PageFactories } from '../pages.ts';
-import { subjectName } from '../subject.ts';
+import type { Size } from '../screen/key.ts';
+import { wrap } from '../screen/text.ts';
+import type { Glyphs } from '../screen/theme.ts';
+import { problemOf } from '../split/part.ts';
 import { contentWidths } from '../table.ts';
+import type { TextLine } from '../text-line.ts';
 import { columnsDialog } from './columns-dialog.ts';
 import { tutorialAction } from './first-commands.ts';
-import { listKinds, titleOf } from './view-kinds.ts';
+import type { Content } from './list-spec.ts';
+import { arrange, firstFound } from './local-rows.ts';
+import { answersAfter, askingAgain, contentOf, dueCall, sourceWants } from './local-source.ts';
 import {
   aged,
   cursorRow,
+  emptyList,
   movedBy,
   movesRows,
   type RowsMessage,
@@ -24,10 +30,9 @@ import {
   wentTo,
 } from './view-list.ts';
 import { markAction } from './view-marks.ts';
-import { rowAction } from './view-row-actions.ts';
 import { sortAction } from './view-sort.ts';
 import {
-  chosenRows,
+  allColumns,
   columnsOf,
   rowsSeen,
   showsTutorial,
@@ -40,50 +45,120 @@ const titleRows = 1;
 
 const only = (state: ViewState): ViewStep => ({ state, effects: [] });
 
-export function viewEvent(
-  before: ViewState,
-  event: PageEvent,
-  context: PageContext,
-  pages: PageFactories,
-): ViewStep {
-  const state = settle(before, context);
+export function viewEvent(before: ViewState, event: PageEvent, context: PageContext): ViewStep {
+  const { source } = before.spec;
+  const step = react(settle(before, context), event, context);
+  if (source === undefined) return step;
+  const answers = answersAfter(source, before.answers, event);
+  const due = dueCall(source, answers, event);
+  const state = { ...step.state, answers: due && source.more ? { ...answers, moreId: due.id } : answers };
+  const isAsked =
+    (['filter', 'faults', 'sort', 'folded'] as const).some((part) => state[part] !== before[part]) ||
+    answers.more !== before.answers.more ||
+    Object.keys(answers.facts.answers).length !== Object.keys(before.answers.facts.answers).length;
+  // Until the first key, the cursor stays at the top, where later answers may put a broken row.
+  const list = isAsked && event.kind === 'data' && state.keyAt === 0 ? reordered(state.list) : state.list;
+  const isMove = (event.kind === 'action' || event.kind === 'mouse') && !isAsked;
+  return {
+    state: isMove ? state : remade({ ...state, list }, context, isAsked),
+    effects: [...step.effects, ...(due ? [due] : [])],
+  };
+}
+
+/**
+ * Makes the rows of a source again.
+ * @param isAsked the operator waits for these rows, so they may move at once
+ */
+export function remade(state: ViewState, context: PageContext, isAsked: boolean, glyphs?: Glyphs): ViewState {
+  const {
+    spec: { source, kind },
+    answers,
+    list,
+  } = state;
+  if (source === undefined) return state;
+  const content = contentOf(source, answers, context, glyphs);
+  const stale = problemOf(answers.facts, sourceWants(source));
+  const old = stale === '' ? undefined : { since: oldSince(state, context.now), reason: stale };
+  if (content === undefined)
+    return { ...state, content, above: [], list: emptyList(kind), held: undefined, old };
+  const rows = arrange(content, state);
+  const sizes = { total: content.rows.length, matched: rows.length, counts: {}, start: 0 };
+  const message: RowsMessage = {
+    type: 'rows',
+    seq: list.seq + Number(isAsked),
+    revision: 0,
+    stale,
+    rows,
+    ...sizes,
+  };
+  return took({ ...state, content, old, ...linesAbove(content, context.size) }, message, context);
+}
+
+/** The text leaves a third of the page to the table. */
+function linesAbove({ above = [], rows }: Content, size: Size): Pick<ViewState, 'above' | 'aboveRows'> {
+  const most = Math.max(1, size.rows - Math.min(rows.length + 2, Math.max(3, Math.ceil(size.rows / 3))));
+  const all = above.flatMap((line) => wrap(line.text, size.columns - 2).map((text) => ({ ...line, text })));
+  const end: TextLine = { text: all.length > most ? `${all.length - most} more lines` : '', role: 'dim' };
+  return all.length === 0
+    ? { above: [], aboveRows: 0 }
+    : { above: [...all.slice(0, most), end], aboveRows: all.length + 1 };
+}
+
+function react(state: ViewState, event: PageEvent, context: PageContext): ViewStep {
+  const { list, spec } = state;
   switch (event.kind) {
     case 'action':
-      return viewAction({ ...state, keyAt: context.now }, event.action, context, pages);
+      return viewAction({ ...state, keyAt: context.now }, event.action, context);
     case 'data':
-      return { state: dataCame(state, event.data, context), effects: missed(state, event.data) };
+      return spec.source
+        ? only(state)
+        : { state: dataCame(state, event.data, context), effects: missed(state, event.data) };
     case 'filter':
       return only(filtered(state, event.text));
     case 'mouse':
-      return clicked({ ...state, keyAt: context.now }, event, context, pages);
+      return clicked({ ...state, keyAt: context.now }, event, context);
+    case 'resumed':
+      return only({
+        ...state,
+        held: undefined,
+        keyAt: 0,
+        old: state.old ?? { since: state.currentAt, reason: askingAgain },
+      });
     case 'resized':
     case 'shown':
-      return only({ ...state, list: resized(state.list, rowsSeen(context)) });
-    default:
-      return only(released({ ...state, list: aged(state.list, context.now) }, context));
+      return only({ ...state, list: resized(list, rowsSeen(state, context)) });
+    default: {
+      const currentAt = event.kind === 'tick' ? context.now : state.currentAt;
+      return only(released({ ...state, currentAt, list: aged(list, context.now) }, context));
+    }
   }
 }
+
+const took = (state: ViewState, message: RowsMessage, context: PageContext): ViewState =>
+  mustWait(state, message, context.now)
+    ? { ...state, list: valuesCame(state.list, message, context.now), held: message }
+    : arrived(state, message, context);
 
 /** A click puts the cursor on the row. A second click opens it. */
 function clicked(
   state: ViewState,
   { mouse: { kind, y }, isDouble }: Extract<PageEvent, { kind: 'mouse' }>,
   context: PageContext,
-  pages: PageFactories,
 ): ViewStep {
   const { list } = state;
-  const row = y - titleRows;
-  if (kind !== 'press' || row < 0 || row >= rowsSeen(context) || list.top + row >= list.matched)
+  const row = y - titleRows - state.above.length;
+  if (kind !== 'press' || row < 0 || row >= rowsSeen(state, context) || list.top + row >= list.matched)
     return only(state);
-  const next = { ...state, list: wentTo(list, list.top + row, rowsSeen(context)) };
-  return isDouble ? viewAction(next, 'enter', context, pages) : only(next);
+  const next = { ...state, list: wentTo(list, list.top + row, rowsSeen(state, context)) };
+  return { state: next, effects: isDouble ? [{ do: 'action', action: 'enter' }] : [] };
 }
 
 /** When the list opens, it takes the columns and the order that the operator has chosen for this kind of list. */
 function settle(state: ViewState, { settings }: PageContext): ViewState {
-  return state.isSet
+  const { request } = state.spec;
+  return state.isSet || request === undefined
     ? state
-    : { ...state, isSet: true, sort: state.sort ?? settings.views?.[state.request.kind]?.sort };
+    : { ...state, isSet: true, sort: state.sort ?? settings.views?.[request.kind]?.sort };
 }
 
 function dataCame(state: ViewState, data: Data, context: PageContext): ViewState {
@@ -104,9 +179,7 @@ function dataCame(state: ViewState, data: Data, context: PageContext): ViewState
         ? { ...state, isPlain: true }
         : { ...state, refusal: message.message, building: undefined };
     case 'rows':
-      return mustWait(state, message, now)
-        ? { ...state, list: valuesCame(state.list, message, now), held: message }
-        : arrived(state, message, context);
+      return took(state, message, context);
   }
 }
 
@@ -128,7 +201,7 @@ function released(state: ViewState, context: PageContext): ViewState {
 
 function arrived(state: ViewState, message: RowsMessage, context: PageContext): ViewState {
   const { now, settings } = context;
-  const list = rowsCame(state.list, message, rowsSeen(context), now);
+  const list = rowsCame(state.list, message, rowsSeen(state, context), now);
   const time = { now, times: settings.times };
   const isOld = message.stale !== '';
   return {
@@ -136,10 +209,11 @@ function arrived(state: ViewState, message: RowsMessage, context: PageContext): 
     list,
     held: undefined,
     marks: refreshed(state.marks, list.rows),
-    contents: contentWidths(viewColumns[state.request.kind], list.rows, state.contents, time),
+    contents: contentWidths(allColumns(state), list.rows, state.contents, time),
     old: isOld ? { since: oldSince(state, now), reason: message.stale } : undefined,
     refusal: '',
     building: undefined,
+    currentAt: state.currentAt ?? now,
   };
 }
 
@@ -151,10 +225,10 @@ function oldSince({ old, list }: ViewState, now: Millis): Millis | undefined {
 /**
  * Says that the row for which the list was opened does not exist. Otherwise, the operator takes the first row for it.
  */
-function missed({ list, request }: ViewState, data: Data): readonly Effect[] {
+function missed({ list, spec: { request, title } }: ViewState, data: Data): readonly Effect[] {
   if (data.kind !== 'view' || data.message.type !== 'rows' || list.isFilled) return [];
-  if (request.cursor === undefined || data.message.anchorAt !== -1) return [];
-  const text = `${request.cursor} is not among the ${titleOf(request)}`;
+  if (request?.cursor === undefined || data.message.anchorAt !== -1) return [];
+  const text = `${request.cursor} is not among the ${title}`;
   return [{ do: 'flash', level: 'warn', text }];
 }
 
@@ -167,31 +241,29 @@ function refreshed(marks: ViewState['marks'], rows: readonly ViewRow[]): ViewSta
 
 function filtered(state: ViewState, filter: string): ViewState {
   if (filter === state.filter) return state;
-  return { ...state, filter, refusal: '', list: reordered(state.list) };
+  const found = state.content && firstFound(state.content, filter);
+  const list = found ? { ...state.list, cursorKey: found.key } : reordered(state.list);
+  return { ...state, filter, refusal: '', list };
 }
 
-function viewAction(
-  state: ViewState,
-  action: ActionId,
-  context: PageContext,
-  pages: PageFactories,
-): ViewStep {
+function viewAction(state: ViewState, action: ActionId, context: PageContext): ViewStep {
   if (showsTutorial(state) && state.list.total === 0) {
     const lesson = tutorialAction(state.lesson, action);
     if (lesson !== undefined) return { state: { ...state, lesson: lesson.at }, effects: lesson.effects };
   }
-  const list = movedBy(state.list, action, rowsSeen(context));
+  const list = movedBy(state.list, action, rowsSeen(state, context));
   if (list !== state.list) return only({ ...state, list });
   return (
-    markAction(state, action, rowsSeen(context)) ??
+    markAction(state, action, rowsSeen(state, context)) ??
     sortAction(state, action, context) ??
     showAction(state, action, context) ??
-    onRows(state, action, pages)
+    only(state)
   );
 }
 
 function showAction(state: ViewState, action: ActionId, context: PageContext): ViewStep | undefined {
   const { settings } = context;
+  const { request } = state.spec;
   switch (action) {
     case 'escape':
       return escaped(state);
@@ -200,19 +272,23 @@ function showAction(state: ViewState, action: ActionId, context: PageContext): V
     case 'wide':
       return {
         state: { ...state, skip: 0 },
-        effects: [{ do: 'setting', change: { wide: !settings.wide } }],
+        effects: [
+          { do: 'setting', change: { wide: !settings.wide } },
+          {
+            do: 'flash',
+            level: 'info',
+            text: settings.wide ? 'the columns that fit' : 'all columns: Left and Right scroll',
+          },
+        ],
       };
     case 'left':
+      if (!settings.wide) return fold(state, true);
       return only({ ...state, skip: Math.max(0, state.skip - 1) });
-    case 'right': {
-      const most = settings.wide ? skipMax(columnsOf(state, context)) : 0;
-      return only({ ...state, skip: Math.min(most, state.skip + 1) });
-    }
+    case 'right':
+      if (!settings.wide) return fold(state, false);
+      return only({ ...state, skip: Math.min(skipMax(columnsOf(state, context)), state.skip + 1) });
     case 'columns':
-      return { state, effects: [{ do: 'dialog', dialog: columnsDialog(state.request.kind, settings) }] };
-    case 'copy':
-    case 'copyCell':
-      return { state, effects: copied(state) };
+      return request && { state, effects: [{ do: 'dialog', dialog: columnsDialog(request.kind, settings) }] };
     default:
       return undefined;
   }
@@ -226,24 +302,13 @@ function escaped(state: ViewState): ViewStep {
   return { state, effects: [{ do: 'back' }] };
 }
 
-function copied(state: ViewState): readonly Effect[] {
-  const { subjectOf } = listKinds[state.request.kind];
-  const names = chosenRows(state).map((row) => {
-    const subject = subjectOf(row);
-    return state.request.kind === 'routes' || subject === undefined ? row.key : subjectName(subject);
-  });
-  const [first] = names;
-  if (first === undefined) return [{ do: 'flash', level: 'warn', text: 'nothing selected' }];
-  return [{ do: 'copy', text: names.join('\n'), what: names.length === 1 ? first : `${names.length} names` }];
-}
-
-function onRows(state: ViewState, action: ActionId, pages: PageFactories): ViewStep {
+/** On a row without children, Left folds its parent. */
+function fold(state: ViewState, hides: boolean): ViewStep {
   const row = cursorRow(state.list);
-  const kind = listKinds[state.request.kind];
-  if (row === undefined) {
-    const text = state.list.matched === 0 ? 'nothing selected' : 'the row is still on its way';
-    return { state, effects: [{ do: 'flash', level: 'warn', text }] };
-  }
-  const effects = rowAction(action, { kind, pages, row, rows: chosenRows(state) });
-  return { state, effects: effects ?? [] };
+  const isParent = state.content?.rows.some(({ parent }) => parent === row?.key);
+  const key = isParent || !hides ? row?.key : row?.parent;
+  if (key === undefined || state.folded.has(key) === hides) return only(state);
+  const folded = new Set(state.folded);
+  if (!folded.delete(key)) folded.add(key);
+  return only({ ...state, folded, list: { ...state.list, cursorKey: key } });
 }

@@ -1,8 +1,9 @@
 /** The window on a long list: the cursor stays on its row whatever the data does, and nothing is asked for key by key. */
+
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { answerView } from '../../../../test/kit/tui/view-server.ts';
-import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import type { ViewKind, ViewRow } from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ActionId } from '../actions.ts';
 import {
@@ -30,7 +31,7 @@ const rowsOf = (count: number): ViewRow[] => Array.from({ length: count }, (_, a
 const queryOf = (list: ViewList, descending = false) => {
   const anchor = anchorOf(list);
   return {
-    kind: list.kind,
+    kind: list.kind as ViewKind,
     window: list.asked,
     sort: { column: 'instance', descending },
     ...(anchor === undefined ? {} : { anchor }),

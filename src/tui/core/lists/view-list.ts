@@ -3,19 +3,25 @@
  * the row disappears, the cursor goes to the next row.
  */
 
-import type { ViewKind, ViewMessage, ViewQuery, ViewRow } from '../../../api/views/view-shapes.ts';
-import { windowRowsMax } from '../../../api/views/view-shapes.ts';
+import {
+  type ViewMessage,
+  type ViewQuery,
+  type ViewRow,
+  windowRowsMax,
+} from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ActionId } from '../actions.ts';
+import type { Row } from '../page.ts';
+import type { PageKind } from '../subject.ts';
 import { moved, settled } from '../table-cursor.ts';
 
 export interface ViewList {
-  readonly kind: ViewKind;
+  readonly kind: PageKind;
   /** Whether rows have come yet. */
   readonly isFilled: boolean;
   /** Place of the first of `rows` in the whole list. */
   readonly start: number;
-  readonly rows: readonly ViewRow[];
+  readonly rows: readonly Row[];
   readonly total: number;
   readonly matched: number;
   readonly counts: Readonly<Record<string, number>>;
@@ -45,7 +51,7 @@ export const changeShownMs = 3_000;
  */
 const windowRowsMin = 150;
 
-export function emptyList(kind: ViewKind, cursor?: string): ViewList {
+export function emptyList(kind: PageKind, cursor?: string): ViewList {
   return {
     kind,
     isFilled: false,
@@ -67,7 +73,7 @@ export function emptyList(kind: ViewKind, cursor?: string): ViewList {
 export const rowAt = (list: ViewList, place: number): ViewRow | undefined => list.rows[place - list.start];
 
 /** The row under the cursor; undefined when there is none or when it is not loaded. */
-export function cursorRow(list: ViewList): ViewRow | undefined {
+export function cursorRow(list: ViewList): Row | undefined {
   const row = rowAt(list, list.at);
   return row !== undefined && row.key === list.cursorKey ? row : undefined;
 }
@@ -151,7 +157,8 @@ function changesOf(list: ViewList, rows: readonly ViewRow[], now: Millis): ViewL
   const changes = new Map(fresh(list.changes, now));
   for (const row of rows) {
     const old = before.get(row.key);
-    if (old !== undefined && old !== row && stateOf(old) !== stateOf(row)) changes.set(row.key, now);
+    const wasKnown = old !== undefined && ('health' in old.values || 'state' in old.values);
+    if (wasKnown && old !== row && stateOf(old) !== stateOf(row)) changes.set(row.key, now);
   }
   return changes;
 }

@@ -12,6 +12,7 @@ export function markAction(state: ViewState, action: ActionId, visible: number):
     case 'markRange':
       return ranged(state);
     case 'clearMarks':
+      if (state.marks.size === 0) return warned(state, 'no row is marked');
       return { state: { ...state, marks: new Map(), lastMark: undefined }, effects: [] };
     default:
       return undefined;
@@ -58,6 +59,6 @@ function between(list: ViewList, first: number, last: number): readonly ViewRow[
 function marked(state: ViewState, rows: readonly ViewRow[], lastMark: string): ViewStep {
   const marks = new Map([...state.marks, ...rows.map((row) => [row.key, row] as const)]);
   if (marks.size > marksMax)
-    return warned(state, `at most ${marksMax} rows can be marked`, 'M unmarks all of them');
+    return warned(state, `at most ${marksMax} rows can be marked`, 'U unmarks all of them');
   return { state: { ...state, marks, lastMark }, effects: [] };
 }

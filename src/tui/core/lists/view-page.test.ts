@@ -1,4 +1,5 @@
 /** A list as an operator uses it: marks, orders, filters, what keys open and what is acted on; and what may go wrong. */
+
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { darkTheme, driveTui, type TuiApp } from '../../../../test/kit/tui/tui-app.ts';
@@ -7,7 +8,8 @@ import { answerView } from '../../../../test/kit/tui/view-server.ts';
 import { type ViewKind, type ViewMessage, type ViewRow, viewKinds } from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { actionIds, actions } from '../actions.ts';
-import { contextOf, wantsOf } from '../app/app.ts';
+import { wantsOf } from '../app/app.ts';
+import { contextOf } from '../app/app-model.ts';
 import type { Want } from '../page.ts';
 import type { ListRequest } from '../pages.ts';
 import { frameText } from '../screen/frame.ts';

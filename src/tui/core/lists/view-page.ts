@@ -1,27 +1,28 @@
-/**
- * The lists of the cluster: cells, LRPs, instances, tasks, routes, events. A page loads the part around the cursor,
- * and the next part before it is needed.
- */
+/** The one list of the UI, with its cursor, filter, order and marks. list-spec.ts says where its rows come from. */
 
+import { plural } from '../../../base/core/text.ts';
 import type { Millis } from '../../../model/ids.ts';
-import type { ActionId } from '../actions.ts';
+import { type ActionId, actions, moving, scrolling, tabling } from '../actions.ts';
 import { valueText } from '../columns-format.ts';
-import type { DrawContext, Page, PageContext, Want } from '../page.ts';
-import type { ListRequest, PageFactories } from '../pages.ts';
+import { copies, perform, takesOneRow } from '../keys.ts';
+import type { DrawContext, Keys, Page, PageContext, Row } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
-import { clip, widthOf } from '../screen/text.ts';
-import { subjectName } from '../subject.ts';
+import { clip, fit, widthOf, wrap } from '../screen/text.ts';
+import type { Theme } from '../screen/theme.ts';
 import { drawTable } from '../table.ts';
 import { positionText } from '../table-cursor.ts';
+import type { TextLine } from '../text-line.ts';
 import { updateNote, withoutDefinition } from '../updates/two-definitions.ts';
 import { waitingText } from '../waiting.ts';
 import { drawFirstCommands, tutorialRows } from './first-commands.ts';
-import { viewEvent } from './view-events.ts';
-import { actionsOf, crumbOf, listKinds, titleOf } from './view-kinds.ts';
+import type { ListSpec } from './list-spec.ts';
+import { sourceWants } from './local-source.ts';
+import { remade, viewEvent } from './view-events.ts';
 import { cursorRow, rowAt } from './view-list.ts';
 import {
   columnsOf,
   hasStates,
+  oldText,
   placeOf,
   queryOf,
   reasonOf,
@@ -32,57 +33,100 @@ import {
   type ViewState,
 } from './view-state.ts';
 
-/** Makes a list page. `pages` makes the pages that it opens. */
-export const viewPage = (request: ListRequest, pages: PageFactories): Page =>
-  pageOf(startState(request), pages);
+export const listPage = (spec: ListSpec, filter = ''): Page => pageOf(startState(spec, filter));
 
-function pageOf(state: ViewState, pages: PageFactories): Page {
-  const { request, list } = state;
-  const kind = listKinds[request.kind];
-  const want: Want = { kind: 'view', id: 'rows', query: queryOf(state) };
-  const isEmpty = showsTutorial(state) && state.list.total === 0;
-  const actions = isEmpty ? lessonActions : actionsOf(request.kind);
+function pageOf(state: ViewState): Page {
+  const { spec, list, content, marks } = state;
+  const { kind, crumb, title, request, source, command, complete = (row: Row) => row } = spec;
+  const isEmpty = showsTutorial(state) && list.total === 0;
+  const cursor = cursorRow(list);
+  const row = cursor && complete(cursor);
+  const marked = [...marks.values()].map(complete);
+  const things = marked.flatMap(({ thing }) => thing ?? []);
+  const here = row?.thing ?? content?.thing;
   const page: Page = {
-    kind: request.kind,
-    crumb: crumbOf(request),
-    title: titleOf(request),
+    kind,
+    crumb,
+    title,
     filter: state.filter,
     place: (context) => placeOf(state, context),
     typing: false,
-    wants: [want],
-    actions: () => actions,
-    hintWords: isEmpty ? { enter: 'take it' } : undefined,
-    noFilter: isEmpty ? 'nothing runs yet' : undefined,
+    wants: request
+      ? [{ kind: 'view', id: 'rows', query: queryOf(state, request) }]
+      : source
+        ? sourceWants(source)
+        : [],
+    actions: () => (isEmpty ? lessonActions : actionsOf(spec)),
+    quiet: source && tabling,
+    // Marking moves the cursor on, perhaps to a row of another kind.
+    thing: things[0] && things[0].kind !== here?.kind ? things[0] : here,
+    marked: things,
+    keys: rowKeys({ ...row?.keys, ...content?.keys, ...row?.keys }, marked),
+    hintWords: isEmpty ? { enter: 'take it' } : spec.hintWords,
+    noFilter: isEmpty ? 'nothing runs yet' : spec.noFilter,
     on: (event, context) => {
-      const { state: next, effects } = viewEvent(state, event, context, pages);
-      return { page: next === state ? page : pageOf(next, pages), effects };
+      const { state: next, effects } = viewEvent(state, event, context);
+      return { page: next === state ? page : pageOf(next), effects };
     },
-    draw: (canvas, context) => drawView(state, canvas, context),
-    command: () => kind.command(request.scope ?? {}),
-    lines: (context) => linesOf(state, context),
-    outline: { row: cursorRow(list), rows: outlineRows(state) },
+    draw: (canvas, context) =>
+      drawView(
+        content && !source?.isDrawing ? state : remade(state, context, true, context.theme.glyphs),
+        canvas,
+        context,
+      ),
+    command: () => (typeof command === 'string' ? command : command(row)),
+    lines: (context) => linesOf(remade(state, context, true), context),
+    outline: {
+      row,
+      rows: outlineRows(state),
+      hasBroken: kind === 'tasks' && (list.counts['FAILED'] ?? 0) > 0,
+    },
     names: () =>
-      state.list.rows
-        .flatMap((row) => {
-          const subject = kind.subjectOf(row);
-          return subject === undefined ? [] : [subjectName(subject)];
-        })
+      list.rows
+        .map(complete)
+        .flatMap(({ thing, name }) => thing?.name ?? name ?? [])
         .sort(),
   };
   return page;
+}
+
+/** A row's own keys know nothing of marks. So while there are some, those keys change nothing, and `copy` takes all. */
+function rowKeys(keys: Keys, marked: readonly Row[]): Keys {
+  if (marked.length === 0) return keys;
+  const changing = (Object.keys(keys) as ActionId[]).filter((id) => actions[id].changes);
+  const texts = marked
+    .flatMap((row) => perform(row.keys?.copy ?? ''))
+    .flatMap((one) => (one.do === 'copy' ? one.text : []));
+  return {
+    ...keys,
+    ...Object.fromEntries(changing.map((id) => [id, takesOneRow])),
+    ...(texts.length > 0 && { copy: copies(texts.join('\n'), plural(texts.length, 'name')) }),
+  };
+}
+
+function actionsOf({ request, source }: ListSpec): readonly ActionId[] {
+  if (source?.isDrawing) return moving;
+  const lacking: readonly ActionId[] =
+    request === undefined ? ['columns'] : hasStates(request.kind) ? [] : ['faults', 'sortState'];
+  return [...scrolling, ...tabling.filter((id) => !lacking.includes(id))];
 }
 
 /** The titles, the rows and a blank line; also the first commands if they are shown. */
 function outlineRows(state: ViewState): number | undefined {
   const { isFilled, matched } = state.list;
   if (!isFilled || matched === 0) return isFilled ? 0 : undefined;
-  return matched + 2 + (showsTutorial(state) ? tutorialRows : 0);
+  return state.aboveRows + matched + 2 + (showsTutorial(state) ? tutorialRows : 0);
 }
 
 const lessonActions: readonly ActionId[] = ['enter', 'up', 'down'];
 
 function drawView(state: ViewState, canvas: Canvas, context: DrawContext): void {
-  const { list, request } = state;
+  const {
+    list,
+    above,
+    old,
+    spec: { request },
+  } = state;
   const { settings, theme } = context;
   if (showsTutorial(state)) {
     if (list.total === 0) return drawFirstCommands(canvas, theme, state.lesson);
@@ -91,8 +135,18 @@ function drawView(state: ViewState, canvas: Canvas, context: DrawContext): void 
   }
   const now = (context.now + context.skewMs) as Millis;
   const style = { theme, times: settings.times, now };
+  write(canvas, 0, above, theme);
+  if (request === undefined && list.total === 0) {
+    const lines = wrap(nothingText(state, context), canvas.columns - 2);
+    return write(
+      canvas,
+      Math.max(1, above.length),
+      lines.map((text) => ({ text, role: old ? 'warn' : 'dim' })),
+      theme,
+    );
+  }
   drawTable(
-    canvas,
+    canvas.within({ x: 0, y: above.length, columns: canvas.columns, rows: canvas.rows - above.length }),
     {
       columns: columnsOf(state, context),
       contents: state.contents,
@@ -103,15 +157,29 @@ function drawView(state: ViewState, canvas: Canvas, context: DrawContext): void 
       at: list.at,
       rowAt: (place) => withoutDefinition(rowAt(list, place), context),
       isMarked: (key) => state.marks.has(key),
-      severityOf: hasStates(request.kind) ? (row) => severityOf(request.kind, row) : undefined,
-      reasonOf: (row) => reasonOf(request.kind, row, now) || updateNote(request.kind, row, context),
-      explains: true,
+      severityOf(row: Row) {
+        const severity = request ? severityOf(request.kind, row) : row.severity;
+        // Nobody knows whether an old row is still well.
+        return old && severity === 'ok' ? undefined : severity;
+      },
+      reasonOf:
+        request && ((row) => reasonOf(request.kind, row, now) || updateNote(request.kind, row, context)),
+      explains: request !== undefined,
       changes: list.changes,
       sort: sortOf(state),
     },
     style,
   );
   if (list.matched === 0) drawNothing(state, canvas, context);
+  if (old === undefined || !list.isFilled) return;
+  const isFull = above.length + list.matched - list.top + 1 >= canvas.rows;
+  const text = fit(`OLD ROWS, ${oldText(old, context)}`, canvas.columns - 2, 'start', theme.glyphs.more);
+  write(canvas, isFull ? above.length : canvas.rows - 1, [{ text, role: 'warn' }], theme);
+}
+
+function write(canvas: Canvas, top: number, lines: readonly TextLine[], theme: Theme): void {
+  for (const [at, { text, role = 'text' }] of lines.entries())
+    canvas.text(1, top + at, text, theme.attr(role));
 }
 
 /** Says why the table is empty, and what to do about it. */
@@ -123,23 +191,30 @@ function drawNothing(state: ViewState, canvas: Canvas, context: DrawContext): vo
   canvas.text(x, Math.max(1, Math.floor(canvas.rows / 3)), shown, theme.attr('dim'));
 }
 
-function nothingText({ list, filter, faults, request, old }: ViewState, context: PageContext): string {
-  const { plural } = listKinds[request.kind];
-  if (!list.isFilled) return waitingText(context, plural, old?.reason);
-  if (filter !== '' && list.total > 0) return `no ${plural} match /${filter}: press Esc to clear the filter`;
-  if (faults && list.total > 0) return `all ${plural} are as they should be: press Ctrl-Z to see them`;
-  return `no ${titleOf(request)}`;
+function nothingText({ list, filter, faults, spec, old, content }: ViewState, context: PageContext): string {
+  const { title, source } = spec;
+  if (!list.isFilled) return (source && old?.reason) ?? waitingText(context, title, old?.reason);
+  const rows = source ? 'rows' : title;
+  if (filter !== '' && list.total > 0) return `no ${rows} match /${filter}: press Esc to clear the filter`;
+  if (faults && list.total > 0) return `all ${rows} are as they should be: press Ctrl-Z to see them`;
+  return content?.none ?? `no ${title}`;
 }
 
 /** The loaded rows as lines below their titles. The last line says how many rows the list has. */
 function linesOf(state: ViewState, context: PageContext): readonly string[] {
-  const { list } = state;
+  const {
+    list,
+    content,
+    spec: { request },
+  } = state;
+  const above = (content?.above ?? []).map(({ text }) => text);
+  if (request === undefined && list.total === 0) return [...above, nothingText(state, context)];
   const columns = columnsOf(state, context);
   const time = { now: context.now, times: context.settings.times };
   const cells = list.rows.map((row) =>
     columns.map((column) =>
-      column.id === 'why'
-        ? reasonOf(state.request.kind, row, context.now)
+      request && column.id === 'why'
+        ? reasonOf(request.kind, row, context.now)
         : valueText(row.values, column, time),
     ),
   );
@@ -153,5 +228,10 @@ function linesOf(state: ViewState, context: PageContext): readonly string[] {
       .trimEnd();
   const { start: top, rows, matched, total } = list;
   const loaded = positionText({ top, visible: rows.length, matched, total });
-  return [line(columns.map(({ title }) => title)), ...cells.map(line), ...(loaded === '' ? [] : [loaded])];
+  return [
+    ...above,
+    line(columns.map(({ title }) => title)),
+    ...cells.map(line),
+    ...(loaded === '' ? [] : [loaded]),
+  ];
 }

@@ -1,21 +1,23 @@
 /** Sorts a list by any of its columns. The choice also counts for later lists of the same kind. */
-import { type ViewColumn, viewColumns } from '../../../api/views/view-columns.ts';
+
+import type { ViewColumn } from '../../../api/views/view-columns.ts';
 import type { ActionId } from '../actions.ts';
+import { warn } from '../keys.ts';
 import type { PageContext } from '../page.ts';
 import type { Sort } from '../table.ts';
 import { reordered } from './view-list.ts';
-import { columnsOf, sortOf, type ViewState, type ViewStep } from './view-state.ts';
+import { allColumns, columnsOf, sortOf, type ViewState, type ViewStep } from './view-state.ts';
 
 /** Undefined when the action does not sort. */
 export function sortAction(state: ViewState, action: ActionId, context: PageContext): ViewStep | undefined {
-  const all = viewColumns[state.request.kind];
+  const all = allColumns(state);
   switch (action) {
     case 'sortLeft':
       return sortedBy(state, neighbour(state, context, -1), context);
     case 'sortRight':
       return sortedBy(state, neighbour(state, context, 1), context);
     case 'sortReverse': {
-      const sort = state.sort ?? { column: all[0]?.id ?? '', descending: state.request.kind === 'events' };
+      const sort = state.sort ?? { column: all[0]?.id ?? '', descending: state.spec.kind === 'events' };
       return sorted(state, { ...sort, descending: !sort.descending }, context);
     }
     case 'sortName':
@@ -27,6 +29,7 @@ export function sortAction(state: ViewState, action: ActionId, context: PageCont
         context,
       );
     case 'sortState':
+      if (state.sort === undefined) return { state, effects: warn('the list has this order already') };
       return sorted(state, undefined, context);
     case 'sortCpu':
       return sortedBy(state, firstOf(all, ['cpu', 'hostCpuPercent']), context);
@@ -66,10 +69,12 @@ function sortedBy(state: ViewState, column: ViewColumn | undefined, context: Pag
 
 /** @param sort undefined: broken rows come first */
 function sorted(state: ViewState, sort: Sort | undefined, { settings }: PageContext): ViewStep {
-  const { kind } = state.request;
+  const next = { ...state, sort, list: reordered(state.list) };
+  const kind = state.spec.request?.kind;
+  if (kind === undefined) return { state: next, effects: [] };
   const views = { ...settings.views, [kind]: { ...settings.views?.[kind], sort } };
   return {
-    state: { ...state, sort, list: reordered(state.list) },
+    state: next,
     effects: [{ do: 'setting', change: { views } }],
   };
 }

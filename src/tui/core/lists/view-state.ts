@@ -1,21 +1,40 @@
 /** Everything that a list page knows: its rows, its filter and order, its marks, and problems with the data. */
+
 import { timedWhy } from '../../../api/lrps/row-health.ts';
-import type { Severity, ViewColumn } from '../../../api/views/view-columns.ts';
-import { listColumns, stateSeverity, viewColumns } from '../../../api/views/view-columns.ts';
+import {
+  listColumns,
+  type Severity,
+  stateSeverity,
+  type ViewColumn,
+  viewColumns,
+} from '../../../api/views/view-columns.ts';
 import type { ViewKind, ViewQuery, ViewRow } from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { columnsFor, formatClock } from '../columns-format.ts';
 import type { Effect, PageContext } from '../page.ts';
 import type { ListRequest } from '../pages.ts';
+import { noFacts } from '../split/part.ts';
 import { type Sort, visibleRows } from '../table.ts';
 import { positionText } from '../table-cursor.ts';
+import type { TextLine } from '../text-line.ts';
 import { withDefinitions } from '../updates/two-definitions.ts';
 import { tutorialLrpsMax } from './first-commands.ts';
-import { crumbOf } from './view-kinds.ts';
-import { anchorOf, cursorRow, emptyList, type RowsMessage, type ViewList } from './view-list.ts';
+import type { Content, ListSpec } from './list-spec.ts';
+import type { Answers } from './local-source.ts';
+import { anchorOf, emptyList, type RowsMessage, type ViewList } from './view-list.ts';
 
 export interface ViewState {
-  readonly request: ListRequest;
+  readonly spec: ListSpec;
+  /** Only for a list with a source: what has come, and what the source made of it. */
+  readonly answers: Answers;
+  readonly content?: Content | undefined;
+  /** The lines above the table, as they fit, and how many there would be without a limit. */
+  readonly above: readonly TextLine[];
+  readonly aboveRows: number;
+  /** The rows of a tree whose children are hidden. */
+  readonly folded: ReadonlySet<string>;
+  /** When the rows were last known to be current. */
+  readonly currentAt?: Millis | undefined;
   readonly list: ViewList;
   readonly filter: string;
   readonly faults: boolean;
@@ -53,12 +72,16 @@ export interface ViewStep {
 /** More marks are refused, because nobody reads such a long list in a dialog. */
 export const marksMax = 1_000;
 
-export function startState(request: ListRequest): ViewState {
+export function startState(spec: ListSpec, filter: string): ViewState {
   return {
-    request,
-    list: emptyList(request.kind, request.cursor),
-    filter: request.filter ?? '',
-    sort: request.sort,
+    spec,
+    answers: { facts: noFacts },
+    above: [],
+    aboveRows: 0,
+    folded: new Set(),
+    list: emptyList(spec.kind, spec.request?.cursor),
+    filter,
+    sort: spec.request?.sort,
     faults: false,
     isPlain: false,
     lesson: 0,
@@ -71,8 +94,8 @@ export function startState(request: ListRequest): ViewState {
   };
 }
 
-export function queryOf(state: ViewState): ViewQuery {
-  const { request, list, filter, faults } = state;
+export function queryOf(state: ViewState, request: ListRequest): ViewQuery {
+  const { list, filter, faults } = state;
   const anchor = anchorOf(list);
   const sort = state.sort ?? (state.isPlain || !hasStates(request.kind) ? undefined : byHealth);
   return {
@@ -87,21 +110,25 @@ export function queryOf(state: ViewState): ViewQuery {
 }
 
 /** How many rows fit on a page of this size, below the line of titles. */
-export const rowsSeen = ({ size }: Pick<PageContext, 'size'>): number => visibleRows(size.rows);
+export const rowsSeen = ({ above }: ViewState, { size }: Pick<PageContext, 'size'>): number =>
+  visibleRows(size.rows - above.length);
 
 const byHealth: Sort = { column: 'health', descending: false };
 
 /** The current order, chosen or not. */
-export function sortOf({ request: { kind }, sort, isPlain }: ViewState): Sort {
+export function sortOf({ spec, sort, isPlain }: ViewState): Sort {
+  if (spec.request === undefined) return sort ?? byHealth;
+  const { kind } = spec.request;
   if (sort !== undefined || (hasStates(kind) && !isPlain)) return sort ?? byHealth;
   return { column: viewColumns[kind][0]?.id ?? '', descending: kind === 'events' };
 }
 
 /** The visible columns in their order, with the width that times need now. */
 export function columnsOf(
-  { request }: ViewState,
+  { spec: { request }, content }: ViewState,
   { settings, status }: Pick<PageContext, 'settings' | 'status'>,
 ): readonly ViewColumn[] {
+  if (request === undefined) return columnsFor(content?.columns ?? [], settings.times);
   const { kind } = request;
   const all = listColumns[kind];
   const chosen = settings.views?.[kind]?.columns;
@@ -144,32 +171,32 @@ export function reasonOf(kind: ViewKind, row: ViewRow, now: Millis): string {
 export const hasStates = (kind: ViewKind): boolean => Object.keys(stateSeverity[kind]).length > 0;
 
 /** The list teaches the first commands while the cluster runs almost nothing. It must be the whole list of LRPs. */
-export const showsTutorial = ({ request, list, filter, faults }: ViewState): boolean =>
-  crumbOf(request) === 'lrps' && list.isFilled && list.total < tutorialLrpsMax && filter === '' && !faults;
+export const showsTutorial = ({ spec, list, filter, faults }: ViewState): boolean =>
+  spec.crumb === 'lrps' && list.isFilled && list.total < tutorialLrpsMax && filter === '' && !faults;
 
-/** The rows for an action: all marked rows, or else the row under the cursor. Empty while this row is not loaded. */
-export function chosenRows({ marks, list }: ViewState): readonly ViewRow[] {
-  if (marks.size > 0) return [...marks.values()];
-  const row = cursorRow(list);
-  return row === undefined ? [] : [row];
-}
+/** Also those that are hidden. */
+export const allColumns = ({ spec: { request }, content }: ViewState): readonly ViewColumn[] =>
+  request ? viewColumns[request.kind] : (content?.columns ?? []);
 
 /** The text beside the tabs: a problem with the data or the filter, or else what is marked, filtered and visible. */
 export function placeOf(state: ViewState, context: PageContext): string {
   const { list, filter, faults, marks, old, refusal, building } = state;
   if (refusal !== '') return `filter not used: ${refusal}`;
-  if (old !== undefined) return list.isFilled ? `${ageOf(old.since, context)}: ${old.reason}` : old.reason;
+  if (old !== undefined && list.isFilled) return oldText(old, context);
   if (building !== undefined) return `sorting, ${percentOf(building)} %`;
   const parts: string[] = [];
   if (marks.size > 0) parts.push(`${marks.size} marked`);
   if (faults) parts.push('faults only');
-  const place = list.isFilled ? positionText({ ...list, visible: rowsSeen(context) }) : '';
+  const place = list.isFilled ? positionText({ ...list, visible: rowsSeen(state, context) }) : '';
   parts.push([filter === '' ? '' : `/${filter}`, place].filter((text) => text !== '').join(' '));
   return parts.filter((text) => text !== '').join('  ');
 }
 
-const ageOf = (since: Millis | undefined, { settings }: PageContext): string =>
-  since === undefined ? 'may be old' : `as of ${formatClock(since, settings.times)}`;
+export const oldText = (
+  { since, reason }: NonNullable<ViewState['old']>,
+  { settings }: PageContext,
+): string =>
+  `${since === undefined ? 'may be old' : `as of ${formatClock(since, settings.times)}`}: ${reason}`;
 
 const percentOf = ({ done, of }: { done: number; of: number }): number =>
   of === 0 ? 0 : Math.floor((100 * done) / of);

@@ -9,6 +9,7 @@ import type { Attr, Canvas } from '../screen/frame.ts';
 import { type Glyph, glyphsOf, isPlain } from '../screen/text.ts';
 import { coloured } from './log-colours.ts';
 import type { LogPattern } from './log-selection.ts';
+import { briefLine } from './structured.ts';
 
 /** More of a line is not shown. A saved log has the whole line. */
 const lineMaxLength = 16_384;
@@ -18,6 +19,8 @@ export interface LineLayout {
   /** Width of a row. */
   readonly columns: number;
   readonly wraps: boolean;
+  /** Lines in JSON or logfmt show only their level and message. */
+  readonly isBrief?: boolean;
 }
 
 /** The part of a line's text that is shown. */
@@ -28,9 +31,9 @@ export function shownText(text: string): string {
 }
 
 /** How many rows a line takes. */
-export function heightOf(text: string, { columns, wraps }: LineLayout): number {
+export function heightOf(text: string, { columns, wraps, isBrief }: LineLayout): number {
   if (!wraps) return 1;
-  const shown = plainText(shownText(text));
+  const shown = plainText(shownText(isBrief ? briefLine(text) : text));
   if (shown.length <= columns && isPlain(shown)) return 1;
   return rowsOf(glyphsOf(shown), columns).length;
 }
@@ -76,12 +79,13 @@ export interface LineStyle {
  */
 export function drawLogLine(
   canvas: Canvas,
-  text: string,
-  { columns, wraps }: LineLayout,
+  written: string,
+  { columns, wraps, isBrief }: LineLayout,
   from: number,
   skip: number,
   style: LineStyle,
 ): void {
+  const text = isBrief ? briefLine(written) : written;
   if (from + skip === 0 && text.length <= columns && style.pattern === undefined && isPlain(text)) {
     canvas.text(0, 0, text, style.base);
     return;

@@ -14,6 +14,7 @@ import { gutterOf, type LogsState, prefixText, prefixWidth, timeWidth, windowOf 
 export function drawLogs(state: LogsState, canvas: Canvas, { theme, settings }: DrawContext): void {
   const window = windowOf(state, canvas);
   const top = (state.top === undefined ? undefined : keptPlace(window, state.top)) ?? placeOfEnd(window);
+  if (top === undefined) canvas.text(1, 0, emptyText(state), theme.attr('dim'));
   let y = 0;
   let line = top?.line;
   let from = top?.row ?? 0;
@@ -113,4 +114,12 @@ export const secondText = (at: number, settings: Settings): string => timeText(a
 export function dayText(at: number, { times }: Settings): string {
   const offsetMs = times === 'utc' ? 0 : new Date(at).getTimezoneOffset() * 60_000;
   return new Date(at - offsetMs).toJSON()?.slice(0, 10) ?? '?';
+}
+
+function emptyText({ stored, buffer, moment, problem }: LogsState): string {
+  if (stored.asked !== undefined) return 'searching the stored lines';
+  if (buffer.chunks.length > 0) return 'no line matches';
+  return moment === undefined
+    ? problem || 'waiting for output'
+    : stored.problem || 'no line is stored from before that time';
 }

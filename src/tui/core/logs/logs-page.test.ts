@@ -172,7 +172,7 @@ test('a filter hides, Tab highlights instead, n and N go from match to match', (
   world.act('nextMatch');
   expect(world.effects.at(-1)).toMatchObject({ do: 'flash', text: 'no match further down' });
   world.act('highlight').filter('!line');
-  expect(world.texts()).toEqual([]);
+  expect(world.texts()).toEqual([' no line matches']);
   world.filter('line 5(');
   expect(world.place()).toContain('taken as text');
   world.act('escape');
@@ -185,7 +185,7 @@ test('an expression that would hang is run by the engine that cannot, once it is
   const here = new World(logsPage(request, () => linearExpression(RE2JS))).come(lines).filter('(a+)+$');
   expect(here.texts()).toEqual(['aaa']);
   const without = new World().come(lines).filter('(a+)+$');
-  expect(without.texts()).toEqual([]);
+  expect(without.texts()).toEqual([' no line matches']);
   expect(without.place()).toContain('taken as text');
 });
 
@@ -261,7 +261,7 @@ test('control characters are seen, colours are shown, tabs are spaces', () => {
 test('the digits ask for other lines, p for the crash before, and begin with an empty page', () => {
   const world = new World().come(some(0, 100)).act('logFive');
   expect(world.page.wants).toMatchObject([{ request: { since: start + 3_300_000, previous: false } }]);
-  expect(world.texts()).toEqual([]);
+  expect(world.texts()).toEqual([' waiting for output']);
   expect(world.act('previousLogs').page.wants).toMatchObject([{ request: { previous: true } }]);
   expect(world.page.command(world.context)).toBe('skep logs web --previous -n 100000');
   expect(world.act('previousLogs', 'logTail').page.command(world.context)).toBe('skep logs web -f -n 500');

@@ -4,16 +4,16 @@ import type { CompileLinear } from '../../../base/core/expression.ts';
 import { plainText } from '../../../base/core/log-text.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
 import { type ActionId, scrolling } from '../actions.ts';
-import type { LogRequest } from '../log-request.ts';
-import { freshLines, requestAfter, resumeOf } from '../log-request.ts';
+import { warn } from '../keys.ts';
+import { freshLines, type LogRequest, requestAfter, resumeOf } from '../log-request.ts';
 import type { Data, Effect, Page, PageContext, PageEvent, Turn, Want } from '../page.ts';
 import type { Size } from '../screen/key.ts';
-import type { LogLine } from './log-buffer.ts';
-import { appendLines, emptyLogBuffer, lineAt, linesOf } from './log-buffer.ts';
+import { appendLines, emptyLogBuffer, type LogLine, lineAt, linesOf } from './log-buffer.ts';
 import { patternOf } from './log-selection.ts';
 import { keptPlace, type LogPlace, movedDown, movedUp, placeOfEnd, placeOfStart } from './log-window.ts';
 import { drawLogs, timeText } from './logs-draw.ts';
 import {
+  atMoment,
   atPresent,
   refiltered,
   withDay,
@@ -41,17 +41,21 @@ const minuteMs = 60_000;
 const sidewaysColumns = 16;
 
 /** @param linear returns the engine that cannot hang on any expression, once it is loaded */
-export function logsPage(request: LogRequest, linear?: () => CompileLinear | undefined): Page {
+export function logsPage(request: LogRequest, linear?: () => CompileLinear | undefined, at?: number): Page {
   // Starts to load the engine now, so that it is ready when somebody types a filter.
   linear?.();
-  return pageOf(startLogs(request, linear));
+  return pageOf(
+    at === undefined
+      ? startLogs(request, linear)
+      : atMoment(startLogs({ ...request, previous: false }, linear), at),
+  );
 }
 
 const targetName = (target: LogRequest['target']): string =>
   'lrp' in target ? target.lrp : 'instance' in target ? target.instance : target.task;
 
-const namesOf = ({ target, beside = [] }: LogRequest): readonly string[] =>
-  [target, ...beside].map(targetName);
+const namesOf = ({ target, beside = [], application }: LogRequest): readonly string[] =>
+  application ? [application] : [target, ...beside].map(targetName);
 const nameOf = (request: LogRequest): string => {
   const names = namesOf(request)
     .map((name) => withSidecarName(name, request.sidecar))
@@ -74,7 +78,7 @@ function pageOf(state: LogsState): Page {
     hintWords: state.top === undefined ? { follow: 'pause' } : undefined,
     on: (event, context) => turnOf(state, event, context),
     draw: (canvas, context) => drawLogs(state, canvas, context),
-    command: () => commandOf(request),
+    command: () => commandOf(request, state.moment),
     lines: (context) => savedLines(state, context),
   };
 }
@@ -86,6 +90,7 @@ function wantsOf({ wanted, stored: { until, asked } }: LogsState): Want[] {
 
 const logActions: readonly ActionId[] = [
   'follow',
+  'logFields',
   'highlight',
   'nextMatch',
   'previousMatch',
@@ -173,6 +178,8 @@ function acted(state: LogsState, action: ActionId, context: PageContext): Turn {
       return found(state, context, -1);
     case 'wrap':
       return to(clamped({ ...state, wraps: !state.wraps, left: 0 }, context.size));
+    case 'logFields':
+      return to(clamped({ ...state, showsFields: !state.showsFields }, size));
     case 'logTimes':
       return to(clamped({ ...state, times: !state.times }, context.size));
     case 'logPrefix':
@@ -197,9 +204,12 @@ function asked(state: LogsState, action: ActionId, { now }: PageContext): Turn |
   const minutes = { logMinute: 1, logFive: 5, logQuarter: 15, logHour: 60 } as const;
   const { previous, tail } = state.request;
   const { since: _, ...asked } = state.request;
-  const other = (request: LogRequest): Turn => ({
-    page: pageOf({ ...cleared(state, request.since), request, wanted: request }),
-  });
+  const other = (request: LogRequest): Turn =>
+    state.moment !== undefined
+      ? { page: pageOf(state), effects: warn('this key is about the present', '@ and Enter return to it') }
+      : {
+          page: pageOf({ ...cleared(state, request.since), request, wanted: request }),
+        };
   switch (action) {
     case 'logTail':
       return other({ ...asked, tail: tailLines });
@@ -240,8 +250,10 @@ function scrolled(state: LogsState, action: ActionId, size: Size): LogsState {
   }
 }
 
-const following = (state: LogsState): LogsState =>
-  state.stored.until === undefined ? { ...state, top: undefined } : atPresent(state);
+function following(state: LogsState): LogsState {
+  if (state.moment !== undefined) return atMoment(state, state.moment);
+  return state.stored.until === undefined ? { ...state, top: undefined } : atPresent(state);
+}
 
 const endPlace = (state: LogsState, size: Size): LogPlace | undefined => placeOfEnd(windowOf(state, size));
 
@@ -259,12 +271,13 @@ function up(state: LogsState, size: Size, rows: number): LogsState {
 
 /** At the end of the log, the page follows it again. */
 function down(state: LogsState, size: Size, rows: number): LogsState {
-  if (state.top === undefined) return state;
+  if (state.top === undefined)
+    return state.moment === undefined ? state : withLaterAsked(pausedAt(state, endPlace(state, size)));
   const window = windowOf(state, size);
   const from = keptPlace(window, state.top);
   const to = from === undefined ? undefined : movedDown(window, from, rows);
   if (to !== undefined) return { ...state, top: to };
-  return state.stored.until === undefined
+  return (state.stored.until ?? state.moment) === undefined
     ? following(state)
     : withLaterAsked({ ...state, top: placeOfEnd(window) });
 }
@@ -294,7 +307,7 @@ function found(state: LogsState, context: PageContext, step: 1 | -1): Turn {
     if (step === -1 && (entry?.at ?? 0) < reach && reach < Infinity) break;
     if (entry !== undefined && entry.stream !== 'note' && pattern.matches(plainText(entry.text))) {
       const end = placeOfEnd(window);
-      if (step === 1 && until === undefined && end !== undefined && line >= end.line)
+      if (step === 1 && (until ?? state.moment) === undefined && end !== undefined && line >= end.line)
         return { page: pageOf(following(state)) };
       return { page: pageOf(withDay(pausedAt(state, { line, row: 0 }), context)) };
     }
@@ -364,10 +377,12 @@ function visibleText(state: LogsState, context: PageContext): string {
   return lines.join('\n');
 }
 
-function commandOf(request: LogRequest): string {
+function commandOf(request: LogRequest, moment: number | undefined): string {
   const { target, previous, since, tail } = request;
   const range = since === undefined ? ` -n ${tail}` : ` --since ${new Date(since).toISOString()}`;
-  const flags = `${previous ? ' --previous' : ' -f'}${range}`;
+  const which =
+    moment === undefined ? (previous ? '--previous' : '-f') : `--until ${new Date(moment).toISOString()}`;
+  const flags = ` ${which}${range}`;
   const names = namesOf(request);
   if ('task' in target) return names.map((name) => `skep task logs ${name}${flags}`).join(' && ');
   return `skep logs ${names.join(' ')}${flags}`;

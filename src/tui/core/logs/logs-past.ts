@@ -1,7 +1,8 @@
 /** Lets a logs page scroll and search into the lines that cells have stored. */
+
 import { missingText } from '../../../api/logs/log-filter.ts';
 import type { LogSearch } from '../../../api/logs/log-search.ts';
-import { requestAfter } from '../log-request.ts';
+import { type LogRequest, requestAfter } from '../log-request.ts';
 import type { PageContext } from '../page.ts';
 import type { Size } from '../screen/key.ts';
 import {
@@ -28,7 +29,7 @@ const withPart = (state: LogsState, change: Partial<StoredPart>): LogsState => (
   stored: { ...state.stored, ...change },
 });
 
-function about({ request }: LogsState): LogSearch {
+export function searchOf(request: LogRequest): LogSearch {
   const all = [request.target, ...(request.beside ?? [])];
   return {
     lrp: all.flatMap((target) =>
@@ -54,7 +55,7 @@ function filtersOf(state: LogsState, withPattern = state.hides): LogSearch {
 
 function ask(state: LogsState, kind: StoredAsk['kind'], query: LogSearch, count: number): LogsState {
   return withPart(state, {
-    asked: { kind, query: { ...about(state), ...query }, count },
+    asked: { kind, query: { ...searchOf(state.request), ...query }, count },
     isDue: false,
     problem: '',
   });
@@ -153,6 +154,13 @@ function around(state: LogsState, line: LogLine, size: Size): LogsState {
   };
   const buffer = appendLines(emptyLogBuffer, [line]);
   return withEarlierAsked({ ...state, buffer, stored, top: { line: 0, row: 0 }, pausedAt: 1 }, size, 'key');
+}
+
+/** Begins anew with the last lines before a time. */
+export function atMoment(state: LogsState, moment: number): LogsState {
+  const stored = { ...storedPartFrom(undefined), reach: moment, shownReach: moment, until: moment };
+  const empty = { ...state, moment, stored, buffer: emptyLogBuffer, top: undefined };
+  return ask(empty, 'earlier', { ...filtersOf(state), until: moment, tail: pageLines }, pageLines);
 }
 
 /** Back from the past, with the last lines. */

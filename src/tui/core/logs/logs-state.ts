@@ -37,6 +37,10 @@ export interface LogsState {
   /** Number of the first line that came after the pause began. */
   readonly pausedAt: number;
   readonly wraps: boolean;
+  /** Lines in JSON or logfmt are shown as they were written. */
+  readonly showsFields?: boolean;
+  /** The time that the operator has set. The page begins with the last lines before it. */
+  readonly moment?: number;
   /** How many cells are scrolled out at the left. */
   readonly left: number;
   readonly times: boolean;
@@ -122,10 +126,12 @@ export const gutterOf = (state: LogsState, columns: number): number =>
 
 export function windowOf(state: LogsState, { columns, rows }: Size): LogWindow {
   const { buffer, selection, wraps } = state;
+  // A filter also finds the other fields, so it shows them.
+  const isBrief = state.showsFields !== true && state.pattern === undefined;
   return {
     buffer,
     selection,
-    layout: { columns: Math.max(1, columns - gutterOf(state, columns)), wraps },
+    layout: { columns: Math.max(1, columns - gutterOf(state, columns)), wraps, isBrief },
     rows: Math.max(1, rows),
   };
 }

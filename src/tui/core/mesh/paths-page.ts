@@ -1,12 +1,15 @@
 /** The list of the paths between the hosts of the mesh. */
+
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import type { MeshPath } from '../../../api/mesh/path-routes.ts';
 import { noMeshText, pathName, pathSeverity, wayText } from '../../../api/mesh/path-text.ts';
 import { calmSpan } from '../../../base/core/words.ts';
 import type { Command } from '../app/command-settings.ts';
-import { type Page, poll } from '../page.ts';
-import { brokenFirst, copies, type Row, rowsPage } from '../rows-page.ts';
-import { localColumn } from '../table-local.ts';
+import { copies } from '../keys.ts';
+import { brokenFirst } from '../lists/local-rows.ts';
+import { type Page, poll, type Row } from '../page.ts';
+import { rowsPage } from '../rows-page.ts';
+import { localColumn } from '../table.ts';
 
 type Answer = RouteOutput<'listPaths'>;
 
@@ -50,8 +53,7 @@ export const pathsPage = (filter = ''): Page =>
       title: 'paths of the mesh',
       want: poll('paths', 'listPaths', {}, 5_000),
       newIn: 'the mesh',
-      actions: [],
-      detailRows: 5,
+      pane: { rows: 5 },
       command: 'skep mesh paths',
       content: (answer) => ({
         columns,

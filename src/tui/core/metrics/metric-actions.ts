@@ -1,20 +1,21 @@
 /** The keys for the charts of the past: a part of the table in ../actions.ts. */
+
 import type { Action } from '../action.ts';
-import { cells, instances, lrps, tasks } from '../page-groups.ts';
+import { ofRows } from '../page-groups.ts';
 
 export const metricActions = {
   metrics: {
     hint: 'metrics',
     help: 'Show charts of the last hour, day or month',
     keys: ['m'],
-    pages: [...cells, ...lrps, ...instances, ...tasks, 'edge'],
+    pages: ofRows,
   },
-  /** On volumes, `m` moves. */
+
   volumeMetrics: {
     hint: 'metrics',
     help: 'Show its size in the last hour, day or month',
-    keys: ['M'],
-    pages: ['volumes'],
+    keys: ['m'],
+    pages: ofRows,
   },
   metricSpan: {
     hint: 'hour/day/month',

@@ -26,6 +26,8 @@ const roundSteps = [1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 240, 360, 480, 720, 1
 interface State {
   readonly subject: MetricSubject;
   readonly span: number;
+  /** The time that the operator has set. */
+  readonly moment: number | undefined;
   /** The width of the page at its last event. */
   readonly columns: number;
   readonly history?: MetricHistory | undefined;
@@ -35,8 +37,22 @@ interface State {
   readonly at?: number | undefined;
 }
 
-export const metricsPage = (subject: MetricSubject): Page =>
-  pageOf({ subject, span: 0, columns: 80, charts: [] });
+export const metricsPage = (subject: MetricSubject, moment?: number): Page =>
+  pageOf({ subject, moment, at: moment, span: 0, columns: 80, charts: [] });
+
+/** A chart of a past moment also shows a little of what followed. */
+const afterMs = 5 * minuteMs;
+
+export const historyQuery = (
+  { kind, name }: MetricSubject,
+  span: { readonly minutes: number; readonly stepMinutes: number },
+  moment: number | undefined,
+) => ({
+  kind: kind === 'task' ? ('instance' as const) : kind,
+  name,
+  ...span,
+  ...(moment !== undefined && { until: moment + afterMs }),
+});
 
 const spanIn = ({ span }: State) => spans[span] ?? spans[0];
 
@@ -46,14 +62,9 @@ function stepMinutesOf(state: State): number {
 }
 
 function pageOf(state: State): Page {
-  const { kind, name } = state.subject;
+  const { name } = state.subject;
   const { name: id, minutes, everyMs } = spanIn(state);
-  const query = {
-    kind: kind === 'task' ? 'instance' : kind,
-    name,
-    minutes,
-    stepMinutes: stepMinutesOf(state),
-  } as const;
+  const query = historyQuery(state.subject, { minutes, stepMinutes: stepMinutesOf(state) }, state.moment);
   return {
     kind: 'metrics',
     crumb: `metrics(${name})`,
@@ -76,7 +87,10 @@ function commandOf(state: State): string {
   const list = { instance: '', task: '', host: 'cells --cell ', volume: '--volumes ', route: '--routes ' }[
     kind
   ];
-  return `skep top ${list}${shellWord(name)} --since ${spanIn(state).typed} --every ${stepMinutesOf(state)}m`;
+  const { minutes, typed } = spanIn(state);
+  const before = (ms: number): string => new Date((state.moment ?? 0) + afterMs - ms).toISOString();
+  const period = state.moment === undefined ? typed : `${before(minutes * minuteMs)} --until ${before(0)}`;
+  return `skep top ${list}${shellWord(name)} --since ${period} --every ${stepMinutesOf(state)}m`;
 }
 
 function turnOf(state: State, event: PageEvent): Turn {
@@ -96,9 +110,10 @@ function turnOf(state: State, event: PageEvent): Turn {
 }
 
 function after(state: State, action: ActionId): State {
-  const { subject, span, columns, history } = state;
-  if (action === 'metricSpan') return { subject, columns, span: (span + 1) % spans.length, charts: [] };
-  if (action === 'bottom' || history === undefined) return { ...state, at: undefined };
+  const { subject, span, columns, history, moment } = state;
+  if (action === 'metricSpan')
+    return { subject, columns, moment, at: moment, span: (span + 1) % spans.length, charts: [] };
+  if (action === 'bottom' || history === undefined) return { ...state, at: moment };
   const moves: Partial<Record<ActionId, number>> = {
     left: -1,
     right: 1,
@@ -113,7 +128,7 @@ function after(state: State, action: ActionId): State {
 const within = (history: MetricHistory, step: number): number =>
   Math.max(0, Math.min(stepsOf(history) - 1, step));
 
-function cursorOf({ at, charts }: State, history: MetricHistory): number {
+export function cursorOf({ at, charts }: Pick<State, 'at' | 'charts'>, history: MetricHistory): number {
   if (at !== undefined) return within(history, stepOf(history, at));
   return Math.max(0, ...charts.map(({ values }) => values.findLastIndex((value) => value !== undefined)));
 }
@@ -138,7 +153,7 @@ function emptyLines(state: State, context: PageContext): TextLine[] {
   if (history === undefined)
     return error ? notes : [{ text: waitingText(context, 'the metrics'), role: 'dim' }];
   const what = subject.kind === 'route' ? 'requests' : 'metrics';
-  const none = `No ${what} of ${subject.name} were found in the last ${spanIn(state).name}.`;
+  const none = `No ${what} of ${subject.name} were found in ${state.moment === undefined ? 'the last' : 'that'} ${spanIn(state).name}.`;
   return [
     { text: none, role: 'dim' },
     ...notes,

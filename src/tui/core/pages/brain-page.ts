@@ -2,32 +2,20 @@
  * The page `:brain`: the servers and their leader, problems, the losses that the cluster would survive, etcd, settings,
  * and the latest changes.
  */
+
 import type { StoreMetrics } from '../../../api/status/doctor-shapes.ts';
 import type { Status } from '../../../api/status/status-shapes.ts';
 import { lastChangeLine, quorumLine } from '../../../api/status/status-text.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
-import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { type BrainSettings, defaultBrainSettings } from '../../../model/cell-spec.ts';
-import type { ClusterEvent } from '../../../model/event.ts';
 import type { Millis } from '../../../model/ids.ts';
-import { moving } from '../actions.ts';
-import type { Data, DrawContext, Page, PageContext, PageEvent, Turn, Want } from '../page.ts';
-import type { Canvas } from '../screen/frame.ts';
-import { widthOf, wrap } from '../screen/text.ts';
-import type { Role, Theme } from '../screen/theme.ts';
-import { contentWidths, drawTable } from '../table.ts';
-import {
-  type LocalTable,
-  localColumn,
-  localCursor,
-  localMoved,
-  localPlace,
-  localTable,
-  withFilter,
-  withRows,
-} from '../table-local.ts';
+import { answerOf, eventsOf, gap, problemLines, tableLines } from '../details/lines.ts';
+import type { Page, PageContext, Want } from '../page.ts';
+import type { Role } from '../screen/theme.ts';
+import type { TextLine } from '../text-line.ts';
+import { type Facts, textPage } from '../text-page.ts';
 
 /** When a sync of the log takes longer than this, elections and writes are slow. `skep doctor` uses the same limit. */
 const slowSyncMs = 33;
@@ -77,27 +65,6 @@ function latencies({ fsyncP99Ms, commitP99Ms }: NonNullable<StoreMetrics['own']>
 
 const rounded = (ms: number): string => `${ms < 10 ? Math.round(ms * 10) / 10 : Math.round(ms)} ms`;
 
-type BrainEvent = ClusterEvent & { readonly id: string };
-
-interface Brain {
-  readonly table: LocalTable;
-  readonly settings?: BrainSettings | undefined;
-  readonly store?: StoreMetrics | undefined;
-  /** Elections, and what happened to servers. The newest comes first. */
-  readonly events: readonly BrainEvent[];
-  /** How many lines of facts are scrolled out at the top. */
-  readonly skip: number;
-  readonly problem: string;
-}
-
-const columns = [
-  localColumn('server', 'SERVER', 1, [8, 32]),
-  localColumn('role', 'ROLE', 1, [8, 8], 'state'),
-  localColumn('address', 'ADDRESS', 2, [12, 32]),
-  localColumn('version', 'VERSION', 3, [7, 16]),
-  localColumn('member', 'MEMBER', 4, [16, 16]),
-  localColumn('startedAt', 'UP', 1, [5, 5], 'age'),
-];
 const severities: Readonly<Record<string, Severity>> = {
   leader: 'ok',
   follower: 'ok',
@@ -114,100 +81,43 @@ const wants: readonly Want[] = [
   { kind: 'events', id: 'events' },
 ];
 
-export const brainPage = (): Page => pageOf({ table: localTable(columns), events: [], skip: 0, problem: '' });
-
-function pageOf(brain: Brain): Page {
-  const page: Page = {
-    kind: 'brain',
+export const brainPage = (): Page =>
+  textPage({
     crumb: 'brain',
     title: 'brain',
-    filter: brain.table.filter,
-    place: () =>
-      brain.problem === ''
-        ? localPlace(brain.table, { rows: Number.MAX_SAFE_INTEGER })
-        : `may be old: ${brain.problem}`,
-    typing: false,
     wants,
-    actions: () => ['copy', ...moving],
-    on: (event, context) => answered(brain, event, context, page),
-    draw: (canvas, context) => drawBrain(brain, canvas, context),
     command: () => 'skep status',
-    lines: (context) => [
-      ...rowsOf(context.status).map(({ values }) =>
-        columns.map(({ id }) => String(values[id] ?? '-')).join('  '),
-      ),
-      ...factsOf(brain, context).map(({ key, text }) => `${key}: ${text}`),
+    lines: (facts, context) => [
+      ...problemLines({ ...facts, problems: { ...facts.problems, store: '' } }),
+      ...serverLines(context),
+      gap,
+      ...factsOf(facts, context),
     ],
-  };
-  return page;
-}
-
-function rowsOf(status: Status | undefined): readonly ViewRow[] {
-  return (status?.servers ?? []).map((row) => {
-    const { server, health, isBehind, apiAddress, memberId, version } = row;
-    const startedAt = version === '' ? null : row.startedAt;
-    const role = isBehind === true ? 'cut off' : health;
-    return {
-      key: server,
-      values: { server, role, address: apiAddress, version, member: memberId, startedAt },
-    };
   });
-}
 
-function answered(before: Brain, event: PageEvent, context: PageContext, page: Page): Turn {
-  const visible = Math.max(1, context.size.rows);
-  const brain = { ...before, table: withRows(before.table, rowsOf(context.status), visible) };
-  switch (event.kind) {
-    case 'data':
-      return { page: pageOf(dataCame(brain, event.want, event.data)) };
-    case 'filter':
-      return { page: pageOf({ ...brain, table: withFilter(brain.table, event.text, visible) }) };
-    case 'action':
-      return acted(brain, event, context, page);
-    default:
-      return { page: pageOf(brain) };
-  }
-}
+type Server = Status['servers'][number];
 
-function dataCame(brain: Brain, want: string, data: Data): Brain {
-  if (data.kind === 'broken' && want === 'store')
-    return { ...brain, store: { server: '', problem: data.error.message, members: [] } };
-  if (data.kind === 'broken') return { ...brain, problem: data.error.message };
-  if (data.kind === 'answer' && want === 'settings')
-    return { ...brain, problem: '', settings: data.value as BrainSettings };
-  if (data.kind === 'answer' && want === 'store')
-    return { ...brain, problem: '', store: data.value as StoreMetrics };
-  if (data.kind !== 'events') return brain;
-  const about = data.events.filter(({ type }) => /^(brain|server|record)\./.test(type));
-  // A feed that has started again sends its last events a second time.
-  const byId = new Map([...brain.events, ...about].map((event) => [event.id, event]));
-  const events = [...byId.values()].sort((a, b) => b.at - a.at).slice(0, eventsShown);
-  return { ...brain, events };
-}
-
-function acted(
-  brain: Brain,
-  { action }: Extract<PageEvent, { kind: 'action' }>,
-  context: PageContext,
-  page: Page,
-): Turn {
-  const { size } = context;
-  const screen = factRows(brain.table, size.rows);
-  switch (action) {
-    case 'escape':
-      if (brain.table.filter === '') return { page, effects: [{ do: 'back' }] };
-      return { page: pageOf({ ...brain, table: withFilter(brain.table, '', size.rows) }) };
-    case 'copy': {
-      const text = localCursor(brain.table)?.key ?? '';
-      return { page, effects: text === '' ? [] : [{ do: 'copy', text, what: text }] };
-    }
-    case 'pageDown':
-      return { page: pageOf({ ...brain, skip: Math.min(brain.skip + screen, skipMax(brain, context)) }) };
-    case 'pageUp':
-      return { page: pageOf({ ...brain, skip: Math.max(0, brain.skip - screen) }) };
-    default:
-      return { page: pageOf({ ...brain, table: localMoved(brain.table, action, size.rows) }) };
-  }
+function serverLines({ status, now }: PageContext): readonly TextLine[] {
+  const { servers = [] } = status ?? {};
+  const lines = tableLines<Server>(
+    [
+      { title: '  SERVER', cell: ({ server }) => `  ${server}` },
+      { title: 'ROLE', cell: ({ isBehind, health }) => (isBehind ? 'cut off' : health) },
+      {
+        title: 'UP',
+        align: 'right',
+        cell: ({ version, startedAt }) => version && roughSpan(now - startedAt),
+      },
+      { title: 'ADDRESS', cell: ({ apiAddress }) => apiAddress },
+      { title: 'VERSION', cell: ({ version }) => version },
+      { title: 'MEMBER', cell: ({ memberId }) => memberId },
+    ],
+    servers,
+  );
+  return lines.map((line, at) => {
+    const severity = severities[servers[at - 1]?.health ?? ''];
+    return { ...line, signs: severity && [{ at: 0, severity }] };
+  });
 }
 
 interface Fact {
@@ -219,8 +129,15 @@ interface Fact {
 const fact = (key: string, text: string, role: Role = 'text'): Fact => ({ key, text, role });
 
 /** The most urgent facts come first. */
-function factsOf({ settings, store, events }: Brain, { status, now }: PageContext): readonly Fact[] {
+function factsOf(facts: Facts, { status, now }: PageContext): readonly Fact[] {
   if (status === undefined) return [fact('status', 'no server has answered yet', 'warn')];
+  const settings = facts.answers['settings'] as BrainSettings | undefined;
+  const problem = facts.problems['store'];
+  const store = problem ? { server: '', problem, members: [] } : answerOf(facts, 'store', 'storeFigures');
+  const events = eventsOf(facts)
+    .filter(({ type }) => /^(brain|server|record)\./.test(type))
+    .slice(-eventsShown)
+    .reverse();
   return [
     ...status.problems.map((text, at) => fact(at === 0 ? 'problems' : '', text, 'bad')),
     ...(status.problems.length === 0 ? [fact('problems', 'none', 'ok')] : []),
@@ -304,69 +221,4 @@ function settingFacts(settings: BrainSettings, now: Millis): readonly Fact[] {
   const until = settings.stormConfirmedUntil ?? 0;
   if (until > now) facts.unshift(fact('storm', `confirmed for another ${roughSpan(until - now)}`, 'warn'));
   return facts;
-}
-
-const keyColumns = 20;
-
-function drawBrain(brain: Brain, canvas: Canvas, context: DrawContext): void {
-  const { theme, now, skewMs, settings } = context;
-  // The status may be newer than the last event here.
-  const table = withRows(brain.table, rowsOf(context.status), canvas.rows);
-  const tableRows = tableRowsOf(table, canvas.rows);
-  const style = { theme, now: now + skewMs, times: settings.times };
-  drawTable(
-    canvas.within({ x: 0, y: 0, columns: canvas.columns, rows: tableRows }),
-    {
-      columns,
-      contents: contentWidths(columns, table.rows, {}, style),
-      wide: false,
-      skip: 0,
-      count: table.rows.length,
-      top: Math.max(0, Math.min(table.at, table.rows.length - tableRows + 1)),
-      at: table.at,
-      rowAt: (place) => table.rows[place],
-      isMarked: () => false,
-      severityOf: ({ values }) => severities[String(values['role'])],
-    },
-    style,
-  );
-  const rows = factRows(table, canvas.rows);
-  const below = canvas.within({ x: 0, y: tableRows + 1, columns: canvas.columns, rows });
-  drawFacts(below, factsOf(brain, { ...context, now: now + skewMs }), brain.skip, theme);
-}
-
-interface FactLine {
-  readonly key: string;
-  readonly line: string;
-  readonly role: Role;
-}
-
-function linesOf(facts: readonly Fact[], columns: number): readonly FactLine[] {
-  const width = Math.max(10, columns - keyColumns - 4);
-  return facts.flatMap(({ key, text, role }) =>
-    wrap(text, width).map((line, at) => ({ key: at === 0 ? key : '', line, role })),
-  );
-}
-
-/** How many rows the table of servers gets, with its titles. The facts keep at least half of the page. */
-const tableRowsOf = (table: LocalTable, rows: number): number =>
-  Math.min(table.rows.length + 1, Math.max(2, Math.floor(rows / 2)));
-const factRows = (table: LocalTable, rows: number): number =>
-  Math.max(1, rows - tableRowsOf(table, rows) - 1);
-
-const skipMax = (brain: Brain, context: PageContext): number =>
-  Math.max(
-    0,
-    linesOf(factsOf(brain, context), context.size.columns).length - factRows(brain.table, context.size.rows),
-  );
-
-function drawFacts(canvas: Canvas, facts: readonly Fact[], skip: number, theme: Theme): void {
-  const lines = linesOf(facts, canvas.columns);
-  const first = Math.max(0, Math.min(skip, lines.length - canvas.rows));
-  for (const [y, { key, line, role }] of lines.slice(first, first + canvas.rows).entries()) {
-    canvas.text(Math.max(1, keyColumns + 1 - widthOf(key)), y, key, theme.attr('dim'));
-    canvas.text(keyColumns + 3, y, line, theme.attr(role));
-  }
-  if (first + canvas.rows < lines.length)
-    canvas.text(canvas.columns - 6, canvas.rows - 1, ' PgDn ', theme.attr('key'));
 }

@@ -1,5 +1,7 @@
 /** The keys of the page of routes: a part of the table in ../actions.ts. */
+
 import type { Action } from '../action.ts';
+import { ofRows } from '../page-groups.ts';
 
 export const routeActions = {
   addRoute: { hint: 'new', help: 'Add a route', keys: ['n'], pages: ['edge'], changes: true },
@@ -7,7 +9,7 @@ export const routeActions = {
     hint: 'weights',
     help: 'Change the LRPs of a route, or their weights',
     keys: ['e'],
-    pages: ['edge'],
+    pages: ofRows,
     changes: true,
   },
 } as const satisfies Readonly<Record<string, Action>>;

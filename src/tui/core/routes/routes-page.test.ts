@@ -15,7 +15,7 @@ const rows = [
 ];
 
 function open(...guids: string[]) {
-  const page = drivePage(routesPage(guids, '', {} as never));
+  const page = drivePage(routesPage(guids, ''));
   page.send({ kind: 'data', want: 'routes', data: { kind: 'answer', value: { rows, edge: { hosts: [] } } } });
   return page;
 }

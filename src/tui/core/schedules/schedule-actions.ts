@@ -1,7 +1,9 @@
 /** The keys of the pages of schedules: a part of the table in ../actions.ts. */
-import type { Action } from '../action.ts';
 
-const pages = ['schedules'] as const;
+import type { Action } from '../action.ts';
+import { ofRows } from '../page-groups.ts';
+
+const pages = ofRows;
 
 export const scheduleActions = {
   runJob: {

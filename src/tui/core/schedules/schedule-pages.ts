@@ -5,28 +5,26 @@ import type { RunView, ScheduleView } from '../../../api/schedules/schedule-rout
 import {
   durationText,
   jobText,
-  newestLog,
   nextText,
   resultText,
-  rulesText,
-  runText,
   scheduleProblemText,
   slotsText,
 } from '../../../api/schedules/schedule-text.ts';
 import { isBad, lastBadRun } from '../../../model/schedule.ts';
-import type { ActionId } from '../actions.ts';
 import type { Command } from '../app/command-settings.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import { question } from '../dialogs/question.ts';
-import { call, type Page, poll } from '../page.ts';
+import { copies, opens } from '../keys.ts';
+import { brokenFirst } from '../lists/local-rows.ts';
+import { call, type Keys, type Page, poll, type Row } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { asks, brokenFirst, copies, type Keys, opens, type Row, rowsPage } from '../rows-page.ts';
-import { localColumn } from '../table-local.ts';
-import type { TextLine } from '../text-line.ts';
+import { rowsPage } from '../rows-page.ts';
+import { localColumn } from '../table.ts';
+import { scheduleThing } from '../things/thing.ts';
+import { scheduleLines } from './schedule-lines.ts';
 
 const everyMs = 2_000;
-const actions: readonly ActionId[] = ['enter', 'logs', 'runJob', 'pauseJob', 'resumeJob', 'delete'];
-
+export const schedulesWant = poll('schedules', 'listSchedules', {}, everyMs);
 const orders = {
   run: { route: 'runSchedule', verb: 'Run', done: 'has started a run' },
   pause: { route: 'pauseSchedule', verb: 'Pause', done: 'is paused' },
@@ -34,45 +32,28 @@ const orders = {
   rm: { route: 'removeSchedule', verb: 'Remove', done: 'was removed' },
 } as const;
 
-function order(word: keyof typeof orders, name: string, change: string) {
+export function scheduleDialog(word: keyof typeof orders, { name, job }: ScheduleView): Page {
   const { route, verb, done } = orders[word];
-  return asks(() =>
-    question({
-      title: `${verb} schedule ${name}`,
-      verb,
-      parts: { changes: say(change) },
-      call: call(word, route, { params: { name } }, true),
-      command: `skep schedule ${word} ${name}`,
-      done: `${name} ${done}`,
-      ...(word === 'rm' && { danger: true }),
-    }),
-  );
+  const stays = 'A run that has started continues';
+  const changes = {
+    run: `It runs now ${job.kind === 'image' ? 'from ' : ''}${jobText(job)}`,
+    pause: `It starts no more runs. ${stays}`,
+    resume: 'It continues with its next time',
+    rm: `Its results are deleted. ${stays}`,
+  };
+  return question({
+    title: `${verb} schedule ${name}`,
+    verb,
+    parts: { changes: say(changes[word]) },
+    call: call(word, route, { params: { name } }, true),
+    command: `skep schedule ${word} ${name}`,
+    done: `${name} ${done}`,
+    ...(word === 'rm' && { danger: true }),
+  });
 }
 
 const logOf = (task: string | undefined, pages: PageFactories, none: string): NonNullable<Keys['logs']> =>
   task === undefined ? none : opens(() => pages.logs({ target: { task }, tail: 200, previous: false }));
-
-function keysOf({ name, job, paused }: ScheduleView): Keys {
-  const stays = 'A run that has started continues';
-  return {
-    runJob: order('run', name, `It runs now ${job.kind === 'image' ? 'from ' : ''}${jobText(job)}`),
-    pauseJob: paused ? `${name} is paused already` : order('pause', name, `It starts no more runs. ${stays}`),
-    resumeJob: paused ? order('resume', name, 'It continues with its next time') : `${name} is not paused`,
-    delete: order('rm', name, `Its results are deleted. ${stays}`),
-  };
-}
-
-function factLines(schedule: ScheduleView): TextLine[] {
-  const { cron, timeZone, job, obstacle } = schedule;
-  const bad = lastBadRun(schedule);
-  return [
-    ...(bad ? [{ text: runText(timeZone, bad), role: 'bad' as const }] : []),
-    ...(obstacle ? [{ text: `It cannot run now: ${obstacle}`, role: 'warn' as const }] : []),
-    { text: `Job: ${jobText(job)}` },
-    { text: `When: ${cron} (${timeZone})   Next: ${nextText(schedule)}` },
-    { text: `Rules: ${rulesText(schedule)}` },
-  ];
-}
 
 const listColumns = [
   localColumn('name', 'SCHEDULE', 1, [8, 60]),
@@ -83,7 +64,7 @@ const listColumns = [
   localColumn('job', 'JOB', 1, [10, 200]),
 ];
 
-function listRow(schedule: ScheduleView, pages: PageFactories): Row {
+export function scheduleRow(schedule: ScheduleView): Row {
   const { name, cron, job, obstacle, runs } = schedule;
   const [last] = runs;
   const problem = scheduleProblemText(schedule);
@@ -101,30 +82,24 @@ function listRow(schedule: ScheduleView, pages: PageFactories): Row {
       : (obstacle ?? (last?.state === 'waiting' && last.reason))
         ? 'warn'
         : undefined,
-    details: () => factLines(schedule),
-    keys: {
-      ...keysOf(schedule),
-      enter: opens(() => runsPage(name, pages)),
-      logs: logOf(newestLog(schedule), pages, `no run of ${name} has a log`),
-      copy: copies(name),
-    },
+    details: () => scheduleLines(schedule),
+    thing: scheduleThing(schedule),
   };
 }
 
-export const schedulesPage = (filter: string, pages: PageFactories): Page =>
+export const schedulesPage = (filter: string): Page =>
   rowsPage<RouteOutput<'listSchedules'>>(
     {
       kind: 'schedules',
       crumb: 'schedules',
       title: 'schedules',
-      want: poll('schedules', 'listSchedules', {}, everyMs),
+      want: schedulesWant,
       newIn: 'schedules',
-      actions,
-      hintWords: { enter: 'runs' },
-      detailRows: 5,
+
+      pane: { rows: 5 },
       content: ({ rows }) => ({
         columns: listColumns,
-        rows: rows.map((schedule) => listRow(schedule, pages)).sort(brokenFirst),
+        rows: rows.map(scheduleRow).sort(brokenFirst),
         none: "There is no schedule. To add one: skep schedule add NAME '0 3 * * *' --like SERVICE -- COMMAND",
       }),
       command: 'skep schedule ls',
@@ -161,15 +136,15 @@ export const runsPage = (name: string, pages: PageFactories): Page =>
     kind: 'schedules',
     crumb: `schedule(${name})`,
     title: `runs of ${name}`,
+    hintWords: { enter: 'open' },
     want: poll('schedule', 'getSchedule', { params: { name } }, everyMs),
-    actions,
-    detailRows: 0,
+
     content: (schedule) => ({
-      above: factLines(schedule),
+      above: scheduleLines(schedule),
       columns: runColumns,
       rows: schedule.runs.map((run) => runRow(schedule.timeZone, run, pages)),
       none: 'It has not run yet.',
-      keys: keysOf(schedule),
+      thing: scheduleThing(schedule),
     }),
     command: `skep schedule show ${name}`,
   });
@@ -179,6 +154,6 @@ export const schedulesCommand: Command = {
   takes: '[NAME] [/filter]',
   help: 'Schedules with their last and next runs, or the runs of one',
   run: ({ words: [name], filter = '', pages }) => [
-    { do: 'open', page: name === undefined ? schedulesPage(filter, pages) : runsPage(name, pages) },
+    { do: 'open', page: name === undefined ? schedulesPage(filter) : runsPage(name, pages) },
   ],
 };

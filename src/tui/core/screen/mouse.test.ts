@@ -43,7 +43,7 @@ describe('on a list', () => {
   test('a click on nothing does nothing', () => {
     const app = open();
     const first = row(app);
-    for (const y of [1, 2, 3, 36]) click(app, 50, y);
+    for (const y of [1, 2, 3, 36]) click(app, 90, y);
     expect([row(app), app.model.stack.length, app.model.dialogs.length]).toEqual([first, 1, 0]);
   });
 

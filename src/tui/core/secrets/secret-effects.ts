@@ -1,41 +1,29 @@
 /** What the keys do with a secret or file. `skep secret set` asks for a value in a pane, so no page ever holds one. */
+
 import type { SecretView } from '../../../api/secrets/secret-routes.ts';
 import { inUse } from '../../../api/secrets/secret-text.ts';
 import { secretText } from '../../../model/secret-use.ts';
-import type { ActionId } from '../actions.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import { say } from '../dialogs/plan-lines.ts';
-import { call, type Effect, type Page } from '../page.ts';
+import { asks, copies, prompts, runs } from '../keys.ts';
+import { call, type Keys, type Page } from '../page.ts';
+import { problemText } from '../subject.ts';
 
 /** @param version the selected one */
-export function secretEffect(action: ActionId, secret: SecretView, version: number): Effect | undefined {
-  const { kind, name } = secret;
-  switch (action) {
-    case 'setSecret':
-      // At a prompt people would type the value, and the history of commands would keep it.
-      if (kind === 'secret') return { do: 'command', line: `secret set ${name}` };
-      return { do: 'prompt', text: `file set ${name} --from-file ` };
-    case 'showFile':
-      return { do: 'command', line: `file cat ${name} ${version}` };
-    case 'returnSecret':
-      if (version !== secret.versions[0].number)
-        return { do: 'dialog', dialog: returnDialog(secret, version) };
-      return {
-        do: 'flash',
-        level: 'info',
-        text: `version ${version} is the newest`,
-        hint: 'select another one',
-      };
-    case 'delete': {
-      const refusal = inUse(secret);
-      if (refusal === undefined) return { do: 'dialog', dialog: removeDialog(secret) };
-      return { do: 'flash', level: 'warn', text: refusal.message, hint: refusal.hint };
-    }
-    case 'copy':
-      return { do: 'copy', text: name, what: name };
-    default:
-      return undefined;
-  }
+export function secretKeys(secret: SecretView, version: number): Keys {
+  const { kind, name, versions } = secret;
+  const refusal = inUse(secret);
+  return {
+    returnSecret:
+      version === versions[0].number
+        ? `version ${version} is the newest: select another one`
+        : asks(() => returnDialog(secret, version)),
+    // At a prompt people would type the value, and the history of commands would keep it.
+    setSecret: kind === 'secret' ? runs('secret', 'set', name) : prompts(`file set ${name} --from-file `),
+    showFile: kind === 'file' ? runs('file', 'cat', name, String(version)) : 'Skep never shows a secret',
+    delete: refusal ? problemText(refusal) : asks(() => removeDialog(secret)),
+    copy: copies(name),
+  };
 }
 
 function returnDialog(secret: SecretView, from: number): Page {

@@ -38,13 +38,18 @@ test('a secret that an LRP did not get comes first, with the reason and the reme
 
 test('only what nobody uses can be removed', () => {
   const list = filled(secretsPage());
-  expect(act(list, 'delete')).toMatchObject({ do: 'flash', text: 'secret db is in use by web' });
+  expect(act(list, 'delete')).toMatchObject({
+    do: 'flash',
+    text: expect.stringContaining('secret db is in use by web'),
+  });
   expect(drivePage(opened(list, 'down', 'delete')).screen()).toContain('skep file rm app.conf');
 });
 
 test('it returns to the selected version', () => {
   const versions = filled(opened(filled(secretsPage()), 'enter'));
-  expect(act(versions, 'returnSecret')).toMatchObject({ text: 'version 2 is the newest' });
+  expect(act(versions, 'returnSecret')).toMatchObject({
+    text: expect.stringContaining('version 2 is the newest'),
+  });
   const dialog = drivePage(opened(versions, 'down', 'returnSecret'));
   expect(dialog.press('tab', 'enter')).toMatchObject([
     { route: 'setSecret', input: { body: { from: 1 } }, changes: true },

@@ -16,6 +16,7 @@ interface Bar {
 
 const hints: readonly (readonly [ActionId, string])[] = [
   ['paneNext', 'next'],
+  ['setTime', 'time'],
   ['paneHide', 'hide'],
 ];
 
@@ -24,7 +25,10 @@ export function drawBar(canvas: Canvas, { name, views, view, wall, context }: Ba
   const { horizontal, more, unicode } = theme.glyphs;
   canvas.fill({ x: 0, y: 0, columns: canvas.columns, rows: 1 }, horizontal, theme.attr('border'));
   if (wall !== undefined) canvas.text(wall, 0, unicode ? '┼' : '+', theme.attr('border'));
-  let x = canvas.text(2, 0, ` ${clip(name, Math.floor(canvas.columns / 3), more)} `, theme.attr('title')) + 2;
+  let x =
+    name === ''
+      ? 2
+      : canvas.text(2, 0, ` ${clip(name, Math.floor(canvas.columns / 3), more)} `, theme.attr('title')) + 2;
   x = canvas.text(x, 0, ' ', theme.attr('text'));
   for (const [at, each] of views.entries()) {
     if (at > 0) x = canvas.text(x, 0, '  ', theme.attr('text'));
@@ -34,11 +38,14 @@ export function drawBar(canvas: Canvas, { name, views, view, wall, context }: Ba
   x = canvas.text(x, 0, ' ', theme.attr('text'));
   const shown = hints.flatMap(([action, does]) => {
     const [key] = keysOf(action);
-    return key === undefined ? [] : [{ key: keyName(key), does }];
+    return key === undefined || (views.length < 2 && action !== 'paneHide')
+      ? []
+      : [{ key: keyName(key), does }];
   });
-  const width = shown.reduce((sum, { key, does }) => sum + widthOf(key) + 1 + does.length + 2, 0);
-  let from = canvas.columns - width - 2;
-  if (shown.length === 0 || from < x + 1) return;
+  const width = (): number =>
+    shown.reduce((sum, { key, does }) => sum + widthOf(key) + 1 + does.length + 2, 0);
+  while (shown.length > 0 && x + width() + 3 > canvas.columns) shown.pop();
+  let from = canvas.columns - width() - 2;
   for (const { key, does } of shown) {
     from = canvas.text(from, 0, ' ', theme.attr('text'));
     from = canvas.text(from, 0, key, theme.attr('key'));

@@ -34,19 +34,28 @@ export interface SplitLayout {
   readonly corner?: Rect;
 }
 
-export const hasRoomForPane = ({ rows }: Size): boolean => rows >= paneRows;
+/** For a list whose pane matters on a small screen too. */
+export interface PaneRoom {
+  /** How many lines the pane gets on a screen of 24, at least. */
+  readonly rows: number;
+  /** From this width on, the cluster stands beside the list. Absent: never. */
+  readonly sideFrom?: number;
+}
+
+export const hasRoomForPane = ({ rows }: Size, room?: PaneRoom): boolean =>
+  rows >= (room ? 2 * room.rows + rowsMin : paneRows);
 
 /** @param division absent: the page has no pane */
-export function splitLayout({ columns, rows }: Size, division?: Division): SplitLayout {
-  const isWide = columns >= sideColumns;
+export function splitLayout({ columns, rows }: Size, division?: Division, room?: PaneRoom): SplitLayout {
+  const isWide = columns >= (room ? (room.sideFrom ?? Infinity) : sideColumns);
   const left = isWide ? Math.round(columns * listShare) : columns;
   const right = { x: left + 1, columns: columns - left - 1 };
   const wall = isWide ? { wall: { x: left, y: 0, columns: 1, rows } } : {};
-  if (division === undefined || !hasRoomForPane({ columns, rows })) {
+  if (division === undefined || !hasRoomForPane({ columns, rows }, room)) {
     const side = isWide ? { side: { ...right, y: 0, rows } } : {};
     return { list: { x: 0, y: 0, columns: left, rows }, ...wall, ...side };
   }
-  const at = barRow(division, rows, isWide);
+  const at = barRow(division, rows, isWide, room);
   const below = { y: at + 1, rows: rows - at - 1 };
   return {
     list: { x: 0, y: 0, columns: left, rows: at },
@@ -57,9 +66,12 @@ export function splitLayout({ columns, rows }: Size, division?: Division): Split
   };
 }
 
-function barRow({ rows: wanted, isMoved }: Division, rows: number, isWide: boolean): number {
+function barRow({ rows: wanted, isMoved }: Division, rows: number, isWide: boolean, room?: PaneRoom): number {
   if (isMoved) return Math.max(rowsMin, Math.min(wanted, rows - rowsMin - 1));
   // The hosts and the latest events need some rows, even beside a short list.
   const least = isWide ? Math.floor(rows / 3) : rowsMin;
-  return Math.max(rowsMin, least, Math.min(wanted, Math.floor(rows / 2)));
+  const most = room
+    ? rows - 1 - Math.max(room.rows, Math.floor((room.rows * rows) / 21))
+    : Math.floor(rows / 2);
+  return Math.max(rowsMin, least, Math.min(wanted, most));
 }

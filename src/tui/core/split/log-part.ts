@@ -1,38 +1,75 @@
 /** The newest output of the selected row. The lines of all its instances are sorted by time. */
 
+import { missingText } from '../../../api/logs/log-filter.ts';
 import type { LogRequest } from '../log-request.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
 import { drawLogLine, heightOf, type LineLayout } from '../logs/log-layout.ts';
 import { colourDepthOf, secondText, sourceAttr } from '../logs/logs-draw.ts';
+import { searchOf } from '../logs/logs-past.ts';
+import type { StoredAnswer } from '../logs/stored-part.ts';
 import type { DrawContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { widthOf } from '../screen/text.ts';
-import { subjectName, type Target } from '../subject.ts';
+import { logRequestOf, lrpsOf, type Thing } from '../things/thing.ts';
 import { logLines, type Part } from './part.ts';
+import { textPart } from './text-part.ts';
 
 /** How many lines of each instance to begin with: enough for a large pane. */
 const tail = 50;
 /** ` 22:05:36 ` */
 const timeColumns = 10;
 
-/** @param definition only instances that run this one */
-export function logPart({ subject, values }: Target, definition?: number): Part {
-  const isMerged = subject.kind === 'lrp' && values['desired'] !== 1;
-  const about = { target: targetOf(subject), ...(definition === undefined ? {} : { definition }) };
-  const request: LogRequest = { ...about, tail, previous: false, isBrief: true };
+/** Each service needs streams of its own, and the pane opens them whenever the cursor rests. */
+export const fitsPane = (thing: Thing): boolean => lrpsOf(thing).length <= 12;
+
+interface Which {
+  /** Only instances that run this definition. */
+  readonly definition?: number | undefined;
+  /** The last lines before this time. */
+  readonly at?: number | undefined;
+}
+
+export function logPart(thing: Thing, { definition, at }: Which): Part {
+  const about = logRequestOf([thing], at);
+  if (about === undefined || (at === undefined && !fitsPane(thing))) {
+    const text = about ? 'It has too many services for this pane. l shows their logs.' : 'It has no logs.';
+    return textPart({ wants: [], lines: () => [{ text, role: 'dim' }], indent: 1, more: '' });
+  }
+  const request: LogRequest = {
+    ...about,
+    ...(definition !== undefined && { definition }),
+    tail,
+    isBrief: true,
+  };
+  const label = (source: string): string => labelOf(thing, source);
+  if (at === undefined)
+    return {
+      wants: [{ kind: 'logs', id: 'logs', request }],
+      draw: (canvas, facts, context) =>
+        drawLines(canvas, logLines(facts, 'logs'), label, 'waiting for output', context),
+    };
+  const query = { ...searchOf(request), until: at, tail };
   return {
-    wants: [{ kind: 'logs', id: 'logs', request }],
-    draw: (canvas, facts, context) => drawLines(canvas, logLines(facts, 'logs'), isMerged, context),
+    wants: [{ kind: 'storedLogs', id: 'stored', ask: { kind: 'earlier', query, count: tail } }],
+    draw(canvas, { answers }, context) {
+      const answer = answers['stored'] as StoredAnswer | undefined;
+      const none = answer ? (answer.problem ?? 'no line is stored from before that time') : 'searching';
+      const notes = (answer?.missing ?? []).slice(0, 1).map((one): LogLine => {
+        const text = `-- ${missingText(one, (time) => secondText(time, context.settings))} --`;
+        return { at, source: '', cell: '', stream: 'note', text };
+      });
+      return drawLines(canvas, [...(answer?.lines ?? []), ...notes], label, none, context);
+    },
   };
 }
 
-function targetOf(subject: Target['subject']): LogRequest['target'] {
-  if (subject.kind === 'lrp') return { lrp: subject.guid };
-  return subject.kind === 'task' ? { task: subject.guid } : { instance: subjectName(subject) };
+/** What tells the sources apart: `/0` within a service, `web/0` within an application. */
+function labelOf(thing: Thing, source: string): string {
+  if (thing.kind === 'application') return source.replace(`${thing.name}_`, '');
+  if (thing.kind === 'volume' || thing.kind === 'route') return source;
+  const isMerged = 'subject' in thing && thing.subject.kind === 'lrp' && thing.values['desired'] !== 1;
+  return isMerged ? source.slice(source.lastIndexOf('/')) : '';
 }
-
-/** `/0` of `web/0`. */
-const indexOf = (source: string): string => source.slice(source.lastIndexOf('/'));
 
 interface Shown {
   readonly line: LogLine;
@@ -43,15 +80,20 @@ interface Shown {
 function drawLines(
   canvas: Canvas,
   lines: readonly LogLine[],
-  isMerged: boolean,
+  label: (source: string) => string,
+  none: string,
   context: DrawContext,
 ): number {
-  if (lines.length === 0) canvas.text(1, 0, 'waiting for output', context.theme.attr('dim'));
-  const widest = isMerged ? Math.max(0, ...lines.map(({ source }) => widthOf(indexOf(source)))) : 0;
+  if (lines.length === 0) canvas.text(1, 0, none, context.theme.attr('dim'));
+  const widest = Math.max(0, ...lines.map(({ source }) => widthOf(label(source))));
   const gutter = timeColumns + (widest === 0 ? 0 : widest + 2);
-  const layout: LineLayout = { columns: Math.max(1, canvas.columns - gutter - 1), wraps: true };
+  const layout: LineLayout = {
+    columns: Math.max(1, canvas.columns - gutter - 1),
+    wraps: true,
+    isBrief: true,
+  };
   // One long line must not push all others out of the pane.
-  const most = Math.max(1, Math.floor(canvas.rows / 3));
+  const most = Math.max(1, Math.ceil(canvas.rows / 3));
   const shown: Shown[] = [];
   let used = 0;
   for (let at = lines.length - 1; at >= 0; at -= 1) {
@@ -65,7 +107,7 @@ function drawLines(
   for (const { line, rows } of shown) {
     const row = canvas.within({ x: 0, y, columns: canvas.columns, rows });
     row.text(1, 0, secondText(line.at, context.settings), context.theme.attr('dim'));
-    if (widest > 0) row.text(timeColumns, 0, indexOf(line.source), sourceAttr(line.source, context.theme));
+    if (widest > 0) row.text(timeColumns, 0, label(line.source), sourceAttr(line.source, context.theme));
     drawText(row.within({ x: gutter, y: 0, columns: layout.columns, rows }), line, layout, context);
     y += rows;
   }

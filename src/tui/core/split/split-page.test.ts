@@ -4,10 +4,9 @@ import { stubPages } from '../../../../test/kit/tui/stub-pages.ts';
 import { answerView } from '../../../../test/kit/tui/view-server.ts';
 import type { ViewKind, ViewRow } from '../../../api/views/view-shapes.ts';
 import type { ActionId } from '../actions.ts';
-import { viewPage } from '../lists/view-page.ts';
+import { viewPage } from '../lists/view-kinds.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
 import type { PageContext } from '../page.ts';
-import { splitPage } from './split-page.ts';
 
 const lrp = (name: string, values: ViewRow['values'] = {}): ViewRow => ({
   key: name,
@@ -29,7 +28,7 @@ function open(
   context: Partial<PageContext> = {},
   kind: ViewKind = 'lrps',
 ): World {
-  const driver = drivePage(splitPage(viewPage({ kind }, stubPages), kind), { size: tall, ...context });
+  const driver = drivePage(viewPage({ kind }, stubPages), { size: tall, ...context });
   const message = answerView(rows, { kind, window: { start: 0, count: 500 } });
   driver.send({ kind: 'data', want: 'rows', data: { kind: 'view', message } });
   return Object.create(driver, {
@@ -58,7 +57,7 @@ const logLine = (text: string, source = 'auth/0'): LogLine => ({
 
 describe('what is asked for', () => {
   test('the rows first, and about the first of them as soon as they are there', () => {
-    const page = splitPage(viewPage({ kind: 'lrps' }, stubPages), 'lrps');
+    const page = viewPage({ kind: 'lrps' }, stubPages);
     expect(page.wants.map(({ id }) => id)).toEqual(['rows']);
     expect(open().asked()).toEqual(['pane auth logs']);
   });
@@ -154,7 +153,9 @@ describe('what is asked for', () => {
 describe('the pane', () => {
   test('is below a list of three, with its name, its views and its keys', () => {
     const rows = open().screen().split('\n');
-    expect(rows[5]).toMatch(/^── auth ── \[logs\] {2}why {2}usage {2}instances ─+ Tab next {2}b hide ──$/);
+    expect(rows[5]).toMatch(
+      /^── auth ── \[logs\] {2}why {2}usage {2}instances {2}chart ─+ Tab next {2}@ time {2}b hide ──$/,
+    );
   });
   test('keeps what it had when its feed breaks, and says why', () => {
     const world = open();

@@ -2,34 +2,26 @@
  * A list with panes beside it that show details of the row under the cursor. The list is still a page of its own. This
  * page gives it a part of the screen, and asks for the data of the panes when the cursor has stopped.
  */
-import type { ViewKind } from '../../../api/views/view-shapes.ts';
+
 import type { ActionId } from '../actions.ts';
-import { listKinds } from '../lists/view-kinds.ts';
-import type { DrawContext, Effect, Page, PageContext, PageEvent, Turn, Want } from '../page.ts';
+import { warn } from '../keys.ts';
+import type { DrawContext, Effect, Page, PageContext, PageEvent, Row, Turn, Want } from '../page.ts';
 import type { Attr, Canvas, Rect } from '../screen/frame.ts';
 import type { Mouse } from '../screen/mouse.ts';
 import { clip } from '../screen/text.ts';
-import { subjectName, type Target } from '../subject.ts';
 import { type Facts, factsWith } from '../text-page.ts';
 import { drawBar } from './bar.ts';
-import { type Division, hasRoomForPane, type SplitLayout, splitLayout } from './layout.ts';
+import { type Division, hasRoomForPane, type PaneRoom, type SplitLayout, splitLayout } from './layout.ts';
 import { factsUnder, noFacts, type Part, problemOf } from './part.ts';
-import {
-  clusterParts,
-  cornerParts,
-  firstView,
-  isPaned,
-  type PanedKind,
-  type PaneView,
-  partOf,
-  viewsOf,
-} from './views.ts';
+import { clusterParts, cornerParts, firstView, type PaneView, partOf, viewsOf } from './views.ts';
 
 /** The panes ask for data only when the cursor has not moved for this long. */
 const restMs = 300;
 
 interface SplitState {
-  readonly kind: PanedKind;
+  readonly room: PaneRoom | undefined;
+  /** The time that the operator has set. */
+  readonly at?: number | undefined;
   readonly list: Page;
   /** Where the line between list and pane is. Undefined until the list has rows. */
   readonly division?: Division | undefined;
@@ -40,18 +32,17 @@ interface SplitState {
   /** The mouse is dragging the line above the pane. */
   readonly isDragged?: boolean;
   /** What the pane shows: the row on which the cursor stopped last. */
-  readonly target?: Target | undefined;
+  readonly target?: Row | undefined;
   /** The view that the operator chose with Tab. Undefined: the view that tells most about the row. */
   readonly view?: PaneView | undefined;
   /** The data of the panes, by the ids of their wants. */
   readonly facts: Facts;
 }
 
-/** Adds panes to a list. Some lists have none and stay as they are. */
-export function splitPage(list: Page, kind: ViewKind): Page {
-  if (!isPaned(kind)) return list;
+/** Adds panes to a list. */
+export function splitPage(list: Page, room?: PaneRoom): Page {
   const layout = { list: { x: 0, y: 0, columns: 0, rows: 0 } };
-  return pageOf({ kind, list, layout, moves: 0, facts: noFacts });
+  return pageOf({ room, list, layout, moves: 0, facts: noFacts });
 }
 
 function pageOf(state: SplitState): Page {
@@ -69,8 +60,6 @@ function pageOf(state: SplitState): Page {
     ...(list.place === undefined
       ? {}
       : { place: (context: PageContext) => list.place?.(listContext(state, context)) ?? '' }),
-    command: (context) => list.command(listContext(state, context)),
-    lines: (context) => list.lines(listContext(state, context)),
   };
   return page;
 }
@@ -84,8 +73,13 @@ const only = (state: SplitState): Step => ({ state, effects: [] });
 
 // Which panes there are, and which data they ask for.
 
-const viewOf = ({ kind, target, view }: SplitState): PaneView =>
-  view ?? (target === undefined ? viewsOf[kind][0] : firstView(kind, target));
+const viewsIn = ({ target, at }: SplitState): readonly PaneView[] => (target ? viewsOf(target, at) : []);
+
+function viewOf(state: SplitState): PaneView {
+  const { target, view, at } = state;
+  if (view !== undefined && viewsIn(state).includes(view)) return view;
+  return target ? firstView(target, at) : 'details';
+}
 
 /** One area, with parts that are drawn one below the other. */
 interface Slot {
@@ -96,20 +90,21 @@ interface Slot {
 }
 
 /** Each id names its subject. So late data about another row is not taken for data about this one. */
-const scopeOf = ({ subject }: Target): string => `pane ${subjectName(subject)} `;
+const scopeOf = ({ key }: Row, at: number | undefined): string =>
+  `pane ${key} ${at === undefined ? '' : `${at} `}`;
 const clusterScope = 'cluster ';
 
 function slotsOf(state: SplitState): readonly Slot[] {
-  const { layout, target, kind, list } = state;
+  const { layout, target, at, list } = state;
   const slots: Slot[] = [];
   // The cluster beside the list waits until the list has its rows, because on a slow line the list matters more.
   if (layout.side !== undefined && list.outline?.rows !== undefined)
-    slots.push({ area: layout.side, parts: clusterParts(kind), scope: clusterScope });
+    slots.push({ area: layout.side, parts: clusterParts(list.kind), scope: clusterScope });
   if (target === undefined) return slots;
-  const [view, scope] = [viewOf(state), scopeOf(target)];
-  if (layout.pane !== undefined) slots.push({ area: layout.pane, parts: [partOf(view, target)], scope });
+  const [view, scope] = [viewOf(state), scopeOf(target, at)];
+  if (layout.pane !== undefined) slots.push({ area: layout.pane, parts: [partOf(view, target, at)], scope });
   if (layout.corner !== undefined)
-    slots.push({ area: layout.corner, parts: cornerParts(view, target), scope });
+    slots.push({ area: layout.corner, parts: cornerParts(view, target, at), scope });
   return slots;
 }
 
@@ -139,7 +134,7 @@ function stepOf(state: SplitState, event: PageEvent, context: PageContext): Step
 const isOurs = (want: string): boolean => want.startsWith('pane ') || want.startsWith(clusterScope);
 
 function passedOn(state: SplitState, event: PageEvent, context: PageContext): Step {
-  const before = withLayout(state, context);
+  const before = withLayout(event.kind === 'resumed' ? { ...state, facts: noFacts } : state, context);
   const turn: Turn = before.list.on(event, listContext(before, context));
   const followed = afterList(before, turn.page);
   const { state: next, effects } = fitted(followed.state, context);
@@ -152,12 +147,15 @@ function passedOn(state: SplitState, event: PageEvent, context: PageContext): St
  */
 function afterList(state: SplitState, list: Page): Step {
   const { row, rows } = list.outline ?? {};
-  const next = list === state.list ? state : { ...state, list };
+  const next = list === state.list ? state : grown({ ...state, list }, rows ?? 0);
   if (rows === 0) return only(emptied(next));
   if (next.division === undefined && row !== undefined && rows !== undefined)
     return only(rested({ ...next, cursor: row.key, division: { rows, isMoved: false } }));
   if (row === undefined || row.key === next.cursor) return only(refreshed(next));
   const moves = next.moves + 1;
+  // Details need no data.
+  const atOnce = rested({ ...next, cursor: row.key, moves });
+  if (viewOf(atOnce) === 'details' && next.layout.corner === undefined) return only(atOnce);
   return {
     state: { ...next, cursor: row.key, moves },
     effects: [{ do: 'wait', id: `rest ${moves}`, ms: restMs }],
@@ -172,32 +170,35 @@ function emptied(state: SplitState): SplitState {
   return { ...state, division, facts, cursor: undefined, target: undefined };
 }
 
+/** Rows that the UI makes come from several answers, so the line gives way to the later ones. */
+function grown(state: SplitState, rows: number): SplitState {
+  const { room, division } = state;
+  return room && division && !division.isMoved && rows > division.rows
+    ? { ...state, division: { ...division, rows } }
+    : state;
+}
+
 /** Shows the row under the cursor in the pane. */
 function rested(state: SplitState): SplitState {
-  const row = state.list.outline?.row;
-  const subject = row === undefined ? undefined : listKinds[state.kind].subjectOf(row);
-  if (row === undefined || subject === undefined) return state;
-  const target = { subject, values: row.values };
-  const isSame = state.target !== undefined && scopeOf(state.target) === scopeOf(target);
-  return { ...state, target, facts: isSame ? state.facts : factsUnder(state.facts, clusterScope) };
+  const target = state.list.outline?.row;
+  if (target === undefined) return state;
+  return {
+    ...state,
+    target,
+    facts: target.key === state.target?.key ? state.facts : factsUnder(state.facts, clusterScope),
+  };
 }
 
 /** The row under the cursor may have new values. */
-function refreshed(state: SplitState): SplitState {
-  const row = state.list.outline?.row;
-  const { target, cursor } = state;
-  if (row === undefined || target === undefined || row.values === target.values || row.key !== cursor)
-    return state;
-  const subject = listKinds[state.kind].subjectOf(row);
-  const isSame = subject !== undefined && scopeOf({ subject, values: {} }) === scopeOf(target);
-  return isSame ? { ...state, target: { ...target, values: row.values } } : state;
-}
+const refreshed = (state: SplitState): SplitState =>
+  state.list.outline?.row?.key === state.target?.key ? rested(state) : state;
 
 // Sizes.
 
 const withLayout = (state: SplitState, { size, settings }: PageContext): SplitState => {
-  const layout = splitLayout(size, settings.hidesPane === true ? undefined : state.division);
-  return JSON.stringify(layout) === JSON.stringify(state.layout) ? state : { ...state, layout };
+  const layout = splitLayout(size, settings.hidesPane === true ? undefined : state.division, state.room);
+  const isSame = settings.at === state.at && JSON.stringify(layout) === JSON.stringify(state.layout);
+  return isSame ? state : { ...state, layout, at: settings.at };
 };
 
 const listContext = <C extends PageContext>({ layout }: SplitState, context: C): C => ({
@@ -218,8 +219,8 @@ function fitted(state: SplitState, context: PageContext): Step {
 
 const paneKeys: readonly ActionId[] = ['paneNext', 'panePrevious', 'paneHide', 'paneUp', 'paneDown'];
 
-function paneActions({ division }: SplitState, { size, settings }: PageContext): readonly ActionId[] {
-  if (division === undefined || !hasRoomForPane(size)) return [];
+function paneActions({ division, room }: SplitState, { size, settings }: PageContext): readonly ActionId[] {
+  if (division === undefined || !hasRoomForPane(size, room)) return [];
   return settings.hidesPane === true ? ['paneHide'] : paneKeys;
 }
 
@@ -231,9 +232,9 @@ function paneAction(state: SplitState, action: ActionId, context: PageContext): 
   const { settings } = context;
   switch (action) {
     case 'paneNext':
-      return only({ ...state, view: besideView(state, 1) });
+      return besideView(state, 1);
     case 'panePrevious':
-      return only({ ...state, view: besideView(state, -1) });
+      return besideView(state, -1);
     case 'paneUp':
       return moved(state, -1, context);
     case 'paneDown':
@@ -248,10 +249,10 @@ function paneAction(state: SplitState, action: ActionId, context: PageContext): 
   }
 }
 
-function besideView(state: SplitState, step: 1 | -1): PaneView {
-  const views = viewsOf[state.kind];
-  const at = views.indexOf(viewOf(state)) + step;
-  return views[(at + views.length) % views.length] ?? views[0];
+function besideView(state: SplitState, step: 1 | -1): Step {
+  const views = viewsIn(state);
+  if (views.length < 2) return { state, effects: warn('the pane has no other view of this row') };
+  return only({ ...state, view: views.at((views.indexOf(viewOf(state)) + step) % views.length) });
 }
 
 function moved(state: SplitState, step: 1 | -1, context: PageContext): Step {
@@ -272,12 +273,12 @@ function dragged(state: SplitState, { kind, y }: Mouse, context: PageContext): S
 
 function drawSplit(state: SplitState, canvas: Canvas, context: DrawContext): void {
   const now = withLayout(state, { ...context, size: canvas });
-  const { layout, target, list, kind } = now;
+  const { layout, target, list } = now;
   list.draw(canvas.within(layout.list), listContext(now, context));
   if (layout.wall !== undefined) canvas.fill(layout.wall, context.theme.glyphs.vertical, borderOf(context));
   if (layout.bar !== undefined) {
-    const name = target === undefined ? '' : subjectName(target.subject);
-    const bar = { name, views: viewsOf[kind], view: viewOf(now), wall: layout.wall?.x, context };
+    const name = target?.thing?.name ?? '';
+    const bar = { name, views: viewsIn(now), view: viewOf(now), wall: layout.wall?.x, context };
     drawBar(canvas.within(layout.bar), bar);
   }
   for (const slot of slotsOf(now)) drawSlot(slot, canvas.within(slot.area), now.facts, context);

@@ -5,6 +5,7 @@ import type { Canvas } from '../screen/frame.ts';
 import { clip, fit, wrap } from '../screen/text.ts';
 import type { TextLine } from '../text-line.ts';
 import type { Facts } from '../text-page.ts';
+import { waitingText } from '../waiting.ts';
 import type { Part } from './part.ts';
 
 /** Width of the column with the keys. */
@@ -27,7 +28,13 @@ export function textPart(text: TextParts): Part {
       const room = canvas.columns - text.indent - 1;
       // The pane itself shows problems with the data, below all parts.
       const lines = text.lines({ ...facts, problems: {} }, now).flatMap((line) => wrapped(line, room));
-      return drawText(canvas, lines, text, context);
+      const isWaiting = lines.length === 0 && text.wants.length > 0;
+      return drawText(
+        canvas,
+        isWaiting ? [{ text: waitingText(context, 'the reason'), role: 'dim' }] : lines,
+        text,
+        context,
+      );
     },
   };
 }

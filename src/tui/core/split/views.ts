@@ -1,39 +1,56 @@
 /** The views of the pane: which ones each kind of row has, and which one comes first. */
-import type { ViewKind } from '../../../api/views/view-shapes.ts';
-import { whyText } from '../details/describe-page.ts';
+
 import { eventLines } from '../details/event-lines.ts';
 import { eventsOf, gap } from '../details/lines.ts';
 import { eventsWant } from '../details/subject-feeds.ts';
 import { reasonOf } from '../lists/view-state.ts';
-import { subjectName, type Target } from '../subject.ts';
+import type { Row } from '../page.ts';
+import { type PageKind, subjectName, type Target } from '../subject.ts';
 import type { TextSpec } from '../text-page.ts';
+import { reasonText } from '../things/reasons.ts';
+import type { Thing, ThingKind } from '../things/thing.ts';
 import { cellsPart } from './cells-part.ts';
+import { chartPart } from './chart-part.ts';
 import { instancesPart } from './instances-part.ts';
 import { latestPart } from './latest-part.ts';
-import { logPart } from './log-part.ts';
+import { fitsPane, logPart } from './log-part.ts';
 import { networkPart } from './network-part.ts';
 import type { Part } from './part.ts';
 import { reasonPart } from './reason-part.ts';
+import { requestsPart } from './requests-part.ts';
 import { textPart } from './text-part.ts';
 import { usagePart } from './usage-part.ts';
 
-export type PanedKind = Extract<ViewKind, 'lrps' | 'instances' | 'tasks' | 'cells'>;
-export type PaneView = 'logs' | 'why' | 'usage' | 'instances';
+export type PaneView = 'logs' | 'why' | 'usage' | 'instances' | 'chart' | 'details';
 
 /** Tab goes through them in this order. */
-export const viewsOf: Readonly<Record<PanedKind, readonly [PaneView, ...PaneView[]]>> = {
-  lrps: ['logs', 'why', 'usage', 'instances'],
-  instances: ['logs', 'why', 'usage'],
-  tasks: ['logs', 'why', 'usage'],
-  cells: ['instances', 'why', 'usage'],
+const thingViews: Readonly<Record<ThingKind, readonly PaneView[]>> = {
+  application: ['logs', 'why'],
+  service: ['logs', 'why', 'usage', 'instances', 'chart'],
+  sidecar: ['logs', 'why'],
+  instance: ['logs', 'why', 'usage', 'chart'],
+  task: ['logs', 'why', 'usage', 'chart'],
+  host: ['instances', 'why', 'usage', 'chart'],
+  volume: ['chart', 'logs'],
+  route: ['why', 'chart', 'logs'],
+  schedule: ['logs'],
 };
 
-export const isPaned = (kind: ViewKind): kind is PanedKind => Object.hasOwn(viewsOf, kind);
+const pastViews: readonly PaneView[] = ['logs', 'why', 'chart'];
+
+/** At a past time, only the views that can show it. */
+export function viewsOf({ thing, details }: Row, at: number | undefined): readonly PaneView[] {
+  if (thing === undefined) return ['details'];
+  const own = thingViews[thing.kind];
+  if (at !== undefined) return pastViews.filter((view) => view === 'why' || own.includes(view));
+  return details ? ['details', ...own] : own;
+}
 
 /** Something that has never run has no output. Then the view `why` comes first. */
-export function firstView(kind: PanedKind, { values }: Target): PaneView {
-  const [first] = viewsOf[kind];
-  return first === 'logs' && isWaiting(values) ? 'why' : first;
+export function firstView(row: Row, at: number | undefined): PaneView {
+  const [first = 'details'] = viewsOf(row, at);
+  const hasNoOutput = isWaiting(row.values) || (row.thing !== undefined && !fitsPane(row.thing));
+  return first === 'logs' && at === undefined && hasNoOutput ? 'why' : first;
 }
 
 function isWaiting({ state, running, claimed, crashed, desired }: Target['values']): boolean {
@@ -41,15 +58,18 @@ function isWaiting({ state, running, claimed, crashed, desired }: Target['values
   return Number(desired ?? 0) > 0 && running === 0 && claimed === 0 && crashed === 0;
 }
 
-/** Beside the list: the cells, and the latest events. */
-export const clusterParts = (kind: PanedKind): readonly Part[] =>
-  kind === 'cells' ? [latestPart()] : [cellsPart, latestPart()];
+/** Beside the list: the cells, and the requests or the latest events. */
+export const clusterParts = (kind: PageKind): readonly Part[] =>
+  kind === 'cells' ? [latestPart()] : [cellsPart, kind === 'apps' ? requestsPart : latestPart()];
 
 /**
  * Beside the pane: what the pane itself does not show. For a row with a problem, that is the reasons; for others, their
  * metrics.
  */
-export function cornerParts(view: PaneView, target: Target): readonly Part[] {
+export function cornerParts(view: PaneView, { thing: target }: Row, at: number | undefined): readonly Part[] {
+  if (target === undefined) return [];
+  if (at !== undefined || !('subject' in target))
+    return [(view !== 'chart' && chartPart(target, at)) || latestPart()];
   const { subject, values } = target;
   if (isWell(values)) {
     const latest = latestPart(subjectName(subject));
@@ -66,20 +86,27 @@ export function cornerParts(view: PaneView, target: Target): readonly Part[] {
 const isWell = ({ health, state }: Target['values']): boolean =>
   health === 'ok' || ((health ?? null) === null && ['ok', 'RUNNING', 'ready'].includes(String(state)));
 
-export function partOf(view: PaneView, target: Target): Part {
+export function partOf(view: PaneView, { thing, details }: Row, at: number | undefined): Part {
+  const own = thing && thingPart(view, thing, at);
+  return own ?? textPart({ wants: [], lines: () => details?.() ?? [], indent: 1, more: '{' });
+}
+
+function thingPart(view: PaneView, thing: Thing, at: number | undefined): Part | undefined {
   switch (view) {
     case 'logs':
-      return logPart(target);
-    case 'why':
-      return textPart({
-        ...(isLost(target) ? lostCellText(target) : whyText(target.subject)),
-        indent: 1,
-        more: 'W',
-      });
+      return logPart(thing, { at });
+    case 'why': {
+      const isAway = at === undefined && 'subject' in thing && isLost(thing);
+      return textPart({ ...(isAway ? lostCellText(thing) : reasonText(thing, at)), indent: 1, more: 'W' });
+    }
+    case 'chart':
+      return chartPart(thing, at);
     case 'usage':
-      return usagePart(target);
+      return 'subject' in thing ? usagePart(thing) : undefined;
     case 'instances':
-      return instancesPart(target);
+      return 'subject' in thing ? instancesPart(thing) : undefined;
+    case 'details':
+      return undefined;
   }
 }
 

@@ -8,6 +8,7 @@ import type { Canvas } from '../screen/frame.ts';
 import { logPart } from '../split/log-part.ts';
 import { factsUnder, noFacts, type Part } from '../split/part.ts';
 import { type Facts, factsWith } from '../text-page.ts';
+import { thingOf } from '../things/thing.ts';
 
 /** A page with fewer rows shows only the text. */
 const fromRows = 27;
@@ -40,7 +41,7 @@ const output = 'output ';
 const scopeOf = (definition: number | undefined): string => `${output}${definition ?? ''} `;
 
 const partOf = ({ guid }: Spec, definition: number): Part =>
-  logPart({ subject: { kind: 'lrp', guid }, values: {} }, definition);
+  logPart(thingOf({ kind: 'lrp', guid }), { definition });
 
 function pageOf(spec: Spec, state: State): Page {
   const { text, definition } = state;

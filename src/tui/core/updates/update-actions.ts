@@ -1,25 +1,27 @@
 /** The keys for updates and for the history of an LRP: a part of the table in ../actions.ts. */
+
 import type { Action } from '../action.ts';
+import { ofRows } from '../page-groups.ts';
 
 export const updateActions = {
   setImage: {
     hint: 'image',
     help: 'Change the image; shows the plan first',
     keys: ['u'],
-    pages: ['lrps'],
+    pages: ofRows,
     changes: true,
   },
   updateProgress: {
     hint: 'update',
     help: 'Show its update: the old and the new definition side by side',
     keys: ['R'],
-    pages: ['lrps', 'instances', 'instance'],
+    pages: ofRows,
   },
   history: {
     hint: 'history',
-    help: 'Show its definitions, and what each one changed',
+    help: 'Show its history, from where you can roll back',
     keys: ['H'],
-    pages: ['lrps', 'instances', 'instance', 'update', 'apps'],
+    pages: ofRows,
   },
   pauseUpdate: {
     hint: 'pause',

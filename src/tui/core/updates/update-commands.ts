@@ -32,11 +32,4 @@ export const updateCommands: readonly Command[] = [
       ];
     },
   },
-  {
-    names: ['history'],
-    takes: '[NAME]',
-    help: 'The definitions of an LRP, and what each one changed',
-    run: ({ words: [name], pages }) =>
-      name === undefined ? [{ do: 'action', action: 'history' }] : open(pages.history(guidOf(name))),
-  },
 ];

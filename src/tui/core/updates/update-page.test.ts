@@ -143,7 +143,9 @@ describe('the history', () => {
 
   test('leads back to the selected one, and not to the one that runs', () => {
     const { act } = history();
-    expect(act('rollback')).toMatchObject([{ do: 'flash', text: 'shop-api has definition 4 now' }]);
+    expect(act('rollback')).toMatchObject([
+      { do: 'flash', text: 'shop-api has definition 4 now: select another one' },
+    ]);
     act('down');
     act('down');
     expect(leadsTo(act('rollback'))).toEqual(['rollbackDialog ["shop-api",2]']);
@@ -157,7 +159,7 @@ describe('the history', () => {
     expect(screen()).toContain('DEFINITION 3');
     const error = { code: 'Unavailable', message: 'no server answers' } as const;
     driver.send({ kind: 'data', want: 'definitions', data: { kind: 'broken', error } });
-    expect(screen()).toContain('this may be old: no server answers');
+    expect(screen()).toMatch(/OLD ROWS, as of .*: no server answers/);
     expect(screen()).toContain('tom');
   });
 

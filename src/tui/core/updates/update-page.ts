@@ -1,9 +1,11 @@
 /** The page of an update. It stays current, and still shows the result when the update has ended. */
+
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { call, type Effect, type Page, type PageContext } from '../page.ts';
-import { type PageFactories, pageAbout } from '../pages.ts';
+import type { PageFactories } from '../pages.ts';
 import type { Subject } from '../subject.ts';
 import { type Facts, textPage } from '../text-page.ts';
+import { thingOf } from '../things/thing.ts';
 import { withOutputBelow } from './output-below.ts';
 import { updatesOf } from './running.ts';
 import { isUpdateInProgress, type UpdateFacts, updateFacts, updateWants } from './update-facts.ts';
@@ -11,10 +13,6 @@ import { updateLines } from './update-lines.ts';
 
 export function updatePage(guid: string, pages: PageFactories): Page {
   const subject: Subject = { kind: 'lrp', guid };
-  const open = (action: 'events' | 'why') => (): readonly Effect[] => {
-    const page = pageAbout(action, subject, pages);
-    return page === undefined ? [] : [{ do: 'open', page }];
-  };
   /** Without any new instance, the output of the whole LRP. */
   const logs =
     (previous: boolean) =>
@@ -24,6 +22,7 @@ export function updatePage(guid: string, pages: PageFactories): Page {
     };
   const text = textPage({
     kind: 'update',
+    thing: () => thingOf(subject),
     crumb: `update(${guid})`,
     title: 'updates',
     names: [guid],
@@ -38,8 +37,6 @@ export function updatePage(guid: string, pages: PageFactories): Page {
       history: () => [{ do: 'open', page: pages.history(guid) }],
       nextUpdate: (_, context) => next(guid, context, pages),
       previousLogs: logs(true),
-      why: open('why'),
-      events: open('events'),
     },
   });
   return withOutputBelow(text, guid, (facts) => newDefinition(updateFacts(facts)));

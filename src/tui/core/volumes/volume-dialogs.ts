@@ -9,6 +9,7 @@ import { undoLines } from '../../../api/volumes/undo-text.ts';
 import { jobText } from '../../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
 import { removalLines, setName, setText } from '../../../api/volumes/volume-text.ts';
+import { commandText } from '../../../base/core/advice.ts';
 import { errorBodyOf } from '../../../base/core/errors.ts';
 import { formatMb } from '../../../base/core/text.ts';
 import type { Millis, ProcessGuid } from '../../../model/ids.ts';
@@ -17,11 +18,12 @@ import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { formatTime } from '../columns-format.ts';
 import { timeText, withLocalTimes } from '../details/lines.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
-import type { ActionSpec, Field } from '../dialogs/action-spec.ts';
+import type { ActionSpec, Field, Values } from '../dialogs/action-spec.ts';
 import { type Asking, askFirst, askNow, refusalPage } from '../dialogs/ask-first.ts';
 import { deadlineOf } from '../dialogs/drain-dialog.ts';
 import { type Line, say } from '../dialogs/plan-lines.ts';
 import { question } from '../dialogs/question.ts';
+import { runs } from '../keys.ts';
 import { call, type Page, type PageContext } from '../page.ts';
 import { problemText } from '../subject.ts';
 
@@ -186,6 +188,34 @@ export const backUpDialog = (volume: VolumeView): Page =>
     command: `skep volume backup ${volume.text}`,
     done: `the backup of ${volume.text} has begun`,
   });
+
+/** The real command runs in a pane, because it shows the password of a new repository. */
+export function firstBackupDialog({ text, home }: VolumeView): Page {
+  const args = ({ to }: Values) => ['volume', 'backup', text, '--to', to || 'TARGET'];
+  return actionDialog({
+    title: `Back up ${text}`,
+    verb: 'Back up',
+    danger: false,
+    fields: [
+      {
+        id: 'to',
+        label: 'to',
+        initial: '',
+        problem: (typed) => (typed === '' ? 'where the backups go' : undefined),
+      },
+    ],
+    parts: () => ({
+      changes: say(
+        `It has no backups yet. Name a directory on ${home}, such as /var/backups/skep/NAME, or sftp:USER@HOST:/PATH`,
+        'For S3 and other targets: skep volume backup --help',
+      ),
+    }),
+    act: () => [],
+    command: (values) => commandText(args(values)),
+    done: () => '',
+    after: (values) => runs(...args(values))(),
+  });
+}
 
 export const cancelDialog = (volume: VolumeView): Page =>
   question({

@@ -4,137 +4,28 @@ import type { RouteOutput } from '../../../api/endpoints.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import { jobText, progressText } from '../../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
-import { inUse, setName, setPlace, sizeText, volumeFacts } from '../../../api/volumes/volume-text.ts';
-import { roughSpan } from '../../../base/core/words.ts';
+import { setName, setPlace, sizeText, volumeFacts } from '../../../api/volumes/volume-text.ts';
 import type { DataSet } from '../../../model/volume.ts';
 import type { Backup } from '../../../model/volume-backup.ts';
-import { jobLabels } from '../../../model/volume-job.ts';
 import { type VolumeId, volumeIdOf, volumeText } from '../../../model/volume-use.ts';
-import type { ActionId } from '../actions.ts';
 import type { Command } from '../app/command-settings.ts';
 import { withLocalTimes } from '../details/lines.ts';
-import { refusalPage } from '../dialogs/ask-first.ts';
-import { call, type Page, type PageContext, poll } from '../page.ts';
-import type { PageFactories } from '../pages.ts';
-import {
-  asks,
-  brokenFirst,
-  copies,
-  type Keys,
-  opens,
-  type Row,
-  type RowsContext,
-  rowsPage,
-} from '../rows-page.ts';
+import { asks, copies } from '../keys.ts';
+import type { RowsContext } from '../lists/list-spec.ts';
+import { brokenFirst } from '../lists/local-rows.ts';
+import { call, type Keys, type Page, type PageContext, poll, type Row } from '../page.ts';
+import { rowsPage } from '../rows-page.ts';
 import { problemText } from '../subject.ts';
-import { localColumn } from '../table-local.ts';
-import type { TextLine } from '../text-line.ts';
-import {
-  backUpDialog,
-  cancelDialog,
-  moveDialog,
-  refreshDialog,
-  removeDialog,
-  restoreDialog,
-  standbyDialog,
-  standbyOffDialog,
-  takeoverDialog,
-} from './volume-dialogs.ts';
+import { localColumn } from '../table.ts';
+import { volumeThing } from '../things/thing.ts';
+import { removeDialog, restoreDialog, standbyOffDialog } from './volume-dialogs.ts';
+import { endsOf, offersTakeover, volumeDetails } from './volume-lines.ts';
 
 const everyMs = 2_000;
-
-const actions: readonly ActionId[] = [
-  'takeOver',
-  'cancelJob',
-  'enter',
-  'moveVolume',
-  'standbyOn',
-  'backUp',
-  'restore',
-  'refreshCopy',
-  'owner',
-  'standbyOff',
-  'delete',
-  'volumeMetrics',
-];
-
-const offersTakeover = ({ problems }: VolumeView): boolean => problems.some(({ canTakeOver }) => canTakeOver);
-
-function keysOf(volume: VolumeView, pages: PageFactories, now: number): Keys {
-  const { text, standby, backup, job, users, home, homeState } = volume;
-  const homeless = home === undefined ? `${text} has no home, so Skep keeps no data of it` : undefined;
-  const away = homeless ?? (homeState === 'away' ? `its home ${home} is away` : undefined);
-  const noStandby = standby ? undefined : `${text} has no standby copy`;
-  const refusal = inUse(volume, homeState === 'away');
-  const lrps = users.filter(({ kind }) => kind === 'lrp').map(({ guid }) => guid);
-  return {
-    takeOver: offersTakeover(volume)
-      ? asks(() => takeoverDialog(volume))
-      : standbyCopyOf(volume)
-        ? homeState === 'away'
-          ? 'the cell with the standby copy is away too'
-          : `a takeover is for a lost home, and ${home} is there. Move the volume instead`
-        : `${text} has no standby copy`,
-    cancelJob: job ? asks(() => cancelDialog(volume)) : `no job runs on ${text}`,
-    moveVolume: away ?? asks(() => moveDialog(volume)),
-    standbyOn: away ?? asks(() => standbyDialog(volume)),
-    standbyOff: noStandby ?? asks(() => standbyOffDialog(volume)),
-    refreshCopy: away ?? noStandby ?? asks(() => refreshDialog(volume)),
-    // The real command runs in a pane, because it shows the password of a new repository.
-    backUp:
-      away ??
-      (backup
-        ? asks(() => backUpDialog(volume))
-        : () => [{ do: 'prompt', text: `volume backup ${text} --to ` }]),
-    restore: backup ? asks(() => restoreDialog(volume)) : `${text} has no backups`,
-    owner:
-      lrps.length === 0
-        ? `no LRP mounts ${text}`
-        : opens(() => pages.list({ kind: 'lrps', filter: `^(${lrps.join('|')})$` })),
-    delete: asks(() =>
-      refusal ? refusalPage(`Remove ${text}`, problemText(refusal)) : removeDialog(volume, now),
-    ),
-    volumeMetrics: opens(() => pages.metrics({ kind: 'volume', name: text })),
-    copy: copies(text),
-  };
-}
-
-/** Copies and backups have lines of their own, and report their failures as problems. */
-function endsOf({ ended = {} }: VolumeView) {
-  const nouns: Readonly<Record<string, string>> = jobLabels;
-  return Object.entries(ended)
-    .filter(([kind]) => kind !== 'copy' && kind !== 'backup')
-    .map(([kind, end]) => ({ ...end, kind, noun: nouns[kind] ?? kind }))
-    .sort((a, b) => b.at - a.at);
-}
+export const volumesWant = poll('volumes', 'listVolumes', { query: {} }, everyMs);
 
 /** For so long, the row tells of a job that has failed. */
 const failureShownMs = 3_600_000;
-
-function factLines(volume: VolumeView, context: PageContext): TextLine[] {
-  const { problems, hold, mountedBy } = volume;
-  const facts = volumeFacts.map((fact) => ({ ...fact, text: (fact.long ?? fact.cell)(volume, context.now) }));
-  const short = facts.filter(({ long }) => long === undefined).map(({ label, text }) => `${label}: ${text}`);
-  const lines: TextLine[] = [
-    ...problems.flatMap(({ severity, text, hint }): TextLine[] => [
-      { text, role: severity === 'error' ? 'bad' : 'warn' },
-      ...hint.split(/; (?=or )/).map((way) => ({ text: `  ${way}` })),
-    ]),
-    ...(hold ? [{ text: `Nothing that mounts it may run: ${hold.text}`, role: 'warn' as const }] : []),
-    { text: [...short, `Mounted by: ${mountedBy.join(', ') || 'nothing'}`].join('   ') },
-    ...facts.flatMap(({ long, label, text }) => (long && text ? [{ text: `${label}: ${text}` }] : [])),
-    ...endsOf(volume)
-      .slice(0, 1)
-      .filter(({ kind }) => kind !== 'move')
-      .map(
-        ({ noun, outcome, at, text }): TextLine => ({
-          text: `Last ${noun}: ${outcome} ${roughSpan(context.now - at)} ago: ${text}`,
-          role: outcome === 'failed' ? 'warn' : 'text',
-        }),
-      ),
-  ];
-  return lines.map((line) => ({ ...line, text: withLocalTimes(line.text, context) }));
-}
 
 const figure = (title: string, priority: number, most = 6) => ({
   ...localColumn(title, title, priority, [4, most], 'count'),
@@ -151,7 +42,7 @@ const columns = [
   localColumn('why', 'USED BY', 1, [10, 200]),
 ];
 
-function rowOf(volume: VolumeView, pages: PageFactories, context: PageContext): Row {
+export function volumeRow(volume: VolumeView, context: PageContext): Row {
   const { text, problems, job } = volume;
   const [problem] = problems.toSorted((a, b) => a.severity.localeCompare(b.severity));
   const cells = Object.fromEntries(volumeFacts.map(({ title, cell }) => [title, cell(volume, context.now)]));
@@ -166,25 +57,30 @@ function rowOf(volume: VolumeView, pages: PageFactories, context: PageContext): 
     key: text,
     values: { ...cells, name: text, why: withLocalTimes(why, context) },
     severity: isBad ? 'bad' : warning ? 'warn' : undefined,
-    details: () => factLines(volume, context),
-    keys: { ...keysOf(volume, pages, context.now), enter: opens(() => volumePage(volume, pages)) },
+    details: () => volumeDetails(volume, context),
+    thing: volumeThing(volume),
+    order: {
+      SIZE: volume.bytes,
+      FREE: volume.freeBytes,
+      COPY: standbyCopyOf(volume)?.at,
+      BACKUP: volume.backup?.last?.at,
+    },
   };
 }
 
-export const volumesPage = (filter: string, pages: PageFactories): Page =>
+export const volumesPage = (filter: string): Page =>
   rowsPage<RouteOutput<'listVolumes'>>(
     {
       kind: 'volumes',
       crumb: 'volumes',
       title: 'volumes',
-      want: poll('volumes', 'listVolumes', { query: {} }, everyMs),
+      want: volumesWant,
       newIn: 'volumes',
-      actions,
-      hintWords: { owner: 'LRPs' },
-      detailRows: 6,
+
+      pane: { rows: 6 },
       content: ({ rows }, context) => ({
         columns,
-        rows: rows.map((volume) => rowOf(volume, pages, context)).sort(brokenFirst),
+        rows: rows.map((volume) => volumeRow(volume, context)).sort(brokenFirst),
         none: 'There is no volume. Skep makes one when an LRP mounts it: skep run db postgres:17 -v data:/var/lib/postgresql/data',
       }),
       command: 'skep volumes',
@@ -242,7 +138,7 @@ function backupsOf({ backup, homeState }: VolumeView, { more }: RowsContext) {
   return { backups: (more.value as RouteOutput<'listVolumeBackups'>).rows };
 }
 
-export function volumePage({ domain, name }: VolumeId, pages: PageFactories): Page {
+export function volumePage({ domain, name }: VolumeId): Page {
   const params = { domain, name };
   const text = volumeText(params);
   return rowsPage<VolumeView>({
@@ -254,14 +150,12 @@ export function volumePage({ domain, name }: VolumeId, pages: PageFactories): Pa
       backup && homeState !== 'away'
         ? call(`backups ${backup.target} ${backup.last?.id}`, 'listVolumeBackups', { params, body: {} })
         : undefined,
-    actions: actions.filter((action) => action !== 'enter'),
-    hintWords: { owner: 'LRPs' },
-    detailRows: 0,
+
     content(volume, context) {
       const { backups, note } = backupsOf(volume, context);
       const what = `the active copy${volume.folder ? `, in ${volume.folder}` : ''}`;
       return {
-        above: [...factLines(volume, context), ...(note ? [{ text: note, role: 'dim' as const }] : [])],
+        above: [...volumeDetails(volume, context), ...(note ? [{ text: note, role: 'dim' as const }] : [])],
         columns: dataColumns,
         rows: [
           { key: text, values: { name: text, at: '', size: sizeText(volume.bytes), what } },
@@ -269,7 +163,8 @@ export function volumePage({ domain, name }: VolumeId, pages: PageFactories): Pa
           ...backups.map((backup) => backupRow(volume, backup)),
         ],
         none: '',
-        keys: keysOf(volume, pages, context.now),
+        thing: volumeThing(volume),
+        keys: { enter: `this is the page of ${text}` },
       };
     },
     command: `skep volume show ${text}`,
@@ -280,10 +175,10 @@ export const volumesCommand: Command = {
   names: ['volumes', 'vol', 'pv', 'volume ls', 'volume show'],
   takes: '[VOLUME] [/filter]',
   help: 'Volumes with homes, copies and backups, or one of them',
-  run: ({ words: [name], filter = '', pages }) => [
+  run: ({ words: [name], filter = '' }) => [
     {
       do: 'open',
-      page: name === undefined ? volumesPage(filter, pages) : volumePage(volumeIdOf(name), pages),
+      page: name === undefined ? volumesPage(filter) : volumePage(volumeIdOf(name)),
     },
   ],
 };

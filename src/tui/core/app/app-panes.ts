@@ -1,0 +1,55 @@
+/** Goes from the pages to the console panes, and back. */
+
+import { workspaceKey } from '../consoles/workspace.ts';
+import { focusedPane, paneOf } from '../consoles/workspace-model.ts';
+import { openTiles } from '../consoles/workspace-panes.ts';
+import type { Effect } from '../page.ts';
+import type { Key } from '../screen/key.ts';
+import {
+  type AppModel,
+  type AppParts,
+  type AppStep,
+  flashed,
+  type PageKey,
+  type ShellEffect,
+} from './app-model.ts';
+import { startPrompt } from './app-prompt.ts';
+
+export function enterPanes(model: AppModel): AppModel {
+  if (model.workspace.panes.length > 0) return { ...model, inPanes: true };
+  return flashed(model, 'info', 'no console is open', 's on an instance opens a shell');
+}
+
+export function openConsole(
+  model: AppModel,
+  key: PageKey,
+  effect: Extract<Effect, { do: 'console' }>,
+): AppStep {
+  if (effect.open.full) return { model, effects: [{ page: key, effect }] };
+  return {
+    model: {
+      ...model,
+      workspace: openTiles(model.workspace, [effect.open, ...(effect.beside ?? [])]),
+      inPanes: true,
+    },
+    effects: [],
+  };
+}
+
+export function paneKey(model: AppModel, key: Key, parts: AppParts): AppStep {
+  const turn = workspaceKey(model.workspace, key, parts.screens);
+  const next: AppModel = {
+    ...model,
+    workspace: turn.workspace,
+    inPanes: turn.leave !== true && turn.workspace.panes.length > 0,
+  };
+  const effects = turn.effects.map((pane): ShellEffect => ({ pane }));
+  return { model: turn.asks === true ? startPrompt(next, 'command') : next, effects };
+}
+
+/** When the pane of a command closes, the page returns. Otherwise the next keys would go to some other console. */
+export function afterClosedPane(before: AppModel, after: AppModel): AppModel {
+  const pane = before.inPanes ? focusedPane(before.workspace) : undefined;
+  const isClosed = pane?.request.kind === 'command' && paneOf(after.workspace, pane.id) === undefined;
+  return isClosed ? { ...after, inPanes: false } : after;
+}

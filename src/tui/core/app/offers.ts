@@ -1,0 +1,75 @@
+/** What can be done now, and with which key. Keys, hints, help and the menu all ask here. */
+import { type ActionId, actionIds, actions, tabling } from '../actions.ts';
+import { bind } from '../keymap.ts';
+import type { Keys, Page } from '../page.ts';
+import { keyName } from '../screen/key.ts';
+import { paneActions } from '../split/pane-actions.ts';
+import { thingHints } from '../things/thing-actions.ts';
+import { kindsWith, notFor, pageKeys } from '../things/thing-keys.ts';
+import { type AppModel, type AppParts, contextOf, flashed, topOf } from './app-model.ts';
+import { refusalOf } from './read-only.ts';
+
+export interface Offers {
+  /** In the order of the hints. */
+  readonly ids: readonly ActionId[];
+  /** The actions of the selected row and its thing. */
+  readonly row: Keys;
+  actionOf(key: string): ActionId | undefined;
+  /** Without the keys that mean something else here. */
+  keysOf(action: ActionId): readonly string[];
+  /** Why the action does nothing now. */
+  obstacleOf(action: ActionId): string | undefined;
+}
+
+const everywhere = actionIds.filter((id) => actions[id].pages === undefined);
+
+/** These give way to an action of the row that has the same key. */
+const general: ReadonlySet<string> = new Set([...tabling, ...Object.keys(paneActions)]);
+
+export function offersOf(model: AppModel, { pages, keysOf }: Pick<AppParts, 'pages' | 'keysOf'>): Offers {
+  const { page } = topOf(model);
+  const context = contextOf(model);
+  const own = page.actions(context).filter((id) => {
+    const { pages: kinds = [] } = actions[id];
+    return kinds.length === 0 || kinds.includes(page.kind);
+  });
+  const row = pageKeys(page, pages, context);
+  const ids = [
+    ...new Set([
+      ...own.filter((id) => !general.has(id)),
+      ...(Object.keys(row) as ActionId[]),
+      ...own,
+      ...everywhere,
+    ]),
+  ];
+  const bound = bind(ids, keysOf);
+  return {
+    ids,
+    row,
+    actionOf: (key) => bound.get(key),
+    keysOf: (action) => keysOf(action).filter((key) => bound.get(key) === action),
+    obstacleOf(action) {
+      const does = own.includes(action) ? undefined : row[action];
+      return refusalOf(model, action)?.brief ?? (typeof does === 'string' ? does : undefined);
+    },
+  };
+}
+
+export const hintWord = ({ hintWords, thing }: Page, id: ActionId): string =>
+  hintWords?.[id] ?? (thing && thingHints[thing.kind]?.[id]) ?? actions[id].hint;
+
+/** Says why a key does nothing here. */
+export function refuseKey(model: AppModel, key: string, { keysOf }: AppParts): AppModel {
+  const meant = actionIds.filter((id) => keysOf(id).includes(key));
+  const action = meant.findLast((id) => id === 'scale') ?? meant.find((id) => kindsWith(id).length > 0);
+  return action
+    ? refuseAction(model, action)
+    : flashed(model, 'warn', `${keyName(key)} does nothing on this page`, '? lists its keys');
+}
+
+export function refuseAction(model: AppModel, action: ActionId): AppModel {
+  const { thing, outline } = topOf(model).page;
+  if (outline?.rows && outline.row === undefined)
+    return flashed(model, 'warn', 'the row is still on its way');
+  return flashed(model, 'warn', notFor(action, thing), thing ? '. lists its actions' : '? lists the keys');
+}

@@ -1,0 +1,78 @@
+/** What pages and panes say about an application. */
+import type { ApplicationRow, ApplicationView } from '../../../api/applications/application-shapes.ts';
+import { stepWord } from '../../../api/applications/application-text.ts';
+import { followLines } from '../../../api/follow/follow-text.ts';
+import { personOf } from '../../../api/status/event-text.ts';
+import { imageName } from '../columns-format.ts';
+import { timeText, withLocalTimes } from '../details/lines.ts';
+import type { PageContext } from '../page.ts';
+import type { TextLine } from '../text-line.ts';
+
+export const gitLines = ({ follow }: ApplicationRow): TextLine[] =>
+  (follow ? followLines(follow) : []).map(({ text, needsLook }) => ({
+    text,
+    role: needsLook ? 'warn' : 'text',
+  }));
+
+export function headLines(row: ApplicationRow, context: PageContext): TextLine[] {
+  const { name, state, revision, at, by, addresses } = row;
+  const stands = {
+    up: 'is up',
+    changing: 'changes',
+    failed: 'had a change that failed',
+    stopping: 'goes down',
+    down: 'is down',
+  }[state];
+  return [
+    {
+      text: `${name} ${stands}: revision ${revision}, by ${personOf(by)} ${timeText(at, context)}`,
+      role: state === 'failed' ? 'warn' : 'strong',
+    },
+    ...gitLines(row),
+    ...(addresses.length === 0 ? [] : [{ text: `reached at ${addresses.join(', ')}` }]),
+  ];
+}
+
+const stepsShown = 5;
+
+/** The steps that have failed or are in progress, and then those that wait. */
+export function stepLines({ state, apply: { steps } }: ApplicationView, context: PageContext): TextLine[] {
+  if (state === 'up' || state === 'down') return [];
+  const open = (['failed', 'going', 'waiting', 'skipped'] as const).flatMap((one) =>
+    steps.filter((step) => step.state === one),
+  );
+  const lines = open.slice(0, stepsShown).map((step): TextLine => {
+    const text = `  ${step.name}: ${stepWord(step)}${step.text ? `, ${withLocalTimes(step.text, context)}` : ''}`;
+    return { text, role: step.state === 'failed' ? 'bad' : 'text' };
+  });
+  return [{ text: `${steps.length - open.length} of ${steps.length} steps are done` }, ...lines];
+}
+
+const reasonsShown = 2;
+/** What the sign, the name, READY and CELL take of a row, at least. */
+const beforeReason = 32;
+
+/** The end of a long reason is often what helps, and its row cuts that off. */
+export function reasonLines({ services }: ApplicationView, context: PageContext): TextLine[] {
+  const longest = Math.max(0, ...services.map(({ name }) => name.length));
+  return services
+    .filter(
+      ({ health, why }) => health === 'bad' && beforeReason + longest + why.length > context.size.columns,
+    )
+    .slice(0, reasonsShown)
+    .map(({ name, why }) => ({ text: `${name}: ${withLocalTimes(why, context)}`, role: 'bad' }));
+}
+
+export const applicationReasons = (view: ApplicationView, context: PageContext): TextLine[] => [
+  ...view.services.flatMap(({ name, health, why }) =>
+    health === 'bad' || health === 'warn'
+      ? [{ text: `${name}: ${withLocalTimes(why, context)}`, role: health }]
+      : [],
+  ),
+  ...(view.why === '' || view.services.some(({ name }) => view.why.startsWith(`${name}: `))
+    ? []
+    : [{ text: withLocalTimes(view.why, context) }]),
+  ...headLines(view, context),
+  ...stepLines(view, context),
+  { text: view.versions.map(({ service, image }) => `${service}=${imageName(image)}`).join('  ') },
+];

@@ -1,0 +1,280 @@
+/** The rows of the first page: applications with their services, volumes, routes and schedules. */
+
+import type {
+  ApplicationRow,
+  ApplicationServiceView,
+  ApplicationView,
+} from '../../../api/applications/application-shapes.ts';
+import { commitCell } from '../../../api/follow/follow-text.ts';
+import { sidecarCounts } from '../../../api/lrps/sidecar-text.ts';
+import { routeProblemText } from '../../../api/routes/route-text.ts';
+import { scheduleProblemText } from '../../../api/schedules/schedule-text.ts';
+import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import { standbyCopyOf } from '../../../api/volumes/standby.ts';
+import { instanceName } from '../../../model/instance-name.ts';
+import { withSidecarName } from '../../../model/sidecar-use.ts';
+import { formatCount, imageName } from '../columns-format.ts';
+import { answerOf, withLocalTimes } from '../details/lines.ts';
+import type { RowsContext } from '../lists/list-spec.ts';
+import { brokenFirst } from '../lists/local-rows.ts';
+import { reasonOf, severityOf } from '../lists/view-state.ts';
+import type { PageContext, Row, Want } from '../page.ts';
+import { routesWant } from '../routes/route-page.ts';
+import { routeRow } from '../routes/routes-page.ts';
+import { scheduleRow, schedulesWant } from '../schedules/schedule-pages.ts';
+import { rowsOf } from '../split/part.ts';
+import { stateName } from '../subject.ts';
+import { localColumn } from '../table.ts';
+import { applicationThing, lrpsOf, membersOf, sidecarThing, thingOf } from '../things/thing.ts';
+import { updateNote } from '../updates/two-definitions.ts';
+import { volumeRow, volumesWant } from '../volumes/volume-pages.ts';
+import { instanceSeverity, readyText, signOf } from './service-facts.ts';
+
+/** At 80 columns, the hosts must leave room for CPU and memory. */
+const hostColumns = ({ size }: PageContext): number => (size.columns < 90 ? 10 : 20);
+
+export const treeColumns = (context: PageContext) => [
+  localColumn('name', 'NAME', 1, [12, 40]),
+  localColumn('count', 'READY', 1, [5, 9], 'count'),
+  localColumn('on', 'ON', 2, [4, hostColumns(context)]),
+  localColumn('cpu', 'CPU%', 3, [4, 5], 'percent'),
+  localColumn('memoryUsedMb', 'MEM', 3, [5, 5], 'mb'),
+  localColumn('why', 'STATE', 1, [16, 200]),
+];
+
+/** The broken ones come first. A service beyond these has a row without figures. */
+const lrpsMax = 300;
+
+/** @param domain absent: of all applications */
+export const partWants = (domain?: string): readonly Want[] => [
+  {
+    kind: 'view',
+    id: 'lrps',
+    query: {
+      kind: 'lrps',
+      scope: domain ? { domain } : {},
+      sort: { column: 'health', descending: false },
+      window: { start: 0, count: lrpsMax },
+    },
+  },
+  volumesWant,
+  routesWant,
+  schedulesWant,
+];
+
+const blank = { count: '', on: '', cpu: '', memoryUsedMb: '' };
+const joined = (...texts: readonly unknown[]): string => texts.filter(Boolean).join('; ');
+
+function hostsText(cells: readonly string[], context: PageContext): string {
+  const text = cells.join(',');
+  return cells.length > 1 && text.length > hostColumns(context) ? `${cells.length} hosts` : text;
+}
+
+function trafficText(traffic: ApplicationRow['traffic']): string {
+  if (traffic === undefined) return '';
+  return `${formatCount(Math.ceil(traffic.rate))}/s${traffic.errorRate > 0 ? `, ${Math.ceil(traffic.errorRate)} fail` : ''}`;
+}
+
+type Member = ReturnType<typeof membersOf>[number];
+
+function serviceRows(
+  { service, guid, cells, sidecars }: Member,
+  lrp: ViewRow | undefined,
+  context: PageContext,
+): Row[] {
+  const { values = {} } = lrp ?? {};
+  const { ready, desired, state, image } = values;
+  const subject = { kind: 'lrp', guid } as const;
+  const reason = lrp && (reasonOf('lrps', lrp, context.now) || updateNote('lrps', lrp, context));
+  const count =
+    lrp === undefined ? null : desired === 0 || state === 'completed' ? '' : `${ready}/${desired}`;
+  const why =
+    reason ||
+    imageName(
+      String(image ?? '')
+        .split(' ', 1)
+        .join(''),
+    );
+  return [
+    {
+      key: guid,
+      values: { ...values, name: service, count, on: hostsText(cells, context), why },
+      severity: lrp && severityOf('lrps', lrp),
+      thing: thingOf(subject, values),
+    },
+    ...sidecars.map((name) => ({
+      key: withSidecarName(guid, name),
+      parent: guid,
+      values: { ...blank, name: `+${name}`, why: 'sidecar' },
+      thing: sidecarThing(subject, name),
+    })),
+  ];
+}
+
+/** A row of another list, with the columns of the tree. */
+const partRow = (row: Row, values: Row['values']): Row => ({
+  ...row,
+  key: `${row.thing?.kind} ${row.key}`,
+  severity: row.severity ?? 'ok',
+  values: { ...blank, ...values },
+});
+
+/** Volumes, routes and schedules, by their application. Those without one are under ''. */
+function partsOf(applications: readonly ApplicationRow[], context: RowsContext): (name: string) => Row[] {
+  const { facts } = context;
+  const names = new Set(applications.map(({ name }) => name));
+  const owners = new Map(
+    applications.flatMap((one) => membersOf(one).map(({ guid }) => [guid, one.name] as const)),
+  );
+  const ownerOf = ({ thing }: Row): string => owners.get((thing && lrpsOf(thing)[0]) ?? '') ?? '';
+  const volumes = (answerOf(facts, 'volumes', 'listVolumes')?.rows ?? []).map((volume) => {
+    const { domain, name, text, home = '', job, backup, bytes } = volume;
+    const row = volumeRow(volume, context);
+    const copy = standbyCopyOf(volume);
+    const calm = joined(
+      bytes !== undefined && row.values['SIZE'],
+      copy && `copy on ${copy.cellId}`,
+      !backup?.last && 'no backup',
+    );
+    const why =
+      row.severity || job ? String(row.values['why']).replace(`${row.values['USED BY']}; `, '') : calm;
+    const owner = names.has(domain) ? domain : '';
+    return { owner, row: partRow(row, { name: `volume ${owner ? name : text}`, on: home, why }) };
+  });
+  const routes = (answerOf(facts, 'routes', 'listRoutes')?.rows ?? []).map((route) => {
+    const row = routeRow(route);
+    const why =
+      routeProblemText(route) ??
+      joined(
+        trafficText(route.traffic),
+        route.certificate?.state === 'expiring' ? row.values['why'] : `to ${row.values['to']}`,
+      );
+    return { owner: ownerOf(row), row: partRow(row, { name: `route ${route.name}`, why }) };
+  });
+  const schedules = (answerOf(facts, 'schedules', 'listSchedules')?.rows ?? []).map((schedule) => {
+    const { name, application = '', paused } = schedule;
+    const row = scheduleRow(schedule);
+    const owner = names.has(application) ? application : ownerOf(row);
+    const why =
+      scheduleProblemText(schedule) ??
+      joined(row.values['result'], paused ? 'paused' : `next ${row.values['next']}`);
+    const short = name.startsWith(`${owner}_`) ? name.slice(owner.length + 1) : name;
+    return { owner, row: partRow(row, { name: `schedule ${short}`, why }) };
+  });
+  const groups = Map.groupBy([...volumes, ...routes, ...schedules], ({ owner }) => owner);
+  return (name) => (groups.get(name) ?? []).map(({ row }) => row);
+}
+
+/** Unknown while a service that runs is not measured, because a part would look like less. */
+function sumOf(rows: readonly Row[], id: string): number | null {
+  const running = rows
+    .filter(({ thing, values }) => thing?.kind === 'service' && values['ready'] !== 0)
+    .map(({ values }) => values[id]);
+  return running.length > 0 && running.every((one) => typeof one === 'number')
+    ? running.reduce((sum, one) => sum + one, 0)
+    : null;
+}
+
+/** An application with the worst sign of its parts, and those below it. */
+function branch(application: ApplicationRow, parts: readonly Row[], context: PageContext): Row[] {
+  const { name, state, revision, follow, traffic } = application;
+  const key = `application ${name}`;
+  const sorted = parts.toSorted(brokenFirst);
+  const own = { severity: signOf(application) };
+  const worst = sorted.find((one) => one.parent === undefined && brokenFirst(one, own) < 0);
+  const reason = worst
+    ? `${worst.values['name']}: ${worst.values['why']}`
+    : withLocalTimes(application.why, context);
+  // More than the commit in force: another one waits or has failed.
+  const commit = follow ? commitCell(follow) : '';
+  const calm = state === 'down' ? 'down' : joined(commit || `revision ${revision}`, trafficText(traffic));
+  const used = { cpu: sumOf(parts, 'cpu'), memoryUsedMb: sumOf(parts, 'memoryUsedMb') };
+  const values = {
+    name,
+    count: readyText(application),
+    on: '',
+    ...used,
+    why: reason ? joined(commit.includes(' ') && commit, reason) : calm,
+  };
+  return [
+    { key, values, severity: (worst ?? own).severity, thing: applicationThing(application) },
+    ...sorted.map((row) => ({ ...row, parent: row.parent ?? key })),
+  ];
+}
+
+const lrpsIn = ({ facts }: RowsContext) => new Map(rowsOf(facts, 'lrps').map((row) => [row.key, row]));
+
+/** What belongs to no application stands beside the applications. */
+export function clusterTree(applications: readonly ApplicationRow[], context: RowsContext): Row[] {
+  const [lrps, parts] = [lrpsIn(context), partsOf(applications, context)];
+  const owned = new Set(applications.flatMap(membersOf).map(({ guid }) => guid));
+  const branches = applications.flatMap((one) => {
+    const services = membersOf(one).flatMap((member) => serviceRows(member, lrps.get(member.guid), context));
+    return branch(one, [...services, ...parts(one.name)], context);
+  });
+  const loose = [...lrps].flatMap(([guid, lrp]) =>
+    owned.has(guid) ? [] : serviceRows({ service: guid, guid, cells: [], sidecars: [] }, lrp, context),
+  );
+  const more: Row = {
+    key: 'all LRPs',
+    values: { ...blank, name: 'and more', why: 'Enter lists all LRPs' },
+    keys: { enter: () => [{ do: 'action', action: 'openLrps' }] },
+  };
+  return [...branches, ...loose, ...parts(''), ...(lrps.size < lrpsMax ? [] : [more])].sort(brokenFirst);
+}
+
+/** Enter on the service lists all. */
+const instancesShown = 5;
+
+function instanceRows({ name, guid, instances }: ApplicationServiceView): Row[] {
+  const all = instances.map((instance): Row => {
+    const { index, state, presence, cellId = '', routable } = instance;
+    const why =
+      presence !== 'ORDINARY' ? presence : state === 'RUNNING' && !routable ? 'NOT READY' : stateName(state);
+    return {
+      key: `${instanceName(guid, index)} ${presence}`,
+      parent: guid,
+      values: { ...blank, name: `${name}/${index}`, on: cellId, why },
+      severity: instanceSeverity(instance),
+      thing: thingOf({ kind: 'instance', guid, index }, { cell: cellId }),
+    };
+  });
+  const more = {
+    key: `${guid}/`,
+    parent: guid,
+    values: { ...blank, name: 'and more', why: '' },
+    thing: thingOf({ kind: 'lrp', guid }),
+  };
+  return [...all.sort(brokenFirst).slice(0, instancesShown), ...(all.length > instancesShown ? [more] : [])];
+}
+
+const sidecarRows = (service: ApplicationServiceView): Row[] =>
+  (service.sidecars ?? []).map(({ name, image, ended }) => {
+    const { guid } = service;
+    const counts = sidecarCounts(service, ended);
+    return {
+      key: withSidecarName(guid, name),
+      parent: guid,
+      values: { ...blank, name: `+${name}`, count: readyText(counts), why: counts.why || imageName(image) },
+      severity: ended > 0 && counts.ready === 0 ? 'idle' : signOf(service),
+      thing: sidecarThing({ kind: 'lrp', guid }, name),
+    };
+  });
+
+/** One application, also with instances and the state of its sidecars. */
+export function applicationTree(view: ApplicationView, context: RowsContext): Row[] {
+  const lrps = lrpsIn(context);
+  const services = view.services.flatMap((service): Row[] => {
+    const { name, guid, image = '', wanted } = service;
+    const values = { desired: wanted, ...lrps.get(guid)?.values };
+    const why = withLocalTimes(service.why, context) || imageName(image);
+    const row = {
+      key: guid,
+      values: { ...values, name, count: readyText(service), on: '', why },
+      severity: signOf(service),
+      thing: thingOf({ kind: 'lrp', guid }, values),
+    };
+    return [row, ...sidecarRows(service), ...instanceRows(service)];
+  });
+  return branch(view, [...services, ...partsOf([view], context)(view.name)], context);
+}

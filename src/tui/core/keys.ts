@@ -1,0 +1,26 @@
+/** The usual things that a key does. */
+
+import { commandText } from '../../base/core/advice.ts';
+import type { Does, Effect, Page } from './page.ts';
+
+export const opens = (page: () => Page) => (): readonly Effect[] => [{ do: 'open', page: page() }];
+export const asks = (dialog: () => Page) => (): readonly Effect[] => [{ do: 'dialog', dialog: dialog() }];
+export const copies =
+  (text: string, what = text) =>
+  (): readonly Effect[] => [{ do: 'copy', text, what }];
+
+/** Begins a command, which the operator completes. */
+export const prompts = (text: string) => (): readonly Effect[] => [{ do: 'prompt', text }];
+
+export const warn = (text: string, hint?: string): readonly Effect[] => [
+  { do: 'flash', level: 'warn', text, hint },
+];
+
+export const perform = (does: Does): readonly Effect[] => (typeof does === 'string' ? warn(does) : does());
+
+/** Runs the real `skep` command in a pane. */
+export const runs =
+  (...args: readonly string[]) =>
+  (): readonly Effect[] => [{ do: 'console', open: { target: commandText(args), kind: 'command', args } }];
+
+export const takesOneRow = 'this key takes one row: U clears the marks';

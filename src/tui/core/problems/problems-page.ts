@@ -1,0 +1,227 @@
+/** The problems by cause: each with what it broke, and a row for each way out. */
+
+import { kindOfCode } from '../../../api/status/problem-codes.ts';
+import {
+  groupsOfHost,
+  type ProblemGroup,
+  problemGroups,
+  problemKey,
+} from '../../../api/status/problem-groups.ts';
+import type { Problem, Status } from '../../../api/status/status-shapes.ts';
+import type { Way } from '../../../base/core/advice.ts';
+import { commandText } from '../../../base/core/advice.ts';
+import { roughSpan } from '../../../base/core/words.ts';
+import { volumeIdOf } from '../../../model/volume-use.ts';
+import { actions } from '../actions.ts';
+import { muteDialog } from '../alerts/alert-dialogs.ts';
+import type { Command } from '../app/command-settings.ts';
+import { withLocalTimes } from '../details/lines.ts';
+import { say } from '../dialogs/plan-lines.ts';
+import { commandQuestion } from '../dialogs/question.ts';
+import { asks, copies, opens } from '../keys.ts';
+import { reasonOf } from '../lists/view-state.ts';
+import { type Keys, type Page, type PageContext, poll, type Row } from '../page.ts';
+import { rowsPage } from '../rows-page.ts';
+import { rowsOf } from '../split/part.ts';
+import { problemText, type Subject } from '../subject.ts';
+import { localColumn } from '../table.ts';
+import { thingOf } from '../things/thing.ts';
+import { takeoverDialog } from '../volumes/volume-dialogs.ts';
+import { waitingText } from '../waiting.ts';
+
+const columns = [
+  localColumn('what', 'PROBLEM AND WAYS OUT', 1, [44, 200]),
+  localColumn('loses', 'LOSES', 1, [7, 60]),
+];
+
+/** The ways out must stay in sight. The pane of the next row has the other effects. */
+const effectsShown = 5;
+
+function subjectOf({ code, subject, count }: Problem): Subject | undefined {
+  if (count !== undefined || subject === '') return undefined;
+  if (code.startsWith('lrp.')) return { kind: 'lrp', guid: subject };
+  return kindOfCode(code)?.subject?.startsWith('host')
+    ? { kind: 'cell', id: subject.replace(/:.*/, '') }
+    : undefined;
+}
+
+function problemRow(problem: Problem, parent: string | undefined, context: PageContext): Row {
+  const { code, subject: name, short, text, hint, since, severity } = problem;
+  const subject = subjectOf(problem);
+  const age = since === undefined || parent ? '' : `, for ${roughSpan(context.now - since)}`;
+  return {
+    key: `${parent ?? ''}${problemKey(problem)}`,
+    parent,
+    values: { what: short + age, loses: '' },
+    severity: severity === 'error' ? 'bad' : 'warn',
+    thing: subject && thingOf(subject, code === 'cell.lost' ? { state: 'lost' } : {}),
+    details: () => [
+      { text: withLocalTimes(text, context) },
+      { text: `Next: ${withLocalTimes(hint, context)}` },
+    ],
+    keys: {
+      ...(subject === undefined && {
+        enter: 'select one of the ways out below it',
+        copy: copies(text, 'the problem'),
+      }),
+      muteAlerts: asks(() => muteDialog(name || code)),
+    },
+  };
+}
+
+/** A command that the server names runs only after the operator has seen it. */
+function planOf({ text, loses }: Way, command: readonly string[]): Page {
+  const [noun, verb, name = ''] = command;
+  if (noun === 'volume' && verb === 'takeover' && command.length === 3)
+    return takeoverDialog(volumeIdOf(name));
+  return commandQuestion(command, {
+    title: 'Take this way out',
+    verb: 'Run it',
+    ...(loses !== undefined && { danger: true }),
+    parts: {
+      changes: [...say(text), { text: `It loses ${loses ?? 'nothing'}`, role: loses ? 'bad' : 'text' }],
+    },
+  });
+}
+
+function wayKeys(way: Way): Keys {
+  const { command, onlyReads } = way;
+  if (command === undefined) return { enter: 'this way needs your own hands: the pane has the whole advice' };
+  const line = commandText(command);
+  if (onlyReads && command[0] === 'why')
+    return { enter: () => [{ do: 'command', line }], copy: copies(line) };
+  const plan = asks(() => planOf(way, command));
+  return {
+    enter: onlyReads ? plan : () => [{ do: 'action', action: 'takeWay' }],
+    takeWay: plan,
+    copy: copies(line),
+  };
+}
+
+function groupRows({ cause, effects, severity, ways }: ProblemGroup, context: PageContext): Row[] {
+  const head = problemRow({ ...cause, severity }, undefined, context);
+  const parent = head.key;
+  const rest = effects.slice(effectsShown);
+  const more: Row = {
+    key: `${parent} more`,
+    parent,
+    values: { what: `and ${rest.length} more`, loses: '' },
+    details: () => [{ text: rest.map(({ short }) => short).join('; ') }],
+  };
+  const wayRows = ways.map((given, at): Row => {
+    const way = { ...given, text: withLocalTimes(given.text, context) };
+    const command = way.command && commandText(way.command);
+    const loses = way.loses ?? 'nothing';
+    return {
+      // The text may have an age, and the cursor must not slip to another way.
+      key: `${parent} ${command ?? at}`,
+      parent,
+      // Nobody knows what a mere hint loses.
+      values: {
+        what: `${at === 0 ? 'try' : ' or'}: ${way.text}`,
+        loses: (cause.ways ?? command) ? loses : null,
+        command: command ?? null,
+      },
+      details: () => say(way.text, way.loses ? `It loses ${loses}.` : '', command ?? ''),
+      keys: wayKeys(way),
+    };
+  });
+  return [
+    head,
+    ...effects.slice(0, effectsShown).map((one) => problemRow(one, parent, context)),
+    ...(rest.length > 0 ? [more] : []),
+    ...wayRows,
+  ];
+}
+
+const common = {
+  kind: 'problems',
+  pane: { rows: 5 },
+  command: (row: Row | undefined) => String(row?.values['command'] ?? 'skep status'),
+} as const;
+
+/** The oldest servers send only sentences. */
+const groupsOf = ({ problemList, problems }: Status): ProblemGroup[] =>
+  problemGroups(
+    problemList ??
+      problems.map((text) => ({
+        code: '',
+        subject: text,
+        severity: 'error',
+        short: text,
+        text,
+        hint: 'skep doctor',
+      })),
+  );
+
+const statusWant = poll('status', 'status', {}, 2_000);
+
+export const problemsPage = (): Page =>
+  rowsPage<Status>({
+    ...common,
+    crumb: 'problems',
+    title: 'problems',
+    want: statusWant,
+    content: (status, context) => ({
+      columns,
+      rows: groupsOf(status).flatMap((group) => groupRows(group, context)),
+      none: 'Skep knows of no problem.',
+    }),
+  });
+
+export const problemsCommand: Command = {
+  names: ['problems'],
+  takes: '',
+  help: actions.problems.help,
+  run: opens(problemsPage),
+};
+
+/** @param refusal what the server said when it was asked for the cell */
+const awayPage = (id: string, refusal: string): Page =>
+  rowsPage<Status>({
+    ...common,
+    crumb: `cell(${id})`,
+    title: `cell ${id}`,
+    want: statusWant,
+    others: [
+      {
+        kind: 'view',
+        id: 'row',
+        query: { kind: 'cells', scope: { cell: id }, window: { start: 0, count: 1 } },
+      },
+    ],
+    content(status, context) {
+      const row = rowsOf(context.facts, 'row').find(({ key }) => key === id);
+      const state =
+        row &&
+        [`${id} is ${row.values['state']}`, reasonOf('cells', row, context.now)].filter(Boolean).join(': ');
+      return {
+        above: state ? [{ text: state, role: 'strong' }] : [],
+        columns,
+        rows: groupsOfHost(groupsOf(status), id).flatMap((group) => groupRows(group, context)),
+        none: row
+          ? 'It causes no problem now.'
+          : 'row' in context.facts.answers
+            ? refusal
+            : waitingText(context, id),
+        thing: thingOf({ kind: 'cell', id }, row?.values),
+      };
+    },
+  });
+
+/** A host that is away answers no questions. While it is, a page about it shows what it broke and the ways out. */
+export function orAway(subject: Subject, present: Page, away?: Page): Page {
+  if (subject.kind !== 'cell') return present;
+  const own = present.wants.filter(({ id }) => id === 'cell');
+  return {
+    ...(away ? { ...away, wants: [...away.wants, ...own] } : present),
+    on(event, context) {
+      const data = event.kind === 'data' && event.want === 'cell' ? event.data : undefined;
+      if (data?.kind === 'broken' && (away || data.error.code === 'ResourceNotFound'))
+        return { page: orAway(subject, present, away ?? awayPage(subject.id, problemText(data.error))) };
+      const isAway = away !== undefined && data === undefined;
+      const { page, effects } = (isAway ? away : present).on(event, context);
+      return { page: isAway ? orAway(subject, present, page) : orAway(subject, page), effects };
+    },
+  };
+}

@@ -1,0 +1,39 @@
+/** The charts of one hour, in a pane. */
+
+import { answerOf } from '../details/lines.ts';
+import { chartsOfHistory } from '../metrics/metric-charts.ts';
+import { drawMetrics } from '../metrics/metrics-draw.ts';
+import { cursorOf, historyQuery } from '../metrics/metrics-page.ts';
+import { poll } from '../page.ts';
+import { chartOf, type Thing } from '../things/thing.ts';
+import { waitingText } from '../waiting.ts';
+import type { Part } from './part.ts';
+
+/** Undefined: no series is kept about it. */
+export function chartPart(thing: Thing, at: number | undefined): Part | undefined {
+  const subject = chartOf(thing);
+  if (subject === undefined) return undefined;
+  const query = historyQuery(subject, { minutes: 60, stepMinutes: 1 }, at);
+  return {
+    wants: [poll('chart', 'getMetricHistory', { query }, 15_000)],
+    draw(canvas, facts, context) {
+      const history = answerOf(facts, 'chart', 'getMetricHistory');
+      const all = history ? chartsOfHistory(history, subject) : [];
+      if (history === undefined || all.length === 0) {
+        const text = history ? 'nothing was measured in this hour' : waitingText(context, 'the metrics');
+        canvas.text(1, 0, text, context.theme.attr('dim'));
+        return 1;
+      }
+      const charts = all.slice(0, Math.max(1, Math.floor((canvas.rows - 1) / 2)));
+      // In a low pane, marks would take the room of the bars.
+      const shown = canvas.rows < 16 ? { ...history, marks: [] } : history;
+      const area = canvas.within({ x: 1, y: 0, columns: canvas.columns - 1, rows: canvas.rows });
+      drawMetrics(
+        area,
+        { history: shown, charts, step: cursorOf({ at, charts }, history), notes: [] },
+        context,
+      );
+      return canvas.rows;
+    },
+  };
+}

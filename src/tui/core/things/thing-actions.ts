@@ -1,0 +1,317 @@
+/**
+ * The actions of each kind of thing, on whichever page it is. Keys, hints, help, the menu, `:` and the reference read
+ * this table. The order is that of the hints. Of two actions with the same key, the first one gets it.
+ */
+
+import { hostShellIsOff } from '../../../api/cells/host-shell.ts';
+import { standbyCopyOf } from '../../../api/volumes/standby.ts';
+import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
+import { inUse } from '../../../api/volumes/volume-text.ts';
+import {
+  downDialog,
+  editApplicationDialog,
+  restartAllDialog,
+  wholeDialog,
+} from '../applications/application-dialogs.ts';
+import { drawingPage, revisionsPage } from '../applications/application-pages.ts';
+import { refusalPage } from '../dialogs/ask-first.ts';
+import { forwardDialog, forwardsPage } from '../forwards/forward-pages.ts';
+import { asks, opens, prompts, runs } from '../keys.ts';
+import type { Does, Page } from '../page.ts';
+import { removeRouteDialog, targetsDialog } from '../routes/route-dialogs.ts';
+import { runsPage, scheduleDialog } from '../schedules/schedule-pages.ts';
+import { problemText, type Target } from '../subject.ts';
+import {
+  backUpDialog,
+  cancelDialog,
+  firstBackupDialog,
+  moveDialog,
+  refreshDialog,
+  removeDialog,
+  restoreDialog,
+  standbyDialog,
+  standbyOffDialog,
+  takeoverDialog,
+} from '../volumes/volume-dialogs.ts';
+import { offersTakeover } from '../volumes/volume-lines.ts';
+import { volumePage } from '../volumes/volume-pages.ts';
+import {
+  cellOf,
+  consoleOfService,
+  consoles,
+  copy,
+  dialog,
+  type Entries,
+  events,
+  logs,
+  metrics,
+  owner,
+  page,
+  plan,
+  reasons,
+  routesTo,
+  type ThingEntry,
+  text,
+} from './entries.ts';
+import { lrpsOf, type SubjectThing, type Thing, type ThingKind, type Things } from './thing.ts';
+
+const inPane = { kind: 'shell' } as const;
+const onScreen = { kind: 'shell', full: true } as const;
+
+const inspecting: Entries<SubjectThing> = {
+  metrics,
+  describe: text('describe'),
+  events,
+  raw: text('raw'),
+};
+
+const tree = page<Target>(({ subject }, pages) => pages.tree(subject));
+const lrpOf = (thing: Thing): string => lrpsOf(thing)[0] ?? thing.name;
+
+const updating: Entries<Thing> = {
+  history: page((thing, pages) => pages.history(lrpOf(thing))),
+  updateProgress: page((thing, pages) => pages.update(lrpOf(thing))),
+};
+
+const copying: Entries<Thing> = {
+  copyFrom: ({ name }) => prompts(`cp ${name}:/`),
+  copyTo: ({ name }) => prompts(`cp FILE ${name}:/tmp/`),
+};
+
+const forwarding: Entries<Target> = { forward: dialog(forwardDialog), forwards: () => opens(forwardsPage) };
+
+type Application = Things['application'];
+
+const whileUp =
+  (entry: ThingEntry<Application>): ThingEntry<Application> =>
+  (thing, acting) =>
+    thing.application.state === 'down'
+      ? `${thing.name} is down: H lists the revisions that can run again`
+      : entry(thing, acting);
+
+const ofGit =
+  (verb: string): ThingEntry<Application> =>
+  ({ name, application }) =>
+    application.follow ? prompts(`app ${verb} ${name}`) : `${name} follows no repository`;
+
+const application: Entries<Application> = {
+  logs: logs(false),
+  restart: whileUp(dialog(({ name }) => restartAllDialog(name))),
+  editApp: dialog(({ name }, pages) => editApplicationDialog(name, pages)),
+  history: page(({ name }, pages) => revisionsPage(name, pages)),
+  why: reasons,
+  enter: page(({ name }, pages) => pages.application(name)),
+  drawApp: page(({ name }) => drawingPage(name)),
+  stop: whileUp(dialog((one) => wholeDialog('stop', one.application))),
+  start: whileUp(dialog((one) => wholeDialog('start', one.application))),
+  approve: ofGit('approve'),
+  sync: ofGit('sync'),
+  applyFile: ({ name }) => prompts(`up ${name} -f `),
+  rehearse: ({ name }) => prompts(`up ${name} --rehearse -f `),
+  shellFull: consoleOfService(onScreen),
+  describe: page(({ name }, pages) => pages.application(name)),
+  events,
+  routes: whileUp(page((one, pages) => pages.routes(lrpsOf(one)))),
+  appDown: whileUp(dialog((one) => downDialog(one.application))),
+  copy,
+};
+
+const service: Entries<Things['service']> = {
+  logs: logs(false),
+  scale: plan('scaleDialog'),
+  shellFull: consoleOfService(onScreen),
+  restart: plan('restartDialog'),
+  why: text('why'),
+  enter: page(({ name }, pages) => pages.list({ kind: 'instances', scope: { guid: name } })),
+  edit: dialog((one, pages) => pages.editDialog(one)),
+  setImage: dialog((one, pages) => pages.imageDialog(one)),
+  stop: plan('stopDialog'),
+  start: ({ name, values }) =>
+    Number(values['desired']) > 0 ? `${name} is not stopped` : prompts(`start ${name}`),
+  ...updating,
+  shell: consoleOfService(inPane),
+  attach: consoleOfService({ kind: 'attach' }),
+  ...copying,
+  ...inspecting,
+  tree,
+  routes: routesTo,
+  previousLogs: logs(true),
+  ...forwarding,
+  delete: plan('deleteDialog'),
+  copy,
+};
+
+/** A console session reaches only the main container. */
+const exec: ThingEntry<Thing> = ({ name }) => runs('exec', name);
+
+const sidecar: Entries<Things['sidecar']> = {
+  logs: logs(false),
+  shell: exec,
+  why: text('why'),
+  enter: page((one, pages) => pages.list({ kind: 'instances', scope: { guid: lrpOf(one) } })),
+  shellFull: exec,
+  restart: (one) => `a sidecar restarts with its service: select ${lrpOf(one)}`,
+  previousLogs: logs(true),
+  ...inspecting,
+  ...forwarding,
+  owner,
+  copy,
+};
+
+const container: Entries<SubjectThing> = {
+  logs: logs(false),
+  shell: consoles(inPane),
+  why: text('why'),
+  cellOf,
+  ...inspecting,
+  attach: consoles({ kind: 'attach' }),
+  shellFull: consoles(onScreen),
+  ...forwarding,
+  delete: plan('deleteDialog'),
+  copy,
+};
+
+const instance: Entries<Things['instance']> = {
+  enter: page(({ subject }, pages) =>
+    subject.kind === 'instance' ? pages.instance(subject) : pages.describe(subject),
+  ),
+  ...container,
+  restart: plan('restartDialog'),
+  stop: plan('deleteDialog'),
+  previousLogs: logs(true),
+  owner,
+  tree,
+  ...updating,
+  ...copying,
+};
+
+const task: Entries<Things['task']> = { enter: page(({ name }, pages) => pages.task(name)), ...container };
+
+type Host = Things['host'];
+
+/** The server and the cell check this again. */
+const hostShell =
+  (entry: ThingEntry<Host>): ThingEntry<Host> =>
+  (thing, acting) => {
+    const { name, values } = thing;
+    if (values['state'] === 'lost') return `${name} is lost: W shows the ways out`;
+    return values['hostShell'] === false ? problemText(hostShellIsOff(name)) : entry(thing, acting);
+  };
+
+const host: Entries<Host> = {
+  enter: page(({ name }, pages) => pages.list({ kind: 'instances', scope: { cell: name } })),
+  cellOf,
+  why: text('why'),
+  drain: plan('drainDialog'),
+  cordon: plan('cordonDialog'),
+  uncordon: plan('uncordonDialog'),
+  drainProgress: page(({ name }, pages) => pages.drainProgress(name)),
+  hostShell: hostShell(consoles(inPane)),
+  reboot: ({ name }) => prompts(`host reboot ${name}`),
+  label: ({ name }) => prompts(`cell label ${name} `),
+  ...inspecting,
+  tree,
+  shellFull: hostShell(consoles(onScreen)),
+  logs: () => 'this page shows no logs of cells: type "journalctl -u skep" on the host',
+  delete: ({ name }) => prompts(`host rm ${name}`),
+  copyCell: copy,
+};
+
+type Volume = Things['volume'];
+
+const atHome =
+  (does: (volume: VolumeView) => Does): ThingEntry<Volume> =>
+  ({ name, volume: one }) => {
+    if (one.home === undefined) return `${name} has no home, so Skep keeps no data of it`;
+    return one.homeState === 'away' ? `its home ${one.home} is away` : does(one);
+  };
+
+const noStandby = (one: VolumeView): string => `${one.text} has no standby copy`;
+
+const volume: Entries<Volume> = {
+  takeOver({ volume: one }) {
+    if (offersTakeover(one)) return asks(() => takeoverDialog(one));
+    if (!standbyCopyOf(one)) return noStandby(one);
+    if (one.homeState === 'away') return 'the cell with the standby copy is away too';
+    return `a takeover is for a lost home, and ${one.home} is there. Move the volume instead`;
+  },
+  cancelJob: ({ name, volume: one }) => (one.job ? asks(() => cancelDialog(one)) : `no job runs on ${name}`),
+  enter: page((one) => volumePage(one.volume)),
+  backUp: atHome((one) => asks(() => (one.backup ? backUpDialog(one) : firstBackupDialog(one)))),
+  restore: ({ name, volume: one }) =>
+    one.backup ? asks(() => restoreDialog(one)) : `${name} has no backups`,
+  standbyOn: atHome((one) => asks(() => standbyDialog(one))),
+  moveVolume: atHome((one) => asks(() => moveDialog(one))),
+  refreshCopy: atHome((one) => (one.standby ? asks(() => refreshDialog(one)) : noStandby(one))),
+  standbyOff: ({ volume: one }) => (one.standby ? asks(() => standbyOffDialog(one)) : noStandby(one)),
+  rehearse: ({ name, volume: one }) =>
+    one.backup ? prompts(`volume backup ${name} --drill`) : `${name} has no backups`,
+  exportVolume: atHome((one) => prompts(`volume export ${one.text} ${one.name}.tar`)),
+  why: reasons,
+  volumeMetrics: metrics,
+  logs: logs(false),
+  shellFull: consoleOfService(onScreen),
+  describe: page((one) => volumePage(one.volume)),
+  events,
+  owner,
+  cellOf,
+  delete: ({ name, volume: one }, { context }) =>
+    asks(() => {
+      const refusal = inUse(one, one.homeState === 'away');
+      return refusal ? refusalPage(`Remove ${name}`, problemText(refusal)) : removeDialog(one, context.now);
+    }),
+  copy,
+};
+
+const route: Entries<Things['route']> = {
+  why: reasons,
+  routeTargets: dialog((one) => targetsDialog(one.route)),
+  metrics,
+  logs: logs(false),
+  enter: reasons,
+  describe: reasons,
+  shellFull: consoleOfService(onScreen),
+  events,
+  owner,
+  delete: dialog((one) => removeRouteDialog(one.route)),
+  copy,
+};
+
+const schedule: Entries<Things['schedule']> = {
+  enter: page(({ name }, pages) => runsPage(name, pages)),
+  logs: logs(false),
+  runJob: dialog((one) => scheduleDialog('run', one.schedule)),
+  pauseJob: ({ name, schedule: one }) =>
+    one.paused ? `${name} is paused already` : asks(() => scheduleDialog('pause', one)),
+  resumeJob: ({ name, schedule: one }) =>
+    one.paused ? asks(() => scheduleDialog('resume', one)) : `${name} is not paused`,
+  why: reasons,
+  describe: page(({ name }, pages) => runsPage(name, pages)),
+  history: page(({ name }, pages) => runsPage(name, pages)),
+  events,
+  owner,
+  delete: dialog((one) => scheduleDialog('rm', one.schedule)),
+  copy,
+};
+
+export const thingActions: { readonly [K in ThingKind]: Entries<Things[K]> } = {
+  application,
+  service,
+  sidecar,
+  instance,
+  task,
+  host,
+  volume,
+  route,
+  schedule,
+};
+
+/** Hints that say more on one kind. */
+export const thingHints: { readonly [K in ThingKind]?: Page['hintWords'] } = {
+  application: { shellFull: 'shell' },
+  service: { shellFull: 'shell' },
+  host: { cellOf: 'inspect', enter: 'instances' },
+  volume: { shellFull: 'shell', owner: 'LRPs' },
+  route: { shellFull: 'shell' },
+  schedule: { enter: 'runs' },
+};

@@ -1,0 +1,63 @@
+/** Looks up what keys do with the chosen things. */
+import { type ActionId, actions } from '../actions.ts';
+import { takesOneRow } from '../keys.ts';
+import type { Does, Keys, Page, PageContext } from '../page.ts';
+import type { PageFactories } from '../pages.ts';
+import type { ThingEntry } from './entries.ts';
+import type { Thing, ThingKind } from './thing.ts';
+import { thingActions } from './thing-actions.ts';
+
+export const kindsWith = (action: ActionId): readonly ThingKind[] =>
+  (Object.keys(thingActions) as ThingKind[]).filter((kind) => action in thingActions[kind]);
+
+/** Actions that take several things work on the marked ones. The others work on `thing`, and say so. */
+export function thingKeys(
+  thing: Thing,
+  marked: readonly Thing[],
+  pages: PageFactories,
+  context: PageContext,
+): Keys {
+  const all = marked.length > 0 ? marked : [thing];
+  const [first = thing] = all;
+  const isMixed = all.some(({ kind }) => kind !== thing.kind);
+  const does = (action: ActionId, entry: ThingEntry<Thing>): Does => {
+    const { most = 1 } = entry;
+    if (most === 1 && !actions[action].changes) {
+      const alone = entry(thing, { all: [thing], pages, context });
+      if (all.length === 1 || typeof alone === 'string') return alone;
+      return () => [
+        ...alone(),
+        { do: 'flash', level: 'info', text: `this key takes one row: ${thing.name}` },
+      ];
+    }
+    if (isMixed) return 'these are of different kinds: choose one kind at a time';
+    if (all.length <= most) return entry(first, { all, pages, context });
+    return most === 1 ? takesOneRow : `this takes at most ${most} marked rows: Space unmarks one`;
+  };
+  // Each entry gets only things of its own kind.
+  const entries = Object.entries(thingActions[thing.kind]) as [ActionId, ThingEntry<Thing>][];
+  return Object.fromEntries(entries.map(([action, entry]) => [action, does(action, entry)]));
+}
+
+/** The keys of the selected row come first, and replace those of its thing. */
+export function pageKeys(
+  { keys = {}, thing, marked = [] }: Page,
+  pages: PageFactories,
+  context: PageContext,
+): Keys {
+  const ofThing = thing ? thingKeys(thing, marked, pages, context) : {};
+  return Object.keys(keys).length === 0 ? ofThing : { ...keys, ...ofThing, ...keys };
+}
+
+const one = (kind: ThingKind): string => `${/^[ai]/.test(kind) ? 'an' : 'a'} ${kind}`;
+
+/** Why an action does nothing with this thing. */
+export function notFor(action: ActionId, thing: Thing | undefined): string {
+  const [first, ...more] = kindsWith(action);
+  const { hint } = actions[action];
+  if (first === undefined) return `"${hint}" does not work on this page`;
+  if (thing === undefined)
+    return `"${hint}" needs the row of ${one(first)}${more.length > 0 ? ' or the like' : ''}`;
+  const kinds = [one(first), ...more.slice(0, 1)].join(' or ');
+  return `"${hint}" is for ${kinds}, not ${one(thing.kind)}`;
+}

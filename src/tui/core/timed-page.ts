@@ -1,0 +1,15 @@
+/** A page that begins anew when the operator sets another time. */
+import type { Page } from './page.ts';
+
+/** @param make gets undefined for the present */
+export function timedPage(make: (at: number | undefined) => Page, at?: number, shown = make(at)): Page {
+  return {
+    ...shown,
+    on(event, context) {
+      const wanted = context.settings.at;
+      const { page, effects } =
+        wanted === at ? shown.on(event, context) : make(wanted).on({ kind: 'shown' }, context);
+      return { page: timedPage(make, wanted, page), effects };
+    },
+  };
+}

@@ -1,0 +1,218 @@
+/**
+ * Twelve ordinary jobs, in a real pseudo-terminal of 80 by 24 against a real cluster. Each begins on the first page of a
+ * new UI, and may take five keys beyond moving and typing values.
+ */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { skepProgram } from '../kit/program.ts';
+import { openTerminal, type TestTerminal } from '../kit/tui/pty.ts';
+
+const service = (role: string, script: string, more: object = {}) => ({
+  image: testImage,
+  command: ['sh', '-c', `${script}; exec sleep 9999`],
+  environment: { ROLE: role },
+  stop_grace_period: '0s',
+  restart: 'always',
+  ...more,
+});
+
+const quick = { update: { steadyMs: 0, watchMs: 0 } };
+const files = {
+  shop: {
+    services: {
+      db: service('database', 'echo order-1 >>/data/orders; echo database is ready', {
+        volumes: ['data:/data'],
+        'x-skep': { ...quick, schedules: { vacuum: { cron: '0 3 1 1 *', command: ['true'], in: true } } },
+      }),
+      web: service('blue', `echo '{"level":"info","msg":"serving '$$ROLE'","pid":1}'`, { 'x-skep': quick }),
+    },
+    volumes: { data: {} },
+  },
+  wiki: {
+    services: {
+      pages: service('pages', 'true', { 'x-skep': quick }),
+      tools: service('toolbox', 'true', { network_mode: 'service:pages' }),
+    },
+  },
+  work: {
+    services: { worker: service('worker', 'echo Traceback; echo "  in parse_order"; echo KeyError; exit 1') },
+  },
+};
+
+let cluster: E2eCluster;
+let home: string;
+let terminal: TestTerminal;
+let pressed: number;
+
+async function skep(words: string): Promise<string> {
+  const { code, stdout, stderr } = await cluster.skep(words.split(' '));
+  expect(code, stdout + stderr).toBe(0);
+  return stdout;
+}
+
+function up(name: keyof typeof files, flags = ''): Promise<string> {
+  const path = join(home, `${name}.yml`);
+  writeFileSync(path, JSON.stringify(files[name]));
+  return skep(`up ${name} -f ${path} --yes${flags}`);
+}
+
+beforeAll(async () => {
+  home = mkdtempSync(join(tmpdir(), 'skep-tui-jobs-'));
+  cluster = await e2eCluster({
+    cells: 2,
+    servers: 1,
+    settings: { cell: { services: false, backupFolders: [home] } },
+  });
+  await skep('volume create shop/data --cell cell-2');
+  await Promise.all([up('shop'), up('wiki')]);
+}, 240_000);
+
+afterAll(async () => {
+  await cluster?.stop();
+  rmSync(home, { recursive: true, force: true });
+}, 60_000);
+
+beforeEach(async () => {
+  const env = {
+    SKEP_SERVER: cluster.agents[0]?.api,
+    HOME: home,
+    SKEP_EDITOR: 'sed -i s/blue/green/',
+    LANG: 'C.UTF-8',
+    LC_ALL: undefined,
+  };
+  terminal = openTerminal([...skepProgram, 'ui'], { columns: 80, rows: 24, env });
+  pressed = 0;
+  for (const part of [/\[5:apps\]/, / web +\d/, /volume data/, /schedule db_vacuum/])
+    await terminal.untilScreen(part);
+});
+
+afterEach(async () => {
+  await terminal.close();
+  expect(pressed).toBeLessThanOrEqual(5);
+});
+
+async function press(keys: string, shows: RegExp): Promise<void> {
+  pressed += keys.length;
+  terminal.type(keys);
+  await terminal.untilScreen(shows);
+}
+
+/** Moves the cursor to the first row that matches. */
+const select = (row: RegExp): Promise<void> =>
+  eventually(`the cursor is on ${row}`, 60_000, async () => {
+    const lines = (await terminal.screen()).split('\n').slice(3);
+    const at = lines.findIndex((line) => row.test(line));
+    if (lines[at]?.startsWith('>')) return;
+    if (at >= 0) terminal.type(`g${'j'.repeat(at)}`);
+    throw new Error(lines.join('\n'));
+  });
+
+const limits = () => ({ signal: AbortSignal.timeout(20_000) });
+const volume = () =>
+  cluster.client().call('getVolume', { params: { domain: 'shop', name: 'data' } }, limits());
+
+test('inspect a host', async () => {
+  await press('2', /o inspect/);
+  await select(/cell-2/);
+  await press('o', /CPU +\d[^]*shop_db\/0/);
+});
+
+test.each([
+  ['the database', / {2}db[ ~]/, 'database'],
+  ['a sidecar', /\+tools/, 'toolbox'],
+])('open a shell in %s', async (_, row, role) => {
+  await select(row);
+  await press('S', /\/ #/);
+  terminal.type('echo I am the $ROLE\r');
+  await terminal.untilScreen(new RegExp(`I am the ${role}`));
+});
+
+test('scale a service', async () => {
+  await select(/ {2}web[ ~]/);
+  await press('s', /Scale shop_web/);
+  terminal.type('2');
+  await terminal.untilScreen(/from 1 to 2[^]*starts on/);
+  await press('\r\r', /web +2\/2/);
+});
+
+test('read the logs of an application', async () => {
+  await select(/^.. shop/);
+  await press('l', /logs of shop[^]*database is ready/);
+  await terminal.untilScreen(/INFO +serving blue \(\+1\)/);
+});
+
+test('restart an application', async () => {
+  const running = async () =>
+    (await cluster.containers()).flatMap(({ instance, id }) => (instance.startsWith('shop_') ? id : []));
+  const before = await running();
+  await select(/^.. shop/);
+  await press('r', /Restart application shop/);
+  await press('\r\r', /the restart has begun/);
+  await eventually('all its containers are new', 90_000, async () => {
+    expect((await running()).map((id) => before.includes(id))).toEqual(before.map(() => false));
+    expect((await cluster.client().call('status', {}, limits())).changes).toEqual([]);
+  });
+});
+
+test('change a variable, and watch the update', async () => {
+  await select(/^.. shop/);
+  await press('e', /ROLE[^]*Apply/);
+  await press('\t\r', /shop changes: revision 2/);
+  await terminal.untilScreen(/shop is up: revision 2/);
+  await press('l', /logs of shop[^]*serving green/);
+});
+
+test('beyond the twelve: look at the time before that update', async () => {
+  const { at } = await cluster.client().call('getApplication', { params: { name: 'shop' } }, limits());
+  await select(/ {2}web[ ~]/);
+  await press('@', /:at/);
+  terminal.type(new Date(at - 1).toISOString());
+  await press('\r', /PAST[^]*shop_web[^]*serving blue/);
+  await press('l', /logs of shop_web[^]*serving blue/);
+  expect(await terminal.screen()).not.toContain('green');
+  await press('@\r', /serving green/);
+});
+
+test('plan a rollback', async () => {
+  await select(/^.. shop/);
+  await press('H', /runs now/);
+  await select(/^.. +1 /);
+  await press('B', /rolls back to revision 1[^]*ROLE/);
+});
+
+test('run a schedule', async () => {
+  await select(/schedule db_vacuum/);
+  await press('r', /Run schedule shop_db_vacuum/);
+  await press('\t\r', /schedule db_vacuum +succeeded/);
+});
+
+test('make the first backup', async () => {
+  await select(/volume data/);
+  await press('b', /It has no backups yet/);
+  terminal.type(join(home, 'backups'));
+  await press('\r\r', /password/i);
+  await eventually('the backup is made', 90_000, async () => {
+    const { backup, job } = await volume();
+    expect([backup?.last, job], await terminal.screen()).toEqual([expect.anything(), undefined]);
+  });
+});
+
+test('take over a volume', async () => {
+  await skep('volume standby shop/data --cell cell-1 --pause-limit 1m --now');
+  await cluster.kill(cluster.agentNamed('cell-2'), 'SIGKILL');
+  await terminal.untilScreen(/✗ +volume data/);
+  await press('!', /cell-2.* lost[^]*take over the copy/);
+  await select(/take over the copy/);
+  await press('\r', /Take over the copy of shop\/data[^]*will be missing/);
+  await press('\t\r', /cell-1 is now the home/);
+  expect((await volume()).home).toBe('cell-1');
+});
+
+test('read the traceback of a crash', async () => {
+  await up('work', ' --detach');
+  await select(/ {2}worker.*KeyError/);
+  await press('l', /logs of work_worker[^]*Traceback\n.*in parse_order\n.*KeyError/);
+});

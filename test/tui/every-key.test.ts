@@ -1,0 +1,82 @@
+/** Every key on every kind of row. None is silent, and none changes anything where that is not allowed. */
+
+import { describe, expect, test } from 'vitest';
+import { paths } from '../../src/api/paths.ts';
+import { actionIds, actions, scrolling } from '../../src/tui/core/actions.ts';
+import { type ShellEffect, topOf } from '../../src/tui/core/app/app-model.ts';
+import { offersOf } from '../../src/tui/core/app/offers.ts';
+import { keymapOf } from '../../src/tui/core/keymap.ts';
+import type { ThingKind } from '../../src/tui/core/things/thing.ts';
+import type { TuiApp, TuiAppOptions } from '../kit/tui/tui-app.ts';
+import { clusterNow } from '../kit/tui/tui-cluster.ts';
+import { openShop } from '../kit/tui/tui-shop.ts';
+
+const rows: readonly (readonly [kind: ThingKind | undefined, page: string, text: string])[] = [
+  ['application', '5', 'shop'],
+  ['service', '5', '  web'],
+  ['sidecar', '5', '+tools'],
+  ['instance', 'enter', 'db/0'],
+  ['volume', '5', 'volume db'],
+  ['volume', '5', 'volume uploads'],
+  ['route', '5', 'route '],
+  ['schedule', '5', 'schedule '],
+  ['task', '3', ''],
+  ['host', '2', 'host-a'],
+  ['host', '2', 'host-e'],
+  ['host', '!', 'host-e is lost'],
+  [undefined, '!', 'give up'],
+];
+
+const modes: Readonly<Record<string, Partial<TuiAppOptions>>> = {
+  'an operator': {},
+  'a viewer': { start: { roles: ['viewer'] } },
+  'read-only mode': { settings: { readOnly: true } },
+  'the past': { settings: { at: clusterNow - 60_000 } },
+};
+
+/** A cursor or a border at its end stays there, and so does an open tab. */
+const still = [...scrolling, 'paneUp', 'paneDown'] as const;
+const printable = Array.from({ length: 94 }, (_, at) => String.fromCharCode(33 + at));
+const keys = [...new Set([...printable, 'f5', ...actionIds.flatMap((id) => actions[id].keys)])].filter(
+  (key) => !still.some((id) => actions[id].keys.includes(key)),
+);
+
+/** By the rights that the server asks for, and not by what the UI says about itself. */
+function changesOf({ model }: TuiApp, effects: readonly ShellEffect[]): string[] {
+  const panes = model.workspace.panes.filter(({ request }) => request.kind !== 'attach');
+  const calls = effects.flatMap((one) => {
+    if (!('effect' in one)) return [];
+    const { effect } = one;
+    // It only reads, but it makes a cell open the repository.
+    if (effect.do === 'call' && effect.route === 'listVolumeBackups') return [];
+    if (effect.do === 'call') return paths[effect.route].right === 'read' ? [] : effect.route;
+    return effect.do === 'console' ? effect.open.target : [];
+  });
+  return [...panes.map(({ request }) => request.target), ...calls];
+}
+
+describe.each(Object.entries(modes))('for %s', (mode, options) => {
+  test.each(rows)('%s on page %s: %s', async (kind, page, text) => {
+    const { app, press, select, screen } = openShop(options);
+    await press(page);
+    select(text);
+    const [start, before] = [app.model, screen()];
+    expect(topOf(start).page.thing?.kind).toBe(kind);
+    const { row } = offersOf(start, { ...keymapOf().keymap, pages: app.pages });
+    const inMenu = Object.keys(row).map((_, at) => ['.', ...Array<string>(at).fill('j'), 'enter']);
+    const [silent, changes]: [string[], string[]] = [[], []];
+    for (const pressed of [...keys.filter((key) => key !== page).map((key) => [key]), ...inMenu]) {
+      app.reset(start);
+      const known = app.effects.length;
+      await press(...pressed);
+      if (screen() === before && app.effects.length === known) silent.push(pressed.join(' '));
+      // Agrees to whatever it is asked.
+      if (app.model.dialogs.length > 0) await press('tab', 'enter');
+      else if (app.model.prompt) await press('enter');
+      changes.push(...changesOf(app, app.effects.slice(known)));
+    }
+    expect(silent).toEqual([]);
+    if (mode === 'an operator') expect(changes).not.toEqual([]);
+    else expect(changes).toEqual([]);
+  });
+});
