@@ -213,6 +213,6 @@ test('take over a volume', async () => {
 
 test('read the traceback of a crash', async () => {
   await up('work', ' --detach');
-  await select(/ {2}worker.*KeyError/);
+  await select(/ {2}worker[ ~].*KeyError/);
   await press('l', /logs of work_worker[^]*Traceback\n.*in parse_order\n.*KeyError/);
 });

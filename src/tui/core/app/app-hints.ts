@@ -29,6 +29,8 @@ interface Hint {
 }
 
 const gap = 2;
+/** With its gap. */
+const shortestHint = 7;
 /** Hints that fit into this width come first on wider screens, too. */
 const usualColumns = 80;
 /** On narrower screens, only help is always shown. */
@@ -69,7 +71,8 @@ function hintsOf(model: AppModel, columns: number, offers: Offers): readonly Hin
   const acting = offers.ids.filter((id) =>
     page.kind === 'help' ? id === 'enter' : actions[id].pages !== undefined && !page.quiet?.includes(id),
   );
-  const own = [...(page.ownKeys ?? []).map(hintOf), ...acting.flatMap(hint)];
+  const own = (page.ownKeys ?? []).map(hintOf);
+  for (const id of acting) if (own.length * shortestHint < columns) own.push(...hint(id));
   let room = Math.min(columns, usualColumns) - 1;
   for (const { width } of common) room -= width + gap;
   const first = own.findIndex(({ width }) => {

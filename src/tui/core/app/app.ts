@@ -32,7 +32,7 @@ import { newsFor, withLeftAt } from './app-return.ts';
 import { switchMouse, switchReadOnly, switchTimes, withSettings } from './app-settings.ts';
 import { atTab, forwarded, gone, pushed, type Tab, tabs } from './app-stack.ts';
 import { withStatus } from './app-status.ts';
-import { offersOf, refuseAction, refuseKey } from './offers.ts';
+import { actionOfKey, refuseAction, refuseKey } from './offers.ts';
 import { guardConsoles, lockOf, refusalOf } from './read-only.ts';
 
 /** How long a message stays. An error stays until a key is pressed. A warning also disappears with the next key. */
@@ -141,7 +141,7 @@ function keyPressed(model: AppModel, key: Key, parts: AppParts): AppStep {
   if (seen.prompt !== undefined) return prompted(promptKey(seen, key, parts), parts);
   if (model.inPanes) return paneKey(seen, key, parts);
   const { key: page, page: top } = topOf(seen);
-  const action = offersOf(seen, parts).actionOf(key.name);
+  const action = actionOfKey(seen, key.name, parts);
   if (action !== undefined && !(top.typing && key.text !== '')) {
     const step = doAction(seen, action, parts);
     if (step !== undefined) return step;

@@ -1,5 +1,5 @@
 /** What can be done now, and with which key. Keys, hints, help and the menu all ask here. */
-import { type ActionId, actionIds, actions, tabling } from '../actions.ts';
+import { type ActionId, actionIds, actions, moving, tabling } from '../actions.ts';
 import { bind } from '../keymap.ts';
 import type { Keys, Page } from '../page.ts';
 import { keyName } from '../screen/key.ts';
@@ -53,6 +53,13 @@ export function offersOf(model: AppModel, { pages, keysOf }: Pick<AppParts, 'pag
       return refusalOf(model, action)?.brief ?? (typeof does === 'string' ? does : undefined);
     },
   };
+}
+
+/** The keys that move are pressed most. Unless another action shares them, they need no look at the row. */
+export function actionOfKey(model: AppModel, key: string, parts: AppParts): ActionId | undefined {
+  const [only, other] = actionIds.filter((id) => parts.keysOf(id).includes(key));
+  const isMove = only !== undefined && other === undefined && moving.includes(only);
+  return isMove ? only : offersOf(model, parts).actionOf(key);
 }
 
 export const hintWord = ({ hintWords, thing }: Page, id: ActionId): string =>

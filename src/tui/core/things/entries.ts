@@ -3,7 +3,7 @@
 import { instanceName } from '../../../model/instance-name.ts';
 import type { ActionId } from '../actions.ts';
 import { askFirst, refusalPage } from '../dialogs/ask-first.ts';
-import { asks, copies, opens } from '../keys.ts';
+import { asks, copies, opens, perform } from '../keys.ts';
 import type { ConsoleRequest, Does, Page, PageContext } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { Target } from '../subject.ts';
@@ -68,9 +68,15 @@ export const copy = upTo<Thing>(Infinity, ({ name }, { all }) =>
 
 export const logs = (previous: boolean) =>
   upTo<Thing>(severalMax, ({ name, kind }, { all, pages, context }) => {
-    const request = logRequestOf(all, context.settings.at);
-    if (request !== undefined) return opens(() => pages.logs({ ...request, previous }));
-    return kind === 'schedule' ? `no run of ${name} has a log` : `${name} has no service, so it has no logs`;
+    const find = (): Does => {
+      const request = logRequestOf(all, context.settings.at);
+      if (request !== undefined) return opens(() => pages.logs({ ...request, previous }));
+      return kind === 'schedule'
+        ? `no run of ${name} has a log`
+        : `${name} has no service, so it has no logs`;
+    };
+    // A container always has logs, so its hint needs no request.
+    return all.every((one) => 'subject' in one) ? () => perform(find()) : find();
   });
 
 export const metrics: ThingEntry<Thing> = (thing, { pages }) => {
