@@ -84,9 +84,9 @@ async function open(cli: Cli, flags: Flags): Promise<number> {
 
 async function plain(cli: Cli, { plain: view, watch }: Flags): Promise<number> {
   if (isData(cli))
-    throw new SkepError('InvalidRequest', `--plain prints text, and no ${cli.format}`, {
-      hint: `ask the list itself, such as: skep ps -o ${cli.format}`,
-    });
+    cli.warn(
+      `--plain prints text, and no ${cli.format}. Ask the list itself, such as: skep ps -o ${cli.format}`,
+    );
   const { parse, stringify } = await import('../yaml.ts');
   (await import('./ui-access.ts')).refuseLimited(cli.context);
   const { runPlain } = await import('./ui-plain.ts');
