@@ -1,5 +1,5 @@
 /**
- * What later releases know and earlier ones do not. Hosts say their words in `knows` and `alsoKnows`.
+ * What later releases know and earlier ones do not. Hosts say their words in `knows`, and cells in two more fields.
  *
  * A new field or enum value of a stored record needs a row here; test/repo/stored-fields.test.ts fails without one.
  * 1. Add a row with a new word, and list the field.
@@ -271,7 +271,7 @@ export const capabilities = {
     servers: 'format-3',
     what: 'all that cells report',
     format: 1,
-    fields: { presence: ['writtenIn', 'alsoKnows'] },
+    fields: { presence: ['writtenIn', 'alsoKnows', 'capabilities'] },
   },
   // A cell reports both fields again when an older server has dropped them.
   imageData: {
@@ -367,17 +367,24 @@ export const wordsOf = (hosts: 'servers' | 'cells'): string[] => [
   ...new Set(allCapabilities.flatMap((capability) => capability[hosts] ?? [])),
 ];
 
-/** Programs compare the `knows` of a cell, so it keeps the words of release 0.1.0. */
+/** Programs compare the two lists of a cell, so they keep the words of releases 0.1.0 and 0.2.0. Only the map grows. */
 const firstWords: readonly string[] = [newFields, serviceAddresses, volumeRecords];
+const secondWords = `known-data directory-owners docker-defaults route-options image-watch log-limits path-logins sinks
+  like-tasks reboots rehearsals copy-forward log-search callbacks proved-copies image-data sidecars steps step-tools
+  exec-options tasks-inside`.split(/\s+/);
 
-export type CellWords = Pick<CellPresence, 'knows' | 'alsoKnows'>;
+export type CellWords = Pick<CellPresence, 'knows' | 'alsoKnows' | 'capabilities'>;
 
 /** The fields of a presence that say these words. */
-export const cellWords = (words: readonly string[]): CellWords => ({
-  knows: words.filter((word) => firstWords.includes(word)),
-  alsoKnows: words.filter((word) => !firstWords.includes(word)),
-});
+export function cellWords(words: readonly string[]): CellWords {
+  const later = words.filter((word) => !firstWords.includes(word) && !secondWords.includes(word));
+  return {
+    knows: words.filter((word) => firstWords.includes(word)),
+    alsoKnows: words.filter((word) => secondWords.includes(word)),
+    capabilities: Object.fromEntries(later.map((word) => [word, true])),
+  };
+}
 
 /** False for a cell that is away, and while an older server has dropped its later words. */
 export const cellKnows = (cell: CellWords | undefined, { cells: word }: Capability): boolean =>
-  word === undefined || cell?.knows?.includes(word) === true || cell?.alsoKnows?.includes(word) === true;
+  word === undefined || cell?.capabilities?.[word] === true || cell?.knows?.includes(word) === true || cell?.alsoKnows?.includes(word) === true;

@@ -116,6 +116,8 @@ export const cellPresenceSchema = z.object({
   knows: z.array(z.string()).optional(),
   /** What its release knows and 0.1.0 did not. */
   alsoKnows: z.array(z.string()).optional(),
+  /** What its release knows and 0.2.0 did not. */
+  capabilities: z.record(z.string(), z.boolean()).optional(),
   registeredAt: z.number(),
   /** The newest format that the server knew which wrote this record. An older server has dropped fields. */
   writtenIn: z.number().int().optional(),
