@@ -369,7 +369,8 @@ export const wordsOf = (hosts: 'servers' | 'cells'): string[] => [
 
 /** Programs compare the two lists of a cell, so they keep the words of releases 0.1.0 and 0.2.0. Only the map grows. */
 const firstWords: readonly string[] = [newFields, serviceAddresses, volumeRecords];
-const secondWords = `known-data directory-owners docker-defaults route-options image-watch log-limits path-logins sinks
+const secondWords =
+  `known-data directory-owners docker-defaults route-options image-watch log-limits path-logins sinks
   like-tasks reboots rehearsals copy-forward log-search callbacks proved-copies image-data sidecars steps step-tools
   exec-options tasks-inside`.split(/\s+/);
 
@@ -387,4 +388,7 @@ export function cellWords(words: readonly string[]): CellWords {
 
 /** False for a cell that is away, and while an older server has dropped its later words. */
 export const cellKnows = (cell: CellWords | undefined, { cells: word }: Capability): boolean =>
-  word === undefined || cell?.capabilities?.[word] === true || cell?.knows?.includes(word) === true || cell?.alsoKnows?.includes(word) === true;
+  word === undefined ||
+  cell?.capabilities?.[word] === true ||
+  cell?.knows?.includes(word) === true ||
+  cell?.alsoKnows?.includes(word) === true;

@@ -171,7 +171,7 @@ export function engineProblems(cells: readonly CellEngine[]): FoundProblem[] {
       const named = some.map(({ cellId, engine }) => `${cellId} (${engine.reason ?? 'no reason known'})`);
       return {
         text: `the container engine does not answer on ${someNames(named)}: nothing new is placed there`,
-        hint: 'on that host: systemctl restart docker   # with live-restore no container ends',
+        hint: 'on that host: systemctl restart docker   # stops its containers, unless live-restore is on',
         tail: '',
       };
     },

@@ -142,7 +142,7 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
   }),
   'network.docker': () => ({
     what: 'somebody has removed the firewall rules of Docker, so this cell gets no new containers',
-    remedy: 'on that host: systemctl restart docker   # with live-restore no container ends',
+    remedy: 'on that host: systemctl restart docker   # stops its containers, unless live-restore is on',
   }),
   'network.address': ({ reason }) => ({
     what: `its settings name the address ${reason}, which this host does not have`,

@@ -167,7 +167,8 @@ const dumps: readonly [image: RegExp, file: string, command: string][] = [
  */
 export function proposalFor(image: string, path: string): { before: string; after?: string } | undefined {
   const name = (image.split('@')[0]?.split('/').at(-1) ?? '').replace(/:.*/, '');
-  if (name === 'redis' || name === 'valkey') return { before: `${name}-cli save` };
+  // Their images save into /data.
+  if ((name === 'redis' || name === 'valkey') && path === '/data') return { before: `${name}-cli save` };
   const [, ending, command] = dumps.find(([pattern]) => pattern.test(name)) ?? [];
   if (command === undefined || !/^[\w./-]+$/.test(path)) return undefined;
   const file = `${path}/skep-dump.${ending}`;

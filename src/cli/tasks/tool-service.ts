@@ -2,16 +2,15 @@
  * `skep task run --like` for a service whose profile is off. The cluster does not know it, so it is applied first,
  * without instances. In that way its image, secrets and volumes pass the same plan as with `skep up`.
  */
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService, ApplicationSpec } from '../../model/application.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
+import { isTool, toolAnnotation } from '../../model/tool.ts';
 import { applicationHere } from '../applications/here.ts';
 import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { listLrps } from '../lookup.ts';
-
-/** Only an LRP with this annotation is applied again, so that no task changes a service that somebody has stopped. */
-const annotation = 'only for skep task run --like';
 
 /** Returns the name of the LRP that `typed` means then. */
 export async function prepareTool(cli: Cli, typed: string): Promise<string> {
@@ -20,7 +19,8 @@ export async function prepareTool(cli: Cli, typed: string): Promise<string> {
   const lrps = new Map((await listLrps(cli)).map(({ desired }) => [String(desired.guid), desired]));
   const name = typed.startsWith(`${application}_`) ? typed.slice(application.length + 1) : typed;
   const known = lrps.get(typed) ?? lrps.get(lrpNameOf(application, name));
-  if (known !== undefined && (known.annotation !== annotation || known.instances > 0)) return typed;
+  // No task changes a service that somebody has stopped.
+  if (known !== undefined && !isTool(known)) return typed;
   const loaded = await loadService(cli, application, name);
   if (!loaded?.reading?.project.services[name]?.profiles?.length) return typed;
   const { spec } = loaded;
@@ -60,7 +60,13 @@ async function loadService({ client, signal, io, project }: Cli, projectName: st
 /** Nothing of it starts or gets requests, and no other service changes. */
 function withIdle(spec: ApplicationSpec, { name, lrp, dialled }: ApplicationService) {
   const { everyCell: _everyCell, autoscale: _autoscale, watchImage: _watchImage, ...rest } = lrp;
-  const idle = { name, lrp: { ...rest, instances: 0, annotation }, update: {}, dependsOn: [], dialled };
+  const idle = {
+    name,
+    lrp: { ...rest, instances: 0, annotation: toolAnnotation },
+    update: {},
+    dependsOn: [],
+    dialled,
+  };
   const services = spec.services.map((one) => (one.name === name ? idle : one));
   const routes = spec.routes.filter(({ targets }) => targets.every(({ guid }) => guid !== lrp.guid));
   return { spec: { ...spec, services, routes }, only: [idle] };

@@ -194,6 +194,12 @@ describe('a rename', () => {
     ]).toMatchObject([{ value: { id: 'set-new', isCopy: true } }]);
   });
 
+  test('that only the disk knows keeps the new name from starting empty', async () => {
+    await seedVolumes(buildVolume('pg', 'a'));
+    await seedFound({ volumeId: 'id-pg', hasCounted: true });
+    await refused('run db img:1 -d -v data:/d', 'skep volume rename pg data');
+  });
+
   test('gives its name to a set whose label has missed it', async () => {
     await seedVolumes(buildVolume('data', 'a'));
     await seedFound({ volumeId: 'id-data' });

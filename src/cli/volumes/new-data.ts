@@ -1,6 +1,8 @@
 /** Follows a backup, a restore or an import to its end, and watches what starts on the new data. */
+
 import { withTimes } from '../../api/moments.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { hasCrashedSince } from '../../model/crash-time.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -55,7 +57,7 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
       const why = await client.call('why', { params: { guid }, query: {} }, { signal });
       const all = why.instances.map(({ actual }) => actual);
       const now = io.clock.monotonic();
-      const hasCrashed = all.some(({ crashCount, since }) => crashCount > 0 && since >= (restored?.at ?? 0));
+      const hasCrashed = all.some((one) => hasCrashedSince(one, restored?.at ?? 0));
       const isReady = all.every(
         ({ state, routable }) => state === 'COMPLETED' || (state === 'RUNNING' && routable),
       );

@@ -35,6 +35,6 @@ async function rename(cli: Cli, from: string, to: string): Promise<undefined> {
   const { domain, name } = request.params;
   if (isInFile === true)
     cli.note(
-      `The last Compose file of ${domain} names ${name}. If you bring ${domain} up with that file, it gets a new, empty volume.`,
+      `The last Compose file of ${domain} names ${name}. Change the name there too, or skep up refuses the file.`,
     );
 }

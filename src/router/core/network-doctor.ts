@@ -156,6 +156,6 @@ const dockerCheck = ({ hasDockerRules }: NetworkProbe): Check =>
       has
         ? 'has its rules'
         : 'somebody has removed the rules of Docker from the kernel: it can make no networks, and its published ports do not answer',
-      'systemctl restart docker   # with live-restore, containers run on',
+      'systemctl restart docker   # stops its containers, unless live-restore is on',
     ),
   );

@@ -13,11 +13,13 @@ import { spanOf } from '../../base/core/words.ts';
 import { withPort } from '../../model/address.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { type CellId } from '../../model/ids.ts';
 import { openPreparations, phaseOf, watchEndOf } from '../../model/rollout.ts';
 import { volumeMounts, type WithMounts } from '../../model/volume-use.ts';
 import { activeRollout, rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { recordsOf } from '../rows.ts';
+import { placesOnCells } from '../volumes/data-places.ts';
 import { failureOf, isOver } from './after-steps.ts';
 import { type Applying, guidOf, isApplying, mustComplete, ownLrp } from './records.ts';
 import { type ServiceHealth, serviceHealth } from './service-health.ts';
@@ -226,6 +228,14 @@ function stepView(applying: Applying, step: Step): Step {
   return { ...step, text, ...(wanted > 0 && completed === wanted && { state: 'done' }) };
 }
 
+/** Its cell starts no second writer of a host directory. */
+const waitsForStray = (state: ClusterState, lrp: DesiredLrp): boolean =>
+  state.strays.size > 0 &&
+  placesOnCells(state, lrp).some(({ kind, cellId, index }) => {
+    const strays = state.strays.get(cellId as CellId)?.value.instances ?? [];
+    return kind === 'host' && strays.some((one) => one.guid === lrp.guid && one.index === index);
+  });
+
 /** What a step does or waits for. Nothing in it counts time, so a client prints it when it changes. */
 function doingOf(applying: Applying, step: Step): string | undefined {
   const { state, application, now } = applying;
@@ -245,6 +255,8 @@ function doingOf(applying: Applying, step: Step): string | undefined {
   if (step.state !== 'going') return counted;
   const rollout = activeRollout(state, lrp.guid);
   if (rollout === undefined) {
+    if (ready < wanted && waitsForStray(state, lrp))
+      return `${counted}; a container that the restored store does not know still has its host directory: skep why ${guid}`;
     const isUp = step.action !== 'keep' && wanted > completed && ready + completed === wanted;
     const next = mustComplete(applying.revision, step, lrp) ? 'to complete' : 'to show that it stays up';
     const doing = isUp && lrp.completes !== 'must' ? `runs, but has yet ${next}` : counted;

@@ -11,6 +11,7 @@ import { directoriesAt } from '../../model/image-data.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { type TaskSpec, taskSpecSchema } from '../../model/task.ts';
 import { changedTask, type LikeChange, taskOfService, type UnnamedTask } from '../../model/task-like.ts';
+import { isTool } from '../../model/tool.ts';
 import { unmounted } from '../../model/volume-use.ts';
 import { claimant } from '../../store/core/claims.ts';
 import { lrpOf, lrpToStart } from '../../store/core/definitions.ts';
@@ -72,7 +73,7 @@ export function specLike(state: ClusterState, like: Like): LikeSpec {
   const own = taskOfService(lrp, { index, cellId: lastCell, isRunning, hasLocalData });
   const task = changedTask(own, change);
   // A stopped service may start at any time, and nothing makes it wait for the task.
-  if (isRunning || lrp.completes !== 'must') {
+  if (isRunning || (lrp.completes !== 'must' && !isTool(desired))) {
     const isTyped = Boolean(change.action?.args.length) || change.entrypoint !== undefined;
     if (!isTyped || (like.allowSecondCopy !== true && isServer(own, change)))
       refuseSecondWriter(service, own, task, isTyped);

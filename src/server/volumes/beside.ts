@@ -2,7 +2,7 @@
 
 import { placeText } from '../../model/data-places.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { isSameVolume, volumesOf } from '../../model/volume-use.ts';
+import { isSameVolume, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import { currentState, type Handler } from '../context.ts';
 import { placesOnCells } from './data-places.ts';
@@ -28,7 +28,13 @@ const listDataBeside: Handler<'listDataBeside'> = async (context, { params }, { 
         expires: place.kind === 'image',
       }));
   });
-  const rows = (await Promise.all(ofLrps)).flat();
+  const ofBackups = volumes
+    .filter(({ backup }) => backup?.localTo === home)
+    .map((volume) => ({
+      text: `the backups of ${volumeText(volume)} stay on ${home}, so the next one needs another target: skep volume backup ${volumeText(volume)} --to TARGET`,
+      expires: false,
+    }));
+  const rows = [...(await Promise.all(ofLrps)).flat(), ...ofBackups];
   return { home, rows: [...new Map(rows.map((row) => [row.text, row])).values()] };
 };
 

@@ -2,6 +2,7 @@
  * Crosses every operation that stops, replaces, moves, copies or deletes with every kind of place, in the main container
  * and in a sidecar. A new kind, route or leader loop fails here until somebody has decided what it does to data.
  */
+
 import { describe, expect, test } from 'vitest';
 import {
   type PlacedData,
@@ -13,6 +14,7 @@ import {
 import type { RouteInput } from '../../api/endpoints.ts';
 import { paths } from '../../api/paths.ts';
 import { messageOf } from '../../base/core/errors.ts';
+import { toolAnnotation } from '../../model/tool.ts';
 import type { Volume } from '../../model/volume.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -270,17 +272,27 @@ test('the old name of a renamed volume starts empty only when a person says so',
     body: { domain: 'shop', name: 'orders' },
   });
   await expect(world.plan(spec())).rejects.toThrow(/would start empty, but volume shop.orders had that name/);
+  const mounts = [{ kind: 'volume', volume: 'orders', path: '/precious' } as const];
+  expect((await world.plan(spec({ mounts }))).services[0]?.leavesData).toEqual([]);
   const withEntry = { ...spec(), volumes: [{ name: 'precious' }] };
   await world.up({ spec: withEntry, empty: ['precious'] });
   expect(world.instance('db')?.state).toBe('RUNNING');
 });
 
-test('the removal of a host names the backups on its disk', async () => {
+test('a move and the removal of a host name the backups on its disk', async () => {
   const data = await placedData('volume', 'main');
   await changeVolume(data, {
     backup: { ...backupDefaults, target: '/backups', since: 0, localTo: data.cellId },
   });
+  const { rows } = await data.world.call('listDataBeside', { params: { domain: 'shop', name: 'precious' } });
+  expect(rows[0]?.text).toContain('the backups of shop/precious stay');
   expect(await removeHost(data)).toMatchObject([
     { text: 'it has the only backups of volume shop/precious, in /backups' },
   ]);
+});
+
+test('a service that exists only for jobs may run its own command on its volume', async () => {
+  const data = await placedData('volume', 'main', { lrp: { instances: 0, annotation: toolAnnotation } });
+  await job(data);
+  expect([...data.world.state.tasks.keys()]).toEqual(['job']);
 });

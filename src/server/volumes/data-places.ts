@@ -15,9 +15,12 @@ import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { hostMountRefusal } from '../../model/host-mounts.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { type Mounted, pathIn } from '../../model/image-data.ts';
-import { type Mounting, volumesOf } from '../../model/volume-use.ts';
+import { type Mount } from '../../model/mount.ts';
+import { type Volume } from '../../model/volume.ts';
+import { type Mounting, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { type Versioned } from '../../store/core/versioned.ts';
 import { hostDirectoriesOf, volumeOf } from '../../store/core/volumes.ts';
 
 /** An LRP or a task. */
@@ -59,19 +62,24 @@ export function onlyCell(state: ClusterState, work: Placed, index = 0): string |
   return namedCell(state, work, index) ?? (possible.length === 1 ? possible[0] : undefined);
 }
 
+/** Replaces each mount of each container. */
+function withMounts(user: DataUser, replace: (mount: Mount) => Mount[]): DataUser {
+  const change = <T extends Mounted>(container: T): T => ({
+    ...container,
+    mounts: container.mounts?.flatMap(replace),
+  });
+  return { ...change(user), sidecars: user.sidecars?.map(change) };
+}
+
 /** What it writes to its own cell, where Skep never moves it. A volume with `o=bind` counts as a host directory. */
 export function localPlaces(state: ClusterState, user: DataUser, location?: DataLocation): DataPlace[] {
-  const resolve = <T extends Mounted>(container: T): T => ({
-    ...container,
-    mounts: container.mounts?.flatMap((mount) =>
-      hostDirectoriesOf(state, { domain: user.domain, mounts: [mount] }).map((directory) => ({
-        ...directory,
-        kind: 'host',
-        path: mount.path,
-      })),
-    ),
-  });
-  const onHost = { ...resolve(user), sidecars: user.sidecars?.map(resolve) };
+  const onHost = withMounts(user, (mount) =>
+    hostDirectoriesOf(state, { domain: user.domain, mounts: [mount] }).map((directory) => ({
+      ...directory,
+      kind: 'host',
+      path: mount.path,
+    })),
+  );
   return dataPlaces(onHost, location).filter(({ isWritten }) => isWritten);
 }
 
@@ -110,12 +118,26 @@ function returnsTo(state: ClusterState, next: DesiredLrpSpec, { cellId, index }:
   return !state.cells.has(cellId as CellId) || possibleCells(state, next).some((one) => one === cellId);
 }
 
+/** A renamed volume is the same data. */
+function withNewNames(state: ClusterState, user: DataUser): DataUser {
+  const { domain } = user;
+  const newName = (name: string): string => {
+    if (volumeOf(state, { domain, name }) !== undefined) return name;
+    const hadIt = ({ value }: Versioned<Volume>) =>
+      value.domain === domain && value.earlierNames?.includes(volumeText({ domain, name }));
+    return [...state.volumes.all.values()].find(hadIt)?.value.name ?? name;
+  };
+  return withMounts(user, (mount) => [
+    mount.kind === 'volume' ? { ...mount, volume: newName(mount.volume) } : mount,
+  ]);
+}
+
 /**
  * One sentence for each volume and host directory that the instances of `next` would not find again.
  * `directoriesAtStake` answers for the `VOLUME`s, which no new definition gets.
  */
 export function mountedDataLeft(state: ClusterState, before: DesiredLrpSpec, next: DesiredLrpSpec): string[] {
-  const unmounted = mountsLeft(before, next);
+  const unmounted = mountsLeft(withNewNames(state, before), next);
   const elsewhere = (next.instances === 0 ? [] : placesOnCells(state, before))
     .filter((place) => place.kind === 'host' && !returnsTo(state, next, place))
     .filter((place) => !unmounted.some((one) => pathIn(one) === pathIn(place)));

@@ -74,12 +74,21 @@ function holdersOf(
 }
 
 /** Of several volumes that had one name, the newest counts. */
-function byEarlierName(state: ClusterState): Map<string, Volume> {
+function byEarlierName(state: ClusterState, found: readonly Found[]): Map<string, Volume> {
   const renamed = [...state.volumes.all.values()]
     .map(({ value }) => value)
     .filter(({ isNew, earlierNames }) => isNew !== true && earlierNames !== undefined)
     .sort((a, b) => a.createdAt - b.createdAt);
-  return new Map(renamed.flatMap((volume) => (volume.earlierNames ?? []).map((name) => [name, volume])));
+  const names = new Map(
+    renamed.flatMap((volume) => (volume.earlierNames ?? []).map((name) => [name, volume])),
+  );
+  // A restored store may have missed a rename. Then only the disk has that name.
+  for (const set of found) {
+    const volume = volumeOf(state, set);
+    if (volume?.id === set.volumeId && set.hasCounted === true && set.labelled !== volumeText(volume))
+      names.set(set.labelled, volume);
+  }
+  return names;
 }
 
 const adoptedName = (data: KnownDataMatch['data']): string[] =>
@@ -115,7 +124,7 @@ export async function knownData(
     }
     return undefined;
   };
-  const renamed = byEarlierName(state);
+  const renamed = byEarlierName(state, [...found.values()].flat());
   const all: KnownDataMatch[] = [];
   for (const wanted of ids) {
     const data = latestSet(found.get(volumeText(wanted)) ?? []);

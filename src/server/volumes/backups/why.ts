@@ -2,6 +2,7 @@
 
 import type { Why } from '../../../api/status/why-shapes.ts';
 import { restoreBehindCrash } from '../../../api/volumes/backup-text.ts';
+import { hasCrashedSince } from '../../../model/crash-time.ts';
 import { volumesOf } from '../../../model/volume-use.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -23,7 +24,7 @@ export function withRestores(
     if (lrp === undefined) return one;
     const [found] = volumesOf(lrp, actual).flatMap((use) => {
       const volume = volumeOf(state, use);
-      if (volume?.restored === undefined || actual.since < volume.restored.at) return [];
+      if (volume?.restored === undefined || !hasCrashedSince(actual, volume.restored.at)) return [];
       return restoreBehindCrash(volume, lrp.guid, writersOf(state, volume), now) ?? [];
     });
     if (found === undefined) return one;

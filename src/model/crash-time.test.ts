@@ -1,0 +1,8 @@
+import { expect, test } from 'vitest';
+import { hasCrashedSince } from './crash-time.ts';
+import type { CellId } from './ids.ts';
+
+test('a crash from before does not count, although the instance has started since', () => {
+  const instance = { crashCount: 1, crashes: [{ cellId: 'a' as CellId, at: 10 }], since: 30 };
+  expect([hasCrashedSince(instance, 5), hasCrashedSince(instance, 20)]).toEqual([true, false]);
+});
