@@ -33,7 +33,7 @@ export {
   type WorkspaceTurn,
 } from './workspace-model.ts';
 export { workspaceMouse } from './workspace-mouse.ts';
-export { closePane, focusSession, openTab, openTiles } from './workspace-panes.ts';
+export { closePane, focusSession, openTab } from './workspace-panes.ts';
 export { paneSizes } from './workspace-tiles.ts';
 
 /** The prefix is forgotten after this time without another key. */
