@@ -8,9 +8,9 @@ action=$2
 pid_file=/run/$service.rig.pid
 log=/var/log/$service.log
 
+# One read: a process that vanishes between two would count as alive, and nothing would be started.
 alive() {
-  pid=$(cat "$pid_file" 2>/dev/null) && [ -n "$pid" ] && grep -qs "$service" "/proc/$pid/comm" &&
-    ! grep -qs '^State:.*Z' "/proc/$pid/status"
+  pid=$(cat "$pid_file" 2>/dev/null) && [ -n "$pid" ] && grep -qs "^$pid ($service) [^ZX]" "/proc/$pid/stat"
 }
 
 # within SECONDS COMMAND...

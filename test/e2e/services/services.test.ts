@@ -332,11 +332,22 @@ hostTest('nor while somebody flushes the firewall', async () => {
     expect(got).toEqual({});
     expect(asked).toBeGreaterThan(10);
   }
-  // Until then the cell gets no new containers.
-  await net.rig.run(['restart-docker', db.host]);
-  await eventually('the rules are back', 20_000, async () => {
+  const rulesAreBack = async () => {
     for (const host of hosts) expect(await answers({ host, in: 'visitor' }, 'db:5432')).toEqual(['0']);
-  });
+  };
+  await eventually('the rules are back', 20_000, rulesAreBack);
+
+  // Until Docker restarts, the cell gets no new containers.
+  await net.rig.run(['restart-docker', db.host]);
+  await eventually('they outlast the restart of Docker', 20_000, rulesAreBack).catch(
+    async (cause: unknown) => {
+      const log = await net.rig.must(
+        db.host,
+        "grep -A20 '^panic' /var/log/dockerd.log; tail /var/log/dockerd.log",
+      );
+      throw new Error(`the rules are not back. Docker logs:\n${log}`, { cause });
+    },
+  );
 });
 
 /** Constant load on the name and on the published port, from every host and from outside. */
