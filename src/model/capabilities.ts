@@ -22,6 +22,12 @@ export const formatBefore: ReadonlyMap<string, number> = new Map([
   ['0.3.0', 3],
 ]);
 
+/** What a server says of itself in each presence that it writes. Programs compare the values, so a new format adds a key. */
+export const writerMarks = { writtenIn: 3, writerFormats: { 4: true } } satisfies {
+  writtenIn: 3;
+  writerFormats: Record<typeof newestFormat, true>;
+};
+
 export interface Capability {
   /** The word that each server must know. Absent: servers need none. */
   readonly servers?: string;
@@ -271,7 +277,7 @@ export const capabilities = {
     servers: 'format-3',
     what: 'all that cells report',
     format: 1,
-    fields: { presence: ['writtenIn', 'alsoKnows', 'capabilities'] },
+    fields: { presence: ['writtenIn', 'alsoKnows', 'capabilities', 'writerFormats'] },
   },
   // A cell reports both fields again when an older server has dropped them.
   imageData: {

@@ -119,8 +119,10 @@ export const cellPresenceSchema = z.object({
   /** What its release knows and 0.2.0 did not. */
   capabilities: z.record(z.string(), z.boolean()).optional(),
   registeredAt: z.number(),
-  /** The newest format that the server knew which wrote this record. An older server has dropped fields. */
+  /** 3: the server that wrote this record knew that format. An older server has dropped fields. */
   writtenIn: z.number().int().optional(),
+  /** The same for each later format. */
+  writerFormats: z.record(z.string(), z.boolean()).optional(),
   /** The lease that this record lives under. The cell may extend no other. */
   leaseId: z.string().optional(),
 });

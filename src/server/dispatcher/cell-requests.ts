@@ -12,7 +12,7 @@ import {
 import { cellOfConsole } from '../../api/cells/console-shapes.ts';
 import { withDeadline, within } from '../../base/clock.ts';
 import { type ErrorBody, messageOf, SkepError } from '../../base/core/errors.ts';
-import { newestFormat } from '../../model/capabilities.ts';
+import { writerMarks } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
 import { encode } from '../../store/core/codec.ts';
 import { eventKey, presenceKey } from '../../store/core/keys.ts';
@@ -178,7 +178,7 @@ async function register(context: CellContext, params: CellRequestParams<'registe
     lives && params.leaseId !== undefined ? params.leaseId : await context.bbs.grantLease(ttlMs, options);
   const put = {
     key: presenceKey(context.cellId),
-    value: encode('presence', { ...presence, leaseId, writtenIn: newestFormat }),
+    value: encode('presence', { ...presence, leaseId, ...writerMarks }),
     leaseId,
   };
   // It is written alone: if the lease has ended, the write fails, and so would all others with it.

@@ -45,7 +45,7 @@ export function refuseOlderHosts(state: ClusterState, capability: Capability, wh
  * server may have written it, and none is left. `quorum` changes when a server is removed.
  */
 export function mayBeCut(state: ClusterState, presence: Versioned<CellPresence>): boolean {
-  if ((presence.value.writtenIn ?? 0) >= newestFormat) return false;
+  if (presence.value.writerFormats?.[newestFormat] === true) return false;
   if (allCapabilities.some((capability) => olderServer(state, capability) !== undefined)) return false;
   return [...state.servers.values(), state.quorum].some((one) => (one?.revision ?? 0) > presence.revision);
 }
