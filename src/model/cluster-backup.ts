@@ -1,0 +1,63 @@
+/** Where and when the whole cluster is backed up, and how that went. backup-manifest.ts has the layout of the target. */
+import { z } from 'zod';
+import { gapSchema, targetLoginSchema } from './backup-manifest.ts';
+import { backupSettingsSchema } from './volume-backup.ts';
+
+export const clusterBackupSettingsSchema = backupSettingsSchema.pick({
+  target: true,
+  schedule: true,
+  timeZone: true,
+  keep: true,
+  pauseLimitMs: true,
+});
+
+const runSchema = z.object({
+  id: z.string(),
+  since: z.number(),
+  /** Who asked for it. Absent: it was due. */
+  by: z.string().optional(),
+  /** `true`: the check follows, also if it is not due. */
+  mustCheck: z.boolean().optional(),
+  /** `volumes` waits for their jobs. `store` writes the images and the manifest. `tidy` removes old backups, and checks. */
+  step: z.enum(['volumes', 'store', 'tidy']),
+});
+export type BackupRun = Readonly<z.infer<typeof runSchema>>;
+
+export const clusterBackupSchema = clusterBackupSettingsSchema.extend({
+  v: z.literal(1),
+  /** When the settings were changed. */
+  since: z.number(),
+  /** This cluster writes only while the target names this id as its owner. */
+  owner: z.string(),
+  /** Set when the target named another owner: since when it does. */
+  foreignSince: z.number().optional(),
+  /** The host of this cluster that the target is on. */
+  localTo: z.string().optional(),
+  run: runSchema.optional(),
+  /** How the last run ended. */
+  ended: z.object({ id: z.string(), at: z.number(), failure: z.string().optional() }).optional(),
+  /** The newest backup. `gaps`: the volumes and images whose backups have failed. */
+  last: z
+    .object({
+      id: z.string(),
+      at: z.number(),
+      volumes: z.number().int(),
+      images: z.number().int(),
+      bytes: z.number(),
+      gaps: z.array(gapSchema),
+    })
+    .optional(),
+  /** The last check of the newest backup. It has passed if it has no faults. */
+  checked: z.object({ at: z.number(), faults: z.array(z.string()) }).optional(),
+});
+export type ClusterBackup = Readonly<z.infer<typeof clusterBackupSchema>>;
+
+/** What the vault keeps for the target. The passphrase is not among it. */
+export const clusterBackupKeysSchema = z.object({
+  login: targetLoginSchema,
+  /** A second key of `TARGET/store`. */
+  password: z.string(),
+  /** The passwords of the other repositories follow from it. */
+  seed: z.string(),
+});
+export type ClusterBackupKeys = Readonly<z.infer<typeof clusterBackupKeysSchema>>;
