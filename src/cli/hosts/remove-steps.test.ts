@@ -50,27 +50,30 @@ test.each(['host rm --no-uninstall', 'server remove'])(
   },
 );
 
-test('host rm ends only when each etcd has restarted for the revocation', async () => {
-  const { run, request, store, api, members } = await removing('host', 'rm', '--no-uninstall');
-  const put = (key: string, value: object) =>
-    api.seed({ puts: [{ key, value: JSON.stringify({ v: 1, ...value }) }] });
-  const server = {
-    server: 'host-a',
-    apiAddress: '',
-    memberId: 'id-host-a',
-    version: '',
-    startedAt: 1,
-    knows: wordsOf('servers'),
-  };
-  await request();
-  await put(leaderKey, { server: 'host-a', raftTerm: 1, since: 0 });
-  await put(serverKey('host-a'), server);
-  await put(revokedKey('0A'), { serial: '0A', storeSerial: '0B', name: 'host-c', at: 1, by: 'ann' });
-  await members.remove('host-c', api);
-  await store({});
-  await eventually('it waits', 30_000, async () =>
-    expect(run.err.text).toContain('the etcd of host-a restarts'),
-  );
-  await put(serverKey('host-a'), { ...server, settledSerials: ['0B'] });
-  expect(await run.code).toBe(0);
-});
+test.each(['host rm --no-uninstall', 'server rm'])(
+  '%s ends only when each etcd has restarted for the revocation',
+  async (words) => {
+    const { run, request, store, api, members } = await removing(...words.split(' '));
+    const put = (key: string, value: object) =>
+      api.seed({ puts: [{ key, value: JSON.stringify({ v: 1, ...value }) }] });
+    const server = {
+      server: 'host-a',
+      apiAddress: '',
+      memberId: 'id-host-a',
+      version: '',
+      startedAt: 1,
+      knows: wordsOf('servers'),
+    };
+    const change = await request();
+    await put(leaderKey, { server: 'host-a', raftTerm: 1, since: 0 });
+    await put(serverKey('host-a'), server);
+    await put(revokedKey('0A'), { serial: '0A', storeSerial: '0B', name: 'host-c', at: 1, by: 'ann' });
+    await members.remove('host-c', api);
+    await store({ last: { ...change, isDone: true, outcome: 'removed', endedAt: change.at } });
+    await eventually('it waits', 30_000, async () =>
+      expect(run.err.text).toContain('the etcd of host-a restarts'),
+    );
+    await put(serverKey('host-a'), { ...server, settledSerials: ['0B'] });
+    expect(await run.code).toBe(0);
+  },
+);

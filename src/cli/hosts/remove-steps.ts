@@ -1,6 +1,4 @@
 /** The steps of `skep host rm` in the cluster. Each one skips what is done already. */
-
-import { type ServerRow } from '../../api/auth/server-shapes.ts';
 import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -8,14 +6,13 @@ import { volumeIdOf } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { askPlan } from '../prompt.ts';
+import { deadAfterMs, dueRestarts, silentBefore } from '../server/restarts.ts';
 import { findVolume } from '../volumes/find.ts';
 import { followJob } from '../volumes/follow-job.ts';
 import { serverLacks, untilNothingLeft } from './wait.ts';
 
 const drainLimitMs = 60 * 60_000;
 const serversLimitMs = 10 * 60_000;
-/** A server that was silent for so long before is no effect of this command. */
-const deadAfterMs = 30_000;
 const leaveLimitMs = 3 * 60_000;
 
 export const removalPlan = (cli: Cli, id: CellId, force: boolean): Promise<RemovalPlan> =>
@@ -126,10 +123,6 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
   });
 }
 
-/** Nothing waits for these. Otherwise nobody could remove one dead server of several. */
-const silentBefore = (rows: readonly ServerRow[], at: number): string[] =>
-  rows.flatMap(({ server, silentSince = at }) => (silentSince < at ? server : []));
-
 /** After the revocation of a server each etcd restarts in turn. */
 export async function awaitRestarts(cli: Cli, host: CellId): Promise<void> {
   let startedAt: number | undefined;
@@ -140,13 +133,8 @@ export async function awaitRestarts(cli: Cli, host: CellId): Promise<void> {
     if (servers === undefined) return [];
     startedAt ??= servers.now - deadAfterMs;
     const dead = silentBefore(servers.rows, startedAt);
-    // No etcd restarts while the majority cannot spare it.
-    const mayRestart = dead.length === 0 || servers.survives > 0;
-    const due = servers.rows.filter(
-      ({ server, isRestartDue }) => mayRestart && isRestartDue && !dead.includes(server),
-    );
-    if (due.length > 0) return due.map(({ server }) => `the etcd of ${server} restarts`);
-    return await serverLacks(cli, dead);
+    const due = dueRestarts(servers, dead);
+    return due.length > 0 ? due : await serverLacks(cli, dead);
   });
 }
 

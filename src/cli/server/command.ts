@@ -141,7 +141,8 @@ would be left. --anyway is needed when the cluster could then lose fewer servers
 
 The cluster does not make the host a server again by itself; 'skep server add' does. Skep
 revokes the certificates that the host had as a server, so it comes back only as a cell. If
-the host was stolen, 'skep cert revoke NAME' also shuts out its cell.
+the host was stolen, 'skep cert revoke NAME' also shuts out its cell. The command ends
+when the etcd of each other server has restarted to learn of the revocation.
 
 Examples:
   $ skep server rm host-b

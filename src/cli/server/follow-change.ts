@@ -7,28 +7,46 @@ import { type Cli, isData, printData } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { follow, whenChanged } from '../follow.ts';
+import { deadAfterMs, dueRestarts, silentBefore } from './restarts.ts';
 
 const lookEveryMs = 500;
 /** Longer than the leader's own deadline. */
 const patienceMs = defaults.serverChangeDeadlineMs + 60_000;
+
+type Result = QuorumChange & { readonly isDone: boolean; readonly outcome: string };
+
+interface Progress {
+  readonly isOver?: boolean;
+  /** What the change waits for. */
+  readonly why?: string | undefined;
+  /** The error of a server that has removed itself. */
+  readonly silence?: string;
+}
 
 /** Returns the exit status. A server that removes itself stops answering: that is reported, but is not a failure. */
 export async function followChange(cli: Cli, change: QuorumChange): Promise<number> {
   const { client, signal } = cli;
   const { kind, server, at } = change;
   cli.note(`${kind === 'add' ? 'Adding' : 'Removing'} ${escapeText(server)}; skep server ls shows it too.`);
-  const ask = async () => {
+  // The record may name the next change before the restarts are over.
+  let result: Result | undefined;
+  const ask = async (): Promise<Progress> => {
     try {
-      const { last, next, change: current } = (await client.call('listServers', {}, { signal })).quorum;
-      const why = current?.at === at ? next?.text : undefined;
-      return { end: last?.at === at && last.server === server ? last : undefined, why };
+      const servers = await client.call('listServers', {}, { signal });
+      const { last, next, change: current } = servers.quorum;
+      if (last?.at === at && last.server === server) result = last;
+      if (result === undefined) return { why: current?.at === at ? next?.text : undefined };
+
+      const isRemoved = kind === 'remove' && result.isDone;
+      const [restart] = isRemoved ? dueRestarts(servers, silentBefore(servers.rows, at - deadAfterMs)) : [];
+      return restart === undefined ? { isOver: true } : { why: restart };
     } catch (error) {
       const isAway = error instanceof SkepError && error.code === 'Unavailable';
       if (kind === 'remove' && isAway && !(await answers(cli))) return { silence: messageOf(error) };
       throw error;
     }
   };
-  const { end, silence = '' } = await follow(cli, {
+  const { silence = '' } = await follow(cli, {
     what: 'the change of servers',
     howToWatch: 'skep server ls',
     timeoutMs: patienceMs,
@@ -36,10 +54,10 @@ export async function followChange(cli: Cli, change: QuorumChange): Promise<numb
     patienceMs,
     everyMs: lookEveryMs,
     ask,
-    isDone: (now) => now.end !== undefined || now.silence !== undefined,
+    isDone: (now) => now.isOver === true || now.silence !== undefined,
     news: whenChanged(({ why }) => (why === undefined ? '' : escapeText(`${server}: ${why}`))),
   });
-  if (end !== undefined) return await ended(cli, end);
+  if (result !== undefined) return await ended(cli, result);
   cli.warn(`This server no longer answers (${escapeText(silence)}).`);
   cli.warn('To see the result, ask another server: skep --server HOST:7400 server ls');
   return exitCodes.done;
@@ -56,10 +74,7 @@ async function answers({ client, signal }: Cli): Promise<boolean> {
   }
 }
 
-async function ended(
-  cli: Cli,
-  last: QuorumChange & { readonly isDone: boolean; readonly outcome: string },
-): Promise<number> {
+async function ended(cli: Cli, last: Result): Promise<number> {
   if (isData(cli)) await printData(cli, last);
   const { kind, server, isDone, outcome } = last;
   if (!isDone) {
