@@ -294,6 +294,9 @@ export const staleHeader = 'skep-stale';
 /** Header with the trust epoch of the cluster, once it is above 0. A client with an older certificate renews it. */
 export const trustHeader = 'skep-trust';
 
+/** Header with the addresses of all servers, separated by commas. Users get it, and their contexts learn from it. */
+export const serversHeader = 'skep-servers';
+
 /** Header with the id of a request. A client may send it, and every answer has it. */
 export const requestIdHeader = 'skep-request-id';
 

@@ -7,7 +7,7 @@ export const accessVerbs = [
     name: 'ctx',
     summary: 'choose between clusters',
     group: access,
-    commands: ['ls', 'use', 'add', 'rename', 'rm', 'show'],
+    commands: ['ls', 'use', 'add', 'set', 'rename', 'rm', 'show'],
     reads: ['ls', 'show'],
     load: async () => (await import('./auth/ctx.ts')).ctxCommand,
   },

@@ -13,7 +13,7 @@ import { chosenContext, contextVariable, tlsOf } from './contexts.ts';
 import type { NamedContext } from './core/context.ts';
 import { escapeData, escapeLines } from './core/escape.ts';
 import { exitCodeOfSignal } from './core/exit-codes.ts';
-import { type Paint, painter, usesColour } from './core/format.ts';
+import { formatDuration, type Paint, painter, usesColour } from './core/format.ts';
 import { type Column, renderTable } from './core/table.ts';
 import { type Format, formatOf, type GlobalFlags } from './flags.ts';
 import type { Host, Io } from './io.ts';
@@ -104,6 +104,7 @@ export async function runCli(
       requestId: requestIdOf(io),
       onStale,
       onTrust: (epoch) => renewal?.noticed(epoch),
+      onServers: renewal?.heard,
     }),
     paint: painter(colour),
     signal: interrupt.signal,
@@ -129,6 +130,8 @@ function requestIdOf(io: Io): string {
   return given ? checkedRequestId(given, 'SKEP_REQUEST_ID') : io.newRequestId();
 }
 
+const lastDaysMs = 14 * 86_400_000;
+
 /** Loaded only for a command with a certificate, so that a command on the local socket starts fast. */
 async function renewalOf(context: NamedContext, io: Io): Promise<ContextRenewal | undefined> {
   if (context.name === contextVariable) {
@@ -140,6 +143,10 @@ async function renewalOf(context: NamedContext, io: Io): Promise<ContextRenewal 
       );
     return undefined;
   }
+  const { endsAt = Infinity, renewAt } = context.context;
+  const leftMs = endsAt - io.clock.now();
+  if (renewAt === undefined && leftMs > 0 && leftMs < lastDaysMs && io.stderr.isTTY === true)
+    io.stderr.write(`skep: your access with the context ${context.name} ends in ${formatDuration(leftMs)}\n`);
   const { contextRenewal } = await import('./context-renewal.ts');
   return contextRenewal(io, context);
 }
@@ -194,7 +201,7 @@ export function anotherServer(first: Address, apiAddress: string): Address {
   return 'servers' in first ? { servers: [apiAddress], tls: first.tls } : { baseUrl: `http://${apiAddress}` };
 }
 
-function hostAndPort(given: string, source: string): string {
+export function hostAndPort(given: string, source: string): string {
   const host = given.replace(/^https?:\/\//, '').replace(/\/$/, '');
   const match = /^([a-zA-Z0-9.-]+|\[[0-9a-fA-F:]+\])(?::(\d{1,5}))?$/.exec(host);
   if (match === null || Number(match[2] ?? 1) < 1 || Number(match[2] ?? 1) > 65_535) {

@@ -117,3 +117,40 @@ test.skipIf(because(noRoot))(
   },
   30_000,
 );
+
+test.skipIf(because(noRoot))(
+  'a command learns the servers, and keeps an address that the user has set',
+  async () => {
+    const { server, contexts, skep, put, userWith, contextOf, ps } = await withUsers();
+    const real = server.listening.address;
+    const ada = await userWith('ada');
+    const gone = '127.0.0.1:1';
+    contexts.set('ada', JSON.stringify({ ...ada, servers: [gone], learned: [gone] }));
+    expect((await ps('ada')).code).not.toBe(0);
+    expect((await skep(['ctx', 'use', 'ada'])).code).toBe(0);
+    expect((await skep(['--server', real, 'ps'])).err).toContain('add --context NAME');
+
+    const own = real.replace('127.0.0.1', 'localhost');
+    expect((await skep(['ctx', 'set', '--address', own])).code).toBe(0);
+    const record = {
+      v: 1,
+      server: 'host-b',
+      apiAddress: '127.0.0.1:2',
+      memberId: 'n',
+      version: '1',
+      startedAt: 1,
+    };
+    await put('/skep/v1/server/host-b', record);
+    expect((await ps('ada')).code).toBe(0);
+    const all = [own, ...[real, '127.0.0.1:2'].sort()];
+    expect(contextOf('ada').servers).toEqual(all);
+
+    contexts.set('ada', JSON.stringify({ ...contextOf('ada'), renewAt: 1 }));
+    await ps('ada');
+    expect(contextOf('ada').key).not.toBe(ada.key);
+    expect(contextOf('ada').servers).toEqual(all);
+    expect((await skep(['ctx', 'set', 'ada', '--no-address'])).code).toBe(0);
+    expect(contextOf('ada').servers).toEqual(all.slice(1));
+    expect((await skep(['ctx', 'set', '--address', 'a b'])).err).toContain('is not HOST:PORT');
+  },
+);

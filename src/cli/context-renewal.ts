@@ -1,7 +1,7 @@
 /**
  * Renews the certificate of a context while a command works: after two thirds of its life, or when the cluster
  * replaces its CAs. It makes a new key, and replaces the file in one step. It never makes a command fail, and
- * never prints what the file holds.
+ * never prints what the file holds. It also keeps the servers of the context up to date.
  */
 
 import type { TlsSource } from '../base/certificates.ts';
@@ -9,7 +9,7 @@ import { messageOf } from '../base/core/errors.ts';
 import { type Client, createClient } from '../client/client.ts';
 import { tlsOf } from './contexts.ts';
 import type { NamedContext } from './core/context.ts';
-import { type Context, parseContext } from './core/context.ts';
+import { type Context, contextText, parseContext, withServers } from './core/context.ts';
 import { escapeLines } from './core/escape.ts';
 import type { Io } from './io.ts';
 
@@ -18,6 +18,8 @@ export interface ContextRenewal {
   readonly tls: TlsSource;
   /** Reports the trust epoch of the cluster. If the context has an older one, it is renewed. */
   noticed(epoch: number): void;
+  /** Reports the servers that the cluster has named, and the address that has answered. */
+  heard(servers: readonly string[], answered: string): void;
   /** Renews the certificate if that is due, and waits for a renewal that has begun. */
   settle(signal: AbortSignal): Promise<void>;
   /** After a failure it asks for nothing more until this is called. For programs that stay open for long. */
@@ -37,10 +39,11 @@ export function contextRenewal(io: RenewalIo, { name, context }: NamedContext): 
   const tls: TlsSource = { current: () => source.current() };
   const byAge = (): boolean => current.renewAt !== undefined && io.clock.now() >= current.renewAt;
 
+  const stored = (): Context | undefined => storedContext(io, name);
+
   /** Uses the certificate in the file if another command has renewed it meanwhile. */
   function adopt(): boolean {
-    const kept = io.contexts.read(name);
-    const other = kept === undefined ? undefined : parseContext(kept, name);
+    const other = stored();
     if (other === undefined || other.user !== current.user || other.certificate === current.certificate)
       return false;
     current = other;
@@ -56,9 +59,9 @@ export function contextRenewal(io: RenewalIo, { name, context }: NamedContext): 
       current = await renewed(io, client, before, signal);
       source = tlsOf(current);
       // Leaves the file alone if somebody has removed or replaced the context meanwhile.
-      const kept = io.contexts.read(name);
-      if (kept !== undefined && parseContext(kept, name).certificate === before.certificate)
-        io.contexts.write(name, `${JSON.stringify(current, null, 2)}\n`);
+      const kept = stored();
+      if (kept?.certificate === before.certificate)
+        io.contexts.write(name, contextText({ ...current, servers: kept.servers, learned: kept.learned }));
     } catch (error) {
       if (signal.aborted) return;
       refused = true;
@@ -80,6 +83,12 @@ export function contextRenewal(io: RenewalIo, { name, context }: NamedContext): 
     noticed(epoch) {
       if (!refused && epoch > (current.trust ?? 0)) begin(AbortSignal.timeout(deadlineMs));
     },
+    heard(servers, answered) {
+      const next = withServers(current, servers, answered);
+      if (next.servers.join() === current.servers.join() && current.learned !== undefined) return;
+      current = next;
+      storeServers(io, { name, context }, servers, answered);
+    },
     async settle(signal) {
       if (!refused && running === undefined && byAge()) begin(signal);
       await running;
@@ -88,6 +97,27 @@ export function contextRenewal(io: RenewalIo, { name, context }: NamedContext): 
       refused = false;
     },
   };
+}
+
+function storedContext({ contexts }: RenewalIo, name: string): Context | undefined {
+  const text = contexts.read(name);
+  return text === undefined ? undefined : parseContext(text, name);
+}
+
+/** It reads the file again, because another command may have renewed or changed it meanwhile. */
+function storeServers(
+  io: RenewalIo,
+  { name, context }: NamedContext,
+  servers: readonly string[],
+  answered: string,
+): void {
+  try {
+    const kept = storedContext(io, name);
+    if (kept?.clusterId === context.clusterId)
+      io.contexts.write(name, contextText(withServers(kept, servers, answered)));
+  } catch {
+    // The file may be read-only on purpose. The next command tries again.
+  }
 }
 
 async function renewed(
@@ -99,5 +129,5 @@ async function renewed(
   const { key, request } = await io.makeRequest(context.user);
   const answer = await client.call('renewUser', { body: { request } }, { signal, deadlineMs });
   const { renewAt: _renewAt, ...rest } = context;
-  return { ...rest, ...answer, key };
+  return { ...rest, ...answer, servers: context.servers, key };
 }

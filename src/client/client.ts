@@ -121,10 +121,14 @@ export function createClient(options: ClientOptions): Client {
         withRequestId(noAnswer(endpoints.current, deadlineMs), paths[name].method, requestId);
       return withDeadline(options.clock, deadlineMs, signal, late, async (inner) => {
         const line = requestLine(paths[name], input);
-        const endpoint: Endpoint = await endpoints.reachable(inner);
-        const { body, stale, trust } = await withHeaders(inner, (headers) =>
-          requestJson(endpoint, line, headers, inner).catch(endpoints.noticed),
-        );
+        const ask = async (endpoint: Endpoint, until: AbortSignal) => ({
+          address: endpoint.address,
+          ...(await withHeaders(until, (headers) => requestJson(endpoint, line, headers, until))),
+        });
+        const asking =
+          line.method === 'GET' ? endpoints.read(ask, inner) : ask(await endpoints.reachable(inner), inner);
+        const { address, body, stale, trust, servers } = await asking.catch(endpoints.noticed);
+        if (servers.length > 0) options.onServers?.(servers, address);
         if (stale !== undefined) options.onStale?.(stale);
         options.onTrust?.(trust);
         return body as RouteOutput<typeof name>;

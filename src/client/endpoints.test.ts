@@ -38,13 +38,27 @@ test('one that hangs is passed over after two seconds, and not asked by the next
   const client = clientOf(hungAddress(), good.tcpClient.address);
   const answer = client.call('version', {}, { signal });
   await connections(1);
+  await clock.advance(300);
+  await connections(2);
   await clock.advance(1_999);
   expect(client.address).toBe(hungAddress());
   await clock.advance(1);
   expect(await answer).toMatchObject({ server: 'host-a' });
   expect(client.address).toBe(good.tcpClient.address);
   await client.call('version', {}, { signal });
-  expect(held).toHaveLength(1);
+  expect(held).toHaveLength(2);
+});
+
+test('a read costs one request, however many servers there are', async () => {
+  const lines: string[] = [];
+  hung.on('connection', (socket: Socket) =>
+    socket.once('data', (data) => {
+      lines.push(String(data).split(' HTTP')[0] ?? '');
+      socket.end('HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}');
+    }),
+  );
+  await clientOf(hungAddress(), good.tcpClient.address).call('status', {}, { signal });
+  expect(lines).toEqual(['GET /v1/status']);
 });
 
 test('a change is never sent to one that hangs', async () => {

@@ -1,7 +1,7 @@
 /** The address that a client uses: the local socket, or the first server that answers. */
 
 import { paths } from '../api/paths.ts';
-import { type Clock, withDeadline } from '../base/clock.ts';
+import { type Clock, pause, withDeadline } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { ClientOptions } from './options.ts';
 import { type Endpoint, requestJson } from './request.ts';
@@ -35,6 +35,11 @@ function endpointOf(text: string, tls: ClientOptions['tls']): Endpoint {
 const tryDeadlineMs = 2_000;
 /** A server that answered is not tested again for so long. */
 const believedMs = 5_000;
+/** A read that takes longer makes the client test its server. */
+const doubtAfterMs = 300;
+
+const isSilence = (error: unknown): error is SkepError =>
+  error instanceof SkepError && error.code === 'Unavailable';
 
 export class Endpoints {
   readonly #all: readonly Endpoint[];
@@ -52,13 +57,43 @@ export class Endpoints {
     return this.#all[this.#at] as Endpoint;
   }
 
+  get #isBelieved(): boolean {
+    return this.#all.length === 1 || this.#clock.monotonic() < this.#believedUntil;
+  }
+
+  /** A read can be repeated. So it is sent at once, and the server is tested only when the answer is late or missing. */
+  async read<T>(
+    ask: (endpoint: Endpoint, signal: AbortSignal) => Promise<T>,
+    signal: AbortSignal,
+  ): Promise<T> {
+    const first = this.current;
+    if (this.#isBelieved) return await ask(first, signal);
+    const over = new AbortController();
+    const until = AbortSignal.any([signal, over.signal]);
+    try {
+      const answer = ask(first, until);
+      const isAnswered = await Promise.race([
+        answer.then(
+          () => true,
+          (error: unknown) => !isSilence(error),
+        ),
+        pause(this.#clock, doubtAfterMs, until).then(() => false),
+      ]);
+      if (isAnswered) this.#believedUntil = this.#clock.monotonic() + believedMs;
+      const chosen = isAnswered ? first : await this.reachable(signal);
+      return await (chosen === first ? answer : ask(chosen, signal));
+    } finally {
+      over.abort(new SkepError('Cancelled', 'the read is over'));
+    }
+  }
+
   /**
    * The address to use now. A server may accept connections but hang, so each one is first asked for its version. It is
    * skipped when it does not answer within 2 s. If there is only one server, it is not tested. Throws `Unavailable`
    * with all reasons when no server answers.
    */
   async reachable(signal: AbortSignal): Promise<Endpoint> {
-    if (this.#all.length === 1 || this.#clock.monotonic() < this.#believedUntil) return this.current;
+    if (this.#isBelieved) return this.current;
     const reasons: string[] = [];
     for (let tries = 0; tries < this.#all.length; tries++) {
       const at = this.#at;
@@ -72,7 +107,7 @@ export class Endpoints {
       if (this.#at === at) this.#at = (at + 1) % this.#all.length;
     }
     throw new SkepError('Unavailable', `no server of the cluster can be reached: ${reasons.join('; ')}`, {
-      hint: 'check the network and the agents there; `skep ctx show` lists the addresses that were tried',
+      hint: 'check the network and the agents there. If the servers have other addresses now: skep ctx set --address HOST',
     });
   }
 
@@ -93,8 +128,7 @@ export class Endpoints {
       return undefined;
     } catch (error) {
       signal.throwIfAborted();
-      if (!(error instanceof SkepError) || error.code !== 'Unavailable') return undefined;
-      return error.message;
+      return isSilence(error) ? error.message : undefined;
     }
   }
 }

@@ -69,4 +69,6 @@ export interface ClientOptions {
   onStale?: ((reason: string) => void) | undefined;
   /** Called for each answer with the trust epoch of the cluster. A client with an older certificate renews it. */
   onTrust?: ((epoch: number) => void) | undefined;
+  /** Called for each answer that names the servers of the cluster, with the address that has answered. */
+  onServers?: ((servers: readonly string[], answered: string) => void) | undefined;
 }

@@ -4,7 +4,7 @@
 import type { ClientRequest, RequestOptions } from 'node:http';
 import { connect } from 'node:net';
 import type { Readable } from 'node:stream';
-import { requestIdHeader, staleHeader, ticketHeader, trustHeader } from '../api/paths.ts';
+import { requestIdHeader, serversHeader, staleHeader, ticketHeader, trustHeader } from '../api/paths.ts';
 import type { TlsSource } from '../base/certificates.ts';
 import { connectionError } from '../base/connection-error.ts';
 import { errorFromBody, SkepError } from '../base/core/errors.ts';
@@ -49,6 +49,8 @@ export interface Answer {
   readonly stale: string | undefined;
   /** The trust epoch of the cluster. 0: its CAs were never replaced. */
   readonly trust: number;
+  /** The addresses of all servers. Empty: this server does not say. */
+  readonly servers: readonly string[];
 }
 
 /** The body of a successful answer. Throws the error of the server, or why there was no answer. */
@@ -61,8 +63,11 @@ export async function requestJson(
   const { status, headers, text } = await exchange(endpoint, line, own, signal);
   const stale = decoded(headers[staleHeader]);
   const trust = Number(headers[trustHeader] ?? 0) || 0;
+  const servers = String(headers[serversHeader] ?? '')
+    .split(',')
+    .filter(Boolean);
   const body = parse(text);
-  if (status >= 200 && status < 300 && body !== undefined) return { body, stale, trust };
+  if (status >= 200 && status < 300 && body !== undefined) return { body, stale, trust, servers };
   if (typeof body === 'object' && body !== null && 'error' in body)
     throw withRequestId(explained(errorFromBody(body), endpoint), line.method, headers[requestIdHeader]);
   throw new SkepError(

@@ -1,8 +1,14 @@
 /** `skep ctx`: the clusters that this person can reach, each under a name of their choice. */
 import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
-import { type Cli, printData, printListing, runCli } from '../cli.ts';
-import { checkContextName, contextSchema, parseContext } from '../core/context.ts';
+import { type Cli, hostAndPort, printData, printListing, runCli } from '../cli.ts';
+import {
+  checkContextName,
+  contextSchema,
+  contextText,
+  parseContext,
+  withOwnServers,
+} from '../core/context.ts';
 import { formatDuration } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -14,9 +20,12 @@ context of --context, else of SKEP_CONTEXT, else the one chosen with 'skep ctx u
 a context it talks to the agent of this host. Only you can read the files, which are in
 ~/.config/skep/contexts/.
 
+Each command learns the current servers from the cluster. Addresses that you set stay.
+
 Examples:
   $ skep ctx add alice.json --name prod
   $ skep ctx use prod
+  $ skep ctx set prod --address 203.0.113.7
   $ skep --context lab ps`;
 
 export function ctxCommand(host: Host): Command {
@@ -27,6 +36,7 @@ export function ctxCommand(host: Host): Command {
     .addCommand(listCommand(host))
     .addCommand(useCommand(host))
     .addCommand(addCommand(host))
+    .addCommand(setCommand(host))
     .addCommand(renameCommand(host))
     .addCommand(removeCommand(host))
     .addCommand(showCommand(host))
@@ -95,13 +105,54 @@ function addCommand(host: Host): Command {
       offline(host, command, ({ io, note }) => {
         const context = parseContext(io.readFile(file), file);
         const name = checkContextName(flags.name ?? context.clusterId);
-        if (io.contexts.read(name) !== undefined) throw taken(name);
-        io.contexts.write(name, `${JSON.stringify(context, null, 2)}\n`);
+        const old = io.contexts.read(name) === undefined ? undefined : loadContext(io.contexts, name).context;
+        const isExpired = old?.clusterId === context.clusterId && (old.endsAt ?? Infinity) <= io.clock.now();
+        if (old !== undefined && !isExpired) throw taken(name);
+        io.contexts.write(name, contextText(context));
         if (io.contexts.current === undefined) io.contexts.use(name);
         note(`Added as ${name}. Now remove ${file}: it holds a key, and Skep no longer needs it.`);
       }),
     );
   return withGlobals(command);
+}
+
+function setCommand(host: Host): Command {
+  const command = new Command('set')
+    .summary('set the addresses of a context')
+    .description(
+      'Sets addresses at which this machine reaches the servers. They replace those that you have set before. The context keeps them, and also learns the servers from the cluster.',
+    )
+    .argument('[name]', 'name of the context (default: the one in use)')
+    .option(
+      '--address <host:port>',
+      'an address of a server (default port: 7400); repeat it for more',
+      (text, before: readonly string[] | false | undefined) => [
+        ...(before || []),
+        hostAndPort(text, '--address'),
+      ],
+    )
+    .option('--no-address', 'remove the addresses that you have set')
+    .action((given: string | undefined, { address }: { address?: readonly string[] | false }) =>
+      offline(host, command, (cli) => {
+        const { name, context } = loadContext(cli.io.contexts, nameOrCurrent(cli, given));
+        const next = withOwnServers(context, address || []);
+        if (address === undefined || next.servers.length === 0) {
+          throw new SkepError('InvalidRequest', `the context ${name} needs an address`, {
+            field: '--address',
+            hint: `for example: skep ctx set ${name} --address 10.0.0.11`,
+          });
+        }
+        cli.io.contexts.write(name, contextText(next));
+        cli.note(`The context ${name} now tries ${next.servers.join(', ')}.`);
+      }),
+    );
+  return withGlobals(command);
+}
+
+function nameOrCurrent({ flags, io }: Cli, given: string | undefined): string {
+  const name = given ?? flags.context ?? (io.env['SKEP_CONTEXT'] || io.contexts.current);
+  if (name !== undefined) return name;
+  throw new SkepError('ResourceNotFound', 'no context is in use', { hint: '`skep ctx ls` lists them' });
 }
 
 function renameCommand(host: Host): Command {
@@ -114,7 +165,7 @@ function renameCommand(host: Host): Command {
       offline(host, command, ({ io: { contexts } }) => {
         const { name, context } = loadContext(contexts, from);
         if (contexts.read(checkContextName(to)) !== undefined) throw taken(to);
-        contexts.write(to, `${JSON.stringify(context, null, 2)}\n`);
+        contexts.write(to, contextText(context));
         if (contexts.current === name) contexts.use(to);
         contexts.remove(name);
       }),
@@ -150,12 +201,7 @@ function showCommand(host: Host): Command {
     .action((given: string | undefined) =>
       offline(host, command, async (cli) => {
         const { contexts } = cli.io;
-        const name = given ?? cli.flags.context ?? contexts.current;
-        if (name === undefined) {
-          throw new SkepError('ResourceNotFound', 'no context is in use', {
-            hint: '`skep ctx ls` lists them',
-          });
-        }
+        const name = nameOrCurrent(cli, given);
         const shown = contextSchema.omit({ key: true, v: true });
         const data = { name, ...shown.parse(loadContext(contexts, name).context) };
         await printData(cli.format === 'table' ? { ...cli, format: 'yaml' } : cli, data);

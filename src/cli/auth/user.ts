@@ -4,7 +4,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { type UserRole, userRoles } from '../../model/identity.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
-import type { Context } from '../core/context.ts';
+import { type Context, contextText } from '../core/context.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
@@ -121,7 +121,7 @@ async function add(cli: Cli, name: string, flags: AddFlags): Promise<undefined> 
     );
     return undefined;
   }
-  io.writeSecret(file, `${JSON.stringify(context, null, 2)}\n`);
+  io.writeSecret(file, contextText({ ...context, learned: answer.servers }));
   cli.note(`${file} gives ${name} access ${until(ttlMs)}. The user types: skep ctx add ${file}`);
   return undefined;
 }

@@ -19,6 +19,8 @@ export const contextSchema = z.object({
   clusterId: z.string(),
   /** Addresses of the API. A client tries them in turn. */
   servers: z.array(z.string().min(1)).min(1),
+  /** Those of `servers` that the cluster has named, and may take back. The others are the user's own, and stay. */
+  learned: z.array(z.string()).optional(),
   ca: pem,
   /** The trust epoch (model/auth.ts) when the certificate was made; absent: 0. */
   trust: z.number().int().optional(),
@@ -29,6 +31,30 @@ export const contextSchema = z.object({
   key: pem,
 });
 export type Context = z.infer<typeof contextSchema>;
+
+export const contextText = (context: Context): string => `${JSON.stringify(context, null, 2)}\n`;
+
+const ownServers = ({ servers, learned = [] }: Context): string[] =>
+  servers.filter((address) => !learned.includes(address));
+
+/**
+ * The context with the servers that the cluster has now. The address that has answered stays and comes first, because
+ * it may be the only one that works from here.
+ */
+export function withServers(context: Context, named: readonly string[], answered: string): Context {
+  // Older releases do not note what they have learned.
+  const own = ownServers({ ...context, learned: context.learned ?? [...named] });
+  const first = context.servers.filter((address) => address === answered);
+  const servers = [...new Set([...first, ...own, ...named])];
+  return { ...context, servers, learned: servers.filter((address) => !own.includes(address)) };
+}
+
+/** The context with these addresses in place of those that the user has set before. */
+export function withOwnServers(context: Context, own: readonly string[]): Context {
+  const isLearned = (address: string): boolean => context.learned?.includes(address) ?? true;
+  const learned = context.servers.filter((address) => isLearned(address) && !own.includes(address));
+  return { ...context, servers: [...new Set([...own, ...learned])], learned };
+}
 
 /** Throws `InvalidConfig`. The error does not repeat the content, because the file holds a key. */
 export function parseContext(

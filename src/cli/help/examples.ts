@@ -10,6 +10,7 @@ const argumentsOf: Readonly<Record<string, string>> = {
   backup: 'NAME',
   cert: 'host-4',
   ctx: 'prod',
+  'ctx set': 'prod --address 203.0.113.7',
   'ctx rename': 'default prod',
   file: 'nginx.conf',
   https: 'shop.example.com',

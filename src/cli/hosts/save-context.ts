@@ -4,7 +4,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { createClient } from '../../client/client.ts';
 import type { Cli } from '../cli.ts';
 import { tlsOf } from '../contexts.ts';
-import { type NamedContext, parseContext } from '../core/context.ts';
+import { type Context, contextText, type NamedContext, parseContext } from '../core/context.ts';
 import { loadContext } from '../load-context.ts';
 import { type ClusterStatus, doorsOf } from './core/facts.ts';
 import { userScript } from './core/scripts.ts';
@@ -34,7 +34,7 @@ export function refuseTakenName(cli: Cli, name: string | undefined, clusterId: s
   });
 }
 
-/** A context that exists only learns the new servers. */
+/** A context that exists learns the new servers. If the cluster refuses its certificate, it gets a new one. */
 export async function saveContext(
   cli: Cli,
   server: Remote,
@@ -45,15 +45,39 @@ export async function saveContext(
   const known = contextOf(cli, status.clusterId);
   const name =
     known?.name ?? requested ?? (contexts.read('default') === undefined ? 'default' : status.clusterId);
-  const before = known?.context ?? parseContext(await addUser(cli, server), 'the answer of the server');
-  const context = { ...before, servers: [...new Set([...before.servers, ...doorsOf(status.servers)])] };
-  contexts.write(name, `${JSON.stringify(context, null, 2)}\n`);
+  const doors = doorsOf(status.servers);
+  let context = withMoreServers(known?.context ?? (await newContext(cli, server)), doors);
+  if (known !== undefined && (await isLockedOut(cli, context))) {
+    const { servers, learned } = context;
+    const { trust: _trust, renewAt: _renewAt, ...kept } = context;
+    context = { ...kept, ...(await newContext(cli, server)), servers, learned };
+    cli.note(
+      `The context ${name} had lost its access. It has a new certificate, as the admin ${context.user}.`,
+    );
+  }
+  contexts.write(name, contextText(context));
   if (cli.context?.name !== name) {
     contexts.use(name);
     cli.note(`Commands now use the context ${name}, as the user ${context.user}.`);
   }
   return { name, context };
 }
+
+function withMoreServers(context: Context, doors: readonly string[]): Context {
+  const more = [...new Set(doors)].filter((door) => !context.servers.includes(door));
+  const learned = context.learned && [...new Set([...context.learned, ...more])];
+  return { ...context, servers: [...context.servers, ...more], learned };
+}
+
+/** Its certificate has expired or was revoked, is of a former CA, or is newer than a restored store. */
+async function isLockedOut(cli: Cli, context: Context): Promise<boolean> {
+  if ((context.endsAt ?? Infinity) <= cli.io.clock.now()) return true;
+  const error = await failureOf(cli, context);
+  return error instanceof SkepError && error.code === 'Unauthenticated';
+}
+
+const newContext = async (cli: Cli, server: Remote): Promise<Context> =>
+  parseContext(await addUser(cli, server), 'the answer of the server');
 
 async function addUser({ io }: Cli, server: Remote): Promise<string> {
   const own = `${io.env['SUDO_USER'] || userInfo().username}-${hostname().split('.')[0]}`;
@@ -69,17 +93,20 @@ async function addUser({ io }: Cli, server: Remote): Promise<string> {
 }
 
 /** Undefined: the context works. */
-export async function whyUnusable(
-  { io, signal }: Cli,
-  { context }: NamedContext,
-): Promise<string | undefined> {
+export async function whyUnusable(cli: Cli, { context }: NamedContext): Promise<string | undefined> {
+  const error = await failureOf(cli, context);
+  return error === undefined ? undefined : messageOf(error);
+}
+
+async function failureOf({ io, signal }: Cli, context: Context): Promise<unknown> {
   const client = createClient({
     servers: context.servers,
     tls: tlsOf(context),
     dial: io.dial,
     clock: io.clock,
   });
-  return await client
-    .call('status', {}, { signal, deadlineMs: tryDeadlineMs })
-    .then(() => undefined, messageOf);
+  return await client.call('status', {}, { signal, deadlineMs: tryDeadlineMs }).then(
+    () => undefined,
+    (error: unknown) => error,
+  );
 }

@@ -36,7 +36,15 @@ export class UiClients {
     if (named === undefined || !('tls' in address)) return createClient({ ...address, dial, clock, prove });
     const renewal = this.#renewalOf(named);
     const onTrust = (epoch: number): void => renewal.noticed(epoch);
-    return createClient({ ...address, tls: renewal.tls, dial, clock, prove, onTrust });
+    return createClient({
+      ...address,
+      tls: renewal.tls,
+      dial,
+      clock,
+      prove,
+      onTrust,
+      onServers: renewal.heard,
+    });
   }
 
   /** Stops renewing, and prints to standard error what could not be renewed. */

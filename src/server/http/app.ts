@@ -9,13 +9,21 @@ import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
 import { authorize, authorizeLimited, seesValues } from '../../api/access.ts';
 import { type RouteName, routes } from '../../api/endpoints.ts';
 import { withoutValues } from '../../api/lrps/hidden-values.ts';
-import { type Limit, limitOf, requestIdHeader, staleHeader, trustHeader } from '../../api/paths.ts';
+import {
+  type Limit,
+  limitOf,
+  requestIdHeader,
+  serversHeader,
+  staleHeader,
+  trustHeader,
+} from '../../api/paths.ts';
 import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { Right } from '../../model/identity.ts';
+import { hasHostRole, type Right } from '../../model/identity.ts';
 import type { Handler } from '../context.ts';
 import { CellImageLookup } from '../images/images.ts';
 import { limitedCall } from '../limits/limited-call.ts';
+import { outerServers } from '../mesh/outer-addresses.ts';
 import { ViewHub } from '../views/hub.ts';
 import { serveBackup } from './backup.ts';
 import { errorAnswers, parseBodies, translate } from './errors.ts';
@@ -119,6 +127,10 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
       const trust = options.replica.state.trust?.value.epoch;
       if (trust !== undefined) reply.header(trustHeader, String(trust));
       if (stale) reply.header(staleHeader, encodeURIComponent(stale));
+      const isUser = caller.how === 'certificate' && !hasHostRole(caller.roles);
+      // A server that is cut off may name servers that are gone.
+      if (isUser && options.replica.staleReason === '')
+        reply.header(serversHeader, outerServers(options.replica.state).join());
       return seesValues(caller) ? answer : withoutValues(answer);
     },
   });

@@ -110,7 +110,7 @@ export function strangers(ended: (from: string) => void, max: number = strangers
 }
 
 const notTls = new SkepError('InvalidRequest', 'this port speaks TLS 1.3 and nothing else', {
-  hint: 'run skep on that host itself, or with a context: skep ctx add FILE; other programs need https:// or wss:// and its certificate',
+  hint: 'add --context NAME, so that skep shows your certificate there; `skep ctx ls` lists the names. Other programs need https:// or wss:// and a certificate',
 });
 
 function note(refusals: RefusalLog, code: ErrorCode, from: string | undefined, reason: string): void {

@@ -171,7 +171,7 @@ describe('another context', () => {
     expect(asked(run('ctx staging'))).toContainEqual({ do: 'context', name: 'staging' });
     expect(run('ctx stagin').model.flash).toMatchObject({ text: 'there is no context "stagin"' });
     expect(asked(run('ctx prod'))).toEqual([]);
-    expect(completions('ctx s', run('cells'))).toEqual(['ctx show', 'ctx staging']);
+    expect(completions('ctx s', run('cells'))).toEqual(['ctx set', 'ctx show', 'ctx staging']);
   });
   test('while consoles are open it asks, with Cancel focused', () => {
     const app = drive();
