@@ -45,6 +45,12 @@ export interface Caller {
   readonly actor: string;
   /** Why the certificate or the ticket is not accepted. */
   readonly refusal?: string | undefined;
+  /**
+   * It has shown an expired certificate. TLS has proved that it holds this key; the name and the rest are only claims.
+   */
+  readonly expired?:
+    | { readonly name: string; readonly isHost: boolean; readonly keyHash: string }
+    | undefined;
   /** Why a host no longer counts as the server that its certificate names. */
   readonly lost?: string | undefined;
 }
@@ -52,6 +58,11 @@ export interface Caller {
 const howToBeKnown =
   'use a context (`skep ctx ls`), or the local socket on a server as root or in the group skep; ' +
   '`skep user add` on a server makes a context';
+
+const howToRenew = ({ name, isHost }: NonNullable<Caller['expired']>): string =>
+  isHost
+    ? `its agent asks for a new one. If that is refused: skep host add root@${name}`
+    : `with ssh to a server, get a new one: skep host add root@SERVER. Otherwise ask an admin for: skep user add ${name} --role ROLE --file FILE`;
 
 export const may = ({ how, roles }: Caller, right: Right): boolean =>
   right === 'none' || how === 'open' || mayDo(roles, right);
@@ -65,7 +76,9 @@ export function authorize(caller: Caller, right: Right): void {
   if (may(caller, right)) return;
   if (caller.how === 'nothing') {
     const why = caller.refusal ?? 'this needs a certificate of the cluster, and none was shown';
-    throw new SkepError('Unauthenticated', why, { hint: howToBeKnown });
+    throw new SkepError('Unauthenticated', why, {
+      hint: caller.expired ? howToRenew(caller.expired) : howToBeKnown,
+    });
   }
   if (caller.application !== undefined) throw closedTo(caller);
   if (caller.lost !== undefined && rolesWith(right).includes('server')) {

@@ -249,6 +249,7 @@ export const paths = {
   whoAmI: { method: 'GET', path: '/v1/auth/me', right: 'read', limit: 'caller' },
   join: { method: 'POST', path: '/v1/auth/join', right: 'none' },
   renewCertificate: { method: 'POST', path: '/v1/auth/renew', right: 'host' },
+  returnHost: { method: 'POST', path: '/v1/auth/return', right: 'none' },
   createToken: { method: 'POST', path: '/v1/auth/tokens', right: 'admin' },
   listTokens: { method: 'GET', path: '/v1/auth/tokens', right: 'admin' },
   revokeToken: { method: 'DELETE', path: '/v1/auth/tokens/:id', right: 'admin' },

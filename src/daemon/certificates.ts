@@ -67,6 +67,7 @@ async function found(context: BaseContext, folder: PkiDirectory): Promise<HostCe
 /**
  * After a long time off, the certificates may have expired. A server then signs those of its store itself, because
  * nothing starts without them. It does the same when it has a new address, which other members compare with them.
+ * A cell starts with its expired certificate, and asks to return while it runs (renewal.ts).
  */
 async function resume(context: BaseContext, certificates: HostCertificates): Promise<HostCertificates> {
   const now = context.clock.now();
@@ -85,12 +86,7 @@ async function resume(context: BaseContext, certificates: HostCertificates): Pro
       context.log.error('agent.certificate_not_renewed', { reason: messageOf(error) });
     }
   }
-  if (now < certificates.endsAt || context.config.server) return certificates;
-  const until = new Date(certificates.endsAt).toISOString();
-  throw new SkepError('InvalidConfig', `the certificate of this host expired at ${until}`, {
-    field: 'dataDir',
-    hint: `join again: remove ${join(context.config.dataDir, 'pki')} and start with a new token: skep agent --token-file FILE`,
-  });
+  return certificates;
 }
 
 /** Everybody who may write to an outside etcd may sign certificates. So a host with that access needs no token. */

@@ -2,6 +2,7 @@
  * The certificates of this host while the agent runs. A renewal replaces them without a restart: listeners are told,
  * and new connections use the new ones.
  */
+import { hash } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
 import type { TlsMaterial } from '../base/certificates.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -158,9 +159,18 @@ export class HostCertificates implements RenewedTls {
     return Math.min(...this.#leaves().map(({ notAfter }) => notAfter));
   }
 
-  /** When the cluster's CA expires. While it is being replaced, the newer one counts. */
-  get authorityEndsAt(): number {
-    return Math.max(...certificatesIn(this.#host.cluster.ca).map(({ validToDate }) => validToDate.getTime()));
+  /** Whether the servers refuse this host's certificate because of its age. */
+  hasExpired(now: number): boolean {
+    return now >= certificateFacts(this.#host.cluster.certificate).notAfter;
+  }
+
+  /** SHA-256 of each valid CA of the cluster, and when the last one expires. */
+  get authorities(): { readonly endsAt: number; readonly hashes: readonly string[] } {
+    const all = certificatesIn(this.#host.cluster.ca);
+    return {
+      endsAt: Math.max(...all.map(({ validToDate }) => validToDate.getTime())),
+      hashes: all.map(({ raw }) => hash('sha256', raw)),
+    };
   }
 
   #leaves() {

@@ -4,6 +4,7 @@
  */
 
 import { readFileSync } from 'node:fs';
+import type { IssuedHost } from '../api/auth/auth-shapes.ts';
 import {
   type JoiningKeys,
   joinedHost,
@@ -21,7 +22,7 @@ import { decodeText } from '../base/read-text.ts';
 import { createClient } from '../client/client.ts';
 import type { BaseContext } from './context.ts';
 import { type HostCertificates, hostAddresses } from './host-certificates.ts';
-import { joinedMesh, meshJoinRequest } from './mesh/enter.ts';
+import { joinedMesh, meshJoinRequest, outerApis } from './mesh/enter.ts';
 import { type HostPki, PkiDirectory } from './pki-files.ts';
 
 /** Asks the servers in turn until one answers. Throws only errors that a new try cannot cure. */
@@ -148,9 +149,49 @@ export async function renewFromServers(
   const client = createClient({ servers, tls: certificates, dial: wsDial, clock });
   const body = { addresses: hostAddresses(config), request };
   const answer = await client.call('renewCertificate', { body }, { signal });
-  const cluster = { ca: answer.ca, certificate: answer.certificate, key };
-  const { trust } = answer;
-  certificates.replace({ ...certificates.host, cluster, ...(trust === undefined ? {} : { trust }) });
+  keep(certificates, answer, key);
+}
+
+function keep(certificates: HostCertificates, { ca, certificate, trust }: IssuedHost, key: string): void {
+  const { shown: _shown, ...host } = certificates.host;
+  certificates.replace({
+    ...host,
+    cluster: { ca, certificate, key },
+    ...(trust === undefined ? {} : { trust }),
+  });
+}
+
+const returnDeadlineMs = 10_000;
+
+/**
+ * Replaces an expired certificate by that of a cell. It asks one server after the other, in a mesh also outside the
+ * tunnel, because this host's list of peers may be old. Throws the most telling error.
+ */
+export async function returnToCluster(
+  { config, clock, log }: BaseContext,
+  certificates: HostCertificates,
+  servers: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { key } = certificates.host.cluster;
+  const body = { addresses: hostAddresses(config), request: await x509Maker.requestFor(config.name, key) };
+  const errors: unknown[] = [];
+  for (const address of new Set([...servers, ...outerApis(config)])) {
+    try {
+      const client = createClient({ servers: [address], tls: certificates, dial: wsDial, clock });
+      keep(
+        certificates,
+        await client.call('returnHost', { body }, { signal, deadlineMs: returnDeadlineMs }),
+        key,
+      );
+      return log.info('agent.returned', { server: address });
+    } catch (error) {
+      signal.throwIfAborted();
+      errors.push(error);
+    }
+  }
+  const refusal = errors.find((one) => one instanceof SkepError && one.code !== 'Unavailable');
+  throw refusal ?? errors[0] ?? new SkepError('Unavailable', 'this host knows no server');
 }
 
 /**

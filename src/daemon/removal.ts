@@ -12,6 +12,7 @@ import { withPort } from '../model/address.ts';
 import type { EtcdHealth } from '../store/etcd/supervisor.ts';
 import type { AgentContext } from './context.ts';
 import { whyRemoved } from './core/server-role.ts';
+import { returnToCluster } from './joining.ts';
 import { readServers } from './serving-file.ts';
 
 export interface RemovalSigns {
@@ -79,6 +80,11 @@ export function membershipChecker(context: AgentContext): RemovalSigns['standing
   return async (signal) => {
     const known = [...new Set([...readServers(config.dataDir), ...config.join])];
     const servers = known.filter((address) => address !== own);
+    if (certificates.hasExpired(clock.now())) {
+      // They answer nothing else to such a certificate, and refuse this to a server.
+      await certificates.requestInTurn(() => returnToCluster(context, certificates, servers, signal));
+      return 'the cluster has removed it while it was away';
+    }
     const answers = await Promise.allSettled(
       servers.map(async (address) => {
         const client = createClient({ servers: [address], tls: certificates, dial: wsDial, clock });

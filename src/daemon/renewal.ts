@@ -1,14 +1,16 @@
 /** Renews certificates before they expire, after two thirds of their life, and logs failures. */
 import { type Clock, pause } from '../base/clock.ts';
-import { messageOf } from '../base/core/errors.ts';
+import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
 import type { AgentContext } from './context.ts';
 import type { HostCertificates } from './host-certificates.ts';
-import { confirmToServers, renewFromServers } from './joining.ts';
+import { confirmToServers, renewFromServers, returnToCluster } from './joining.ts';
 import type { HostRole } from './role.ts';
 
 const lookEveryMs = 10 * 60_000;
 const firstRetryMs = 2_000;
+/** With an expired certificate the host is out of the cluster, so it asks more often. */
+const expiredRetryMs = 30_000;
 
 interface Renewable {
   isDue(now: number): boolean;
@@ -37,10 +39,12 @@ export async function keepRenewed(
         if (signal.aborted) return;
         failures += 1;
         const hoursLeft = Math.floor((certificates.endsAt - clock.now()) / 3_600_000);
-        log.error('agent.certificate_not_renewed', { hoursLeft, reason: messageOf(error) });
+        const hint = error instanceof SkepError ? error.hint : undefined;
+        log.error('agent.certificate_not_renewed', { hoursLeft, reason: messageOf(error), hint });
       }
     }
-    const pauseMs = failures === 0 ? lookEveryMs : Math.min(lookEveryMs, firstRetryMs * 2 ** (failures - 1));
+    const mostMs = clock.now() < certificates.endsAt ? lookEveryMs : expiredRetryMs;
+    const pauseMs = failures === 0 ? lookEveryMs : Math.min(mostMs, firstRetryMs * 2 ** (failures - 1));
     const until = woken === undefined ? signal : AbortSignal.any([signal, woken]);
     await pause(clock, pauseMs, until);
   }
@@ -71,7 +75,8 @@ export async function renewCell(
   };
   const work = async (): Promise<void> => {
     await held.requestInTurn(async () => {
-      if (held.isDue(clock.now())) await renewFromServers(context, held, addresses(), signal);
+      if (held.hasExpired(clock.now())) await returnToCluster(context, held, addresses(), signal);
+      else if (held.isDue(clock.now())) await renewFromServers(context, held, addresses(), signal);
     });
     if (!held.isConfirmed) await confirmToServers(context, held, addresses(), signal);
   };

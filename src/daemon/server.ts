@@ -294,9 +294,9 @@ class Server implements RunningServer {
     this.#stand({ store, ear: dispatcher, context: options });
   }
 
-  #monitor(options: Omit<MonitorOptions, 'authorityEndsAt'>): Monitor {
-    const authorityEndsAt = () => this.#context.certificates?.authorityEndsAt;
-    const monitor = new Monitor({ ...options, authorityEndsAt });
+  #monitor(options: Omit<MonitorOptions, 'authorities'>): Monitor {
+    const authorities = () => this.#context.certificates?.authorities;
+    const monitor = new Monitor({ ...options, authorities });
     void this.#guard(this.ready.then(() => monitor.run(this.#signal)));
     return monitor;
   }

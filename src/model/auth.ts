@@ -144,6 +144,8 @@ export const lifeMs = {
   userMax: 365 * dayMs,
   /** How long a former server may use its old certificate as a cell. It may have lost the answer with the new one. */
   replaced: dayMs,
+  /** How long after its last renewal a host may return with an expired certificate. */
+  absence: 365 * dayMs,
 } as const;
 
 /** With less time left than this, a certificate needs an operator. */
@@ -152,6 +154,9 @@ export const certificateLateMs = {
   authority: 365 * dayMs,
   /** A host renews when ten of its thirty days are left. At eight days the renewal has failed for two. */
   host: 8 * dayMs,
+  /** Before an absent host loses its right to return. */
+  absence: 30 * dayMs,
+  user: 14 * dayMs,
 } as const;
 
 /** A certificate is renewed after two thirds of its life. */

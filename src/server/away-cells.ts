@@ -38,7 +38,11 @@ export function statusNotes(
       .map(({ guid, index }) => ({ guid, index, isWanted: state.desired.has(guid as ProcessGuid) })),
   });
   notes.push(...oldCopyNotes(state), ...imageDataNotes(state));
-  notes.push(...problemLines(withFewLines(notices, 5, (count) => `${count} more: skep image watched`)));
+  const lists = Map.groupBy(notices, ({ code }) =>
+    code.startsWith('certificate.') ? 'cert ls' : 'image watched',
+  );
+  for (const [list, some] of lists)
+    notes.push(...problemLines(withFewLines(some, 5, (count) => `${count} more: skep ${list}`)));
   return { notes, ...(strays.length === 0 ? {} : { strays: strays.slice(0, straysMax) }) };
 }
 

@@ -15,6 +15,7 @@ export const slowFiles: readonly string[] = [
   'test/contract/volumes/volume-copies',
   'test/e2e/applications/compose-files',
   'test/e2e/applications/parity',
+  'test/e2e/auth/absence',
   'test/e2e/bad-input',
   'test/e2e/cluster',
   'test/e2e/console/console',

@@ -36,6 +36,15 @@ export const authRoutes = {
     body: renewRequestSchema,
     response: hostCertificatesSchema,
   },
+  /**
+   * A host that shows an expired certificate gets that of a cell, for the same key. The store must list this key as
+   * that of a current member.
+   */
+  returnHost: {
+    ...paths.returnHost,
+    body: renewRequestSchema.omit({ storeRequest: true }),
+    response: hostCertificatesSchema,
+  },
   /** Makes a join token. Only this answer contains its secret. */
   createToken: {
     ...paths.createToken,

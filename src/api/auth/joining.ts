@@ -11,6 +11,7 @@
  * 4. The host writes the certificates to its disk: `joinedHost`. If it lost the answer, it asks again with the same
  *    keys. This does not use up the token.
  * 5. From now on, the certificate says who the host is. The host renews it for a new key: `renewalOf`.
+ *    When it has expired, returning.ts decides.
  *
  * A new server then joins the etcd of the others: src/daemon/etcd-joining.ts.
  */

@@ -269,6 +269,25 @@ const kinds = {
     warning: 'hosts have not renewed their certificate',
     means: 'its certificate expires within eight days, or within two (error)',
   },
+  'certificate.lockout': {
+    subject: 'host',
+    warning: 'absent hosts need to be added again',
+    means: 'it is away and cannot return by itself, or it will soon lose that right',
+  },
+  'certificate.away': {
+    subject: 'host',
+    isNotice: true,
+    warning: 'certificates of absent hosts expire',
+    means:
+      'it is away, and its certificate has expired or does so within eight days. It may still return. Only alerts and the notes of `skep status` have it',
+  },
+  'certificate.user': {
+    subject: 'user',
+    isNotice: true,
+    warning: 'users will lose their access',
+    means:
+      'their context or CI line expires within 14 days. Only alerts and the notes of `skep status` have it',
+  },
   'store.backup': {
     subject: 'server',
     warning: 'servers cannot back up the store',

@@ -50,7 +50,7 @@ function endCheck({ what, isAuthority, notAfter }: CertificateFact, now: number)
   if (leftMs <= 0) {
     const remedy = isAuthority
       ? 'skep cert rotate-ca --help; every host must join again with a token'
-      : 'a cell joins again with a new token (docs/security.md); a server is started again';
+      : 'the agent asks for a new one: journalctl -u skep | grep certificate_not_renewed. If it is refused: skep host add root@HOST';
     return check(id, 'bad', `expired ${spanOf(-leftMs)} ago`, remedy);
   }
   const value = `good for ${spanOf(leftMs)}`;
@@ -106,7 +106,8 @@ export function contextChecks(
 ): Check[] {
   if (context === undefined) return [];
   const { endsAt, notBefore, renews } = context;
-  const again = 'ask an admin for another one: skep user add NAME …; then: skep ctx add FILE';
+  const again =
+    'ask an admin for another one: skep user add NAME …; then: skep ctx add FILE. After its end this works too: skep host add root@SERVER';
   if (notBefore > now) {
     const value = `your certificate begins in ${spanOf(notBefore - now)}: this clock is behind`;
     return [check('context', 'bad', value, 'timedatectl set-ntp true')];

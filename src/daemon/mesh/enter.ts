@@ -2,7 +2,7 @@
 import { checkRange, type MeshJoinRequest, wayToMove } from '../../api/mesh/mesh-joining.ts';
 import type { MeshList } from '../../api/mesh/mesh-list.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { withPort } from '../../model/address.ts';
+import { splitPort, withPort } from '../../model/address.ts';
 import type { MeshHost } from '../../model/mesh.ts';
 import { endpointOf, nextAddress } from '../../model/mesh-range.ts';
 import type { AgentConfig } from '../core/agent-config.ts';
@@ -79,6 +79,16 @@ export const serversIn = ({ hosts, servers }: MeshList, own: string): string[] =
     const host = hosts.find((one) => one.name === name);
     return host === undefined || name === own ? [] : [withPort(host.address, port)];
   });
+
+/** Where a server may answer outside the tunnel: any host with an endpoint may have become one. Empty without a mesh. */
+export function outerApis({ dataDir, name, ports }: AgentConfig): string[] {
+  const { hosts, servers } = new MeshFiles(dataDir).memory().list;
+  return hosts.flatMap((host) => {
+    const outer = host.name === name ? undefined : splitPort(host.endpoint ?? '')?.host;
+    const port = servers.find((one) => one.name === host.name)?.port ?? ports.api;
+    return outer === undefined ? [] : [withPort(outer, port)];
+  });
+}
 
 /** Writes what the script needs besides the peers. Returns whether anything has changed. */
 export async function describeInterface(config: AgentConfig, place: MeshPlace): Promise<boolean> {

@@ -14,6 +14,7 @@ import {
   caSetKey,
   certificatePrefix,
   hostPrefix,
+  memberPrefix,
   revokedKey,
   tokenPrefix,
   userPrefix,
@@ -22,6 +23,7 @@ import type { ApiContext } from '../context.ts';
 
 export const certificateKey = (serial: string): string => `${certificatePrefix}${serial}`;
 export const hostKey = (name: string): string => `${hostPrefix}${name}`;
+export const memberKey = (name: string): string => `${memberPrefix}${name}`;
 export const tokenKey = (id: string): string => `${tokenPrefix}${id}`;
 export const userKey = (name: string): string => `${userPrefix}${name}`;
 
@@ -48,10 +50,13 @@ export function read<S extends z.ZodType>(
 
 export const putJson = (key: string, value: object): Put => ({ key, value: JSON.stringify(value) });
 
+export const memberPut = (name: string): Put => putJson(memberKey(name), {});
+
 /** Stores the record of a host's certificate twice: by its serial number, and as the newest of its name. */
 export const recordPuts = (record: CertificateRecord): Put[] => [
   putJson(certificateKey(record.serial), record),
   putJson(hostKey(record.name), record),
+  memberPut(record.name),
 ];
 
 export const parseHost = (record: StoredRecord | undefined) => read(certificateSchema, record);
@@ -97,7 +102,20 @@ export function assertUnchanged(record: StoredRecord | undefined, { trust }: CaS
 export const allCertificates = (context: Pick<ApiContext, 'bbs'>, signal: AbortSignal) =>
   listRecords(context, certificatePrefix, certificateSchema, signal);
 
-/** The keys of expired certificates. They are deleted with the next write. */
+/** With the newest certificate of each host, however long ago it has expired. */
+export async function listedCertificates(
+  context: Pick<ApiContext, 'bbs'>,
+  signal: AbortSignal,
+): Promise<CertificateRecord[]> {
+  const newest = await listRecords(context, hostPrefix, certificateSchema, signal);
+  const all = [...newest, ...(await allCertificates(context, signal))];
+  return [...new Map(all.map((one) => [one.serial, one])).values()];
+}
+
+/**
+ * The keys of expired certificates. They are deleted with the next write. So are their revocations, which no longer
+ * matter: see api/auth/returning.ts.
+ */
 export function expiredKeys(certificates: readonly CertificateRecord[], now: number): string[] {
   return certificates
     .filter(({ notAfter }) => notAfter < now)

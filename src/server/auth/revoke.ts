@@ -11,7 +11,15 @@ import { refuseCuttingOff } from '../quorum/core/quorum-refusals.ts';
 import { removeServer, seenServers } from '../quorum/servers.ts';
 import { put, putEvent, write } from '../write.ts';
 import { makerOf } from './issue.ts';
-import { allCertificates, hostKey, listRecords, readCaSet } from './records.ts';
+import {
+  certificateKey,
+  hostKey,
+  listedCertificates,
+  listRecords,
+  memberKey,
+  putJson,
+  readCaSet,
+} from './records.ts';
 
 const isHost = ({ roles }: CertificateRecord): boolean => roles.includes('cell') || roles.includes('server');
 
@@ -34,7 +42,7 @@ export function revocationPuts(
 }
 
 const listCertificates: Handler<'listCertificates'> = async (context, _input, call) => {
-  const certificates = await allCertificates(context, call.signal);
+  const certificates = await listedCertificates(context, call.signal);
   const users = await listRecords(context, userPrefix, userSchema, call.signal);
   const authorities = await readCaSet(context, call.signal);
   const { revoked } = await currentState(context, call.signal);
@@ -93,7 +101,7 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
   { params: { which }, query: { force } },
   call,
 ) => {
-  const found = (await allCertificates(context, call.signal)).filter(
+  const found = (await listedCertificates(context, call.signal)).filter(
     (one) => one.serial === which.toUpperCase() || (one.name === which && isHost(one)),
   );
   const [first] = found;
@@ -120,9 +128,14 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
     const message = `revoked ${serials.length === 1 ? 'certificate' : 'certificates'} ${serials.join(', ')} of ${first.name}`;
     const line = putEvent(context, call, { type: 'auth.certificate', subject: first.name, message });
     const endsHost = newest !== undefined && serials.includes(newest);
+    // A revocation is deleted together with this record, which may be gone already.
+    const expired = found.filter(({ notAfter }) => notAfter < context.clock.now());
+    const kept = expired.map((one) => putJson(certificateKey(one.serial), one));
     return {
-      puts: [...revocationPuts(context, call, found), line],
-      deletes: endsHost ? [key, keyOf('meshHost', { name: first.name as CellId })] : [],
+      puts: [...revocationPuts(context, call, found), ...kept, line],
+      deletes: endsHost
+        ? [key, memberKey(first.name), keyOf('meshHost', { name: first.name as CellId })]
+        : [],
       result: undefined,
     };
   });

@@ -14,6 +14,7 @@ import { cellSpecKey, rosterKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { keptForVolumes } from '../../store/core/volumes.ts';
+import { memberKey } from '../auth/records.ts';
 import { awayCells } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { usageField } from '../live-metrics.ts';
@@ -22,7 +23,7 @@ import { inOrder, pageOf } from '../paging.ts';
 import { cellView } from '../rows.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 
-// Removes a lost cell from the list. If it comes back, it joins again.
+// Removes a lost cell from the list. If it comes back before its certificate expires, it joins again.
 
 const forgetCell: Handler<'forgetCell'> = async (context, { params: { id } }, call) => {
   const state = await currentState(context, call.signal);
@@ -57,7 +58,7 @@ const forgetCell: Handler<'forgetCell'> = async (context, { params: { id } }, ca
           cellId: id,
         }),
       ],
-      deletes: spec === undefined ? [] : [specKey],
+      deletes: [memberKey(id), ...(spec === undefined ? [] : [specKey])],
       result: undefined,
     };
   });

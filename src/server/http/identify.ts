@@ -1,5 +1,5 @@
 /** Finds out who sends a request: by the certificate of the TLS connection, or by a ticket on the local socket. */
-import type { X509Certificate } from 'node:crypto';
+import { hash, type X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -95,6 +95,7 @@ function peerCertificate(socket: TLSSocket): X509Certificate | undefined {
 function tlsCaller(options: IdentifyOptions, socket: TLSSocket, address: string): Caller {
   const certificate = peerCertificate(socket);
   if (certificate === undefined) return nobody(address);
+  if (options.clock.now() >= certificate.validToDate.getTime()) return expiredCaller(certificate, address);
   const refusal = refusalOf(options, socket, certificate);
   if (refusal !== undefined) return nobody(address, refusal);
   const identity = identityOfNames(certificate.subjectAltName);
@@ -133,6 +134,17 @@ function isLostInRestore({ restored }: ClusterState, roles: readonly Role[], cer
   return madeBy(certificate.validFromDate.getTime()) < at && !userSerials.includes(certificate.serialNumber);
 }
 
+/** It has no role. Only the route by which a host returns looks at its key. */
+function expiredCaller({ subjectAltName, publicKey, validToDate }: X509Certificate, address: string): Caller {
+  const ended = `expired at ${validToDate.toISOString()}`;
+  const identity = identityOfNames(subjectAltName);
+  if (identity === undefined) return nobody(address, `the certificate ${ended}`);
+  const { name, roles } = identity;
+  const keyHash = hash('sha256', publicKey.export({ type: 'spki', format: 'der' }));
+  const expired = { name, isHost: hasHostRole(roles), keyHash };
+  return { ...nobody(address, `the certificate of ${name} ${ended}`), expired };
+}
+
 /** The server certificate of a removed server is still valid for a cell. */
 const whyNoServer = ({ name, at, by }: Revocation): string =>
   `${name} was removed from the servers at ${new Date(at).toISOString()} (${by}): its certificate is now valid only for a cell`;
@@ -144,8 +156,6 @@ function refusalOf(
   certificate: X509Certificate,
 ): string | undefined {
   const now = clock.now();
-  const until = certificate.validToDate;
-  if (now >= until.getTime()) return `the certificate expired at ${until.toISOString()}`;
   if (!socket.authorized) {
     const reason = String(socket.authorizationError);
     return `the certificate is not valid: ${reasons[reason] ?? reason}`;

@@ -6,6 +6,7 @@ import { foreignHandlers } from '../applications/foreign.ts';
 import { applicationHandlers } from '../applications/handlers.ts';
 import { enterHandlers } from '../auth/enter.ts';
 import { joiningHandlers } from '../auth/joining.ts';
+import { returningHandlers } from '../auth/returning.ts';
 import { revokeHandlers } from '../auth/revoke.ts';
 import { rotationHandlers } from '../auth/rotation.ts';
 import { tokenHandlers } from '../auth/tokens.ts';
@@ -69,6 +70,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...rehearsalHandlers,
   ...enterHandlers,
   ...joiningHandlers,
+  ...returningHandlers,
   ...revokeHandlers,
   ...rotationHandlers,
   ...tokenHandlers,

@@ -123,7 +123,7 @@ test('certificates of the CA and of hosts are named before they expire, until th
     const puts = recordPuts({ v: 1, ...about, notAfter: clock.now() + days * day });
     return bbs.commit([{ compare: [], puts }], stop);
   };
-  await Promise.all([issue('a', 9), issue('b', 1.5), issue('gone', 1)]);
+  await Promise.all([issue('a', 9), issue('b', 1.5)]);
   let endsAt = clock.now() + 200.5 * day;
   const parts = {
     replica,
@@ -134,9 +134,9 @@ test('certificates of the CA and of hosts are named before they expire, until th
     dispatcher: {} as never,
     figures: { ofHost: () => undefined },
   };
-  const monitor = new Monitor({ ...parts, authorityEndsAt: () => endsAt });
+  const monitor = new Monitor({ ...parts, authorities: () => ({ endsAt, hashes: [] }) });
   void monitor.run(stop.signal);
-  await clock.advance(1_000);
+  await clock.advance(20_000);
   const said = () =>
     monitor.problems(replica.state, clock.now()).map((one) => `${one.severity}: ${one.short}`);
   expect(said()).toEqual([

@@ -4,14 +4,10 @@
  */
 
 import type { FoundProblem } from '../../api/status/problem.ts';
-import { pause, withDeadline } from '../../base/clock.ts';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { certificateSchema } from '../../model/auth.ts';
-import type { CellId, Millis } from '../../model/ids.ts';
-import { hostPrefix } from '../../store/core/keys.ts';
+import { pause } from '../../base/clock.ts';
+import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { caProblems, hostCertificateProblems } from '../auth/problems.ts';
-import { listRecords } from '../auth/records.ts';
+import { type ExpiryOptions, ExpiryWatch } from '../auth/expiry-watch.ts';
 import { diskSampleMs } from '../cells/core/disk-trend.ts';
 import { DiskTrends } from '../cells/disk-trends.ts';
 import type { Dispatcher } from '../context.ts';
@@ -19,26 +15,22 @@ import { type CensusContext, ImageCensus } from '../images/census.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
 import { RouteErrors } from '../routes/route-errors.ts';
 
-export interface MonitorOptions extends CensusContext {
+export interface MonitorOptions extends CensusContext, Pick<ExpiryOptions, 'authorities'> {
   readonly dispatcher: CensusContext['dispatcher'] & Pick<Dispatcher, 'edge'>;
   readonly figures: Pick<LiveMetrics, 'ofHost'>;
-  /** When the cluster's CA expires. Undefined without TLS. */
-  authorityEndsAt(): Millis | undefined;
 }
-
-const readDeadlineMs = 10_000;
 
 export class Monitor {
   readonly #options: MonitorOptions;
   readonly #disks = new DiskTrends();
   readonly #routes = new RouteErrors();
   readonly #images: ImageCensus;
-  #authorityEndsAt: Millis | undefined;
-  #hostEnds: ReadonlyMap<CellId, Millis> = new Map();
+  readonly #expiry: ExpiryWatch;
 
   constructor(options: MonitorOptions) {
     this.#options = options;
     this.#images = new ImageCensus(options);
+    this.#expiry = new ExpiryWatch(options);
   }
 
   problems(state: ClusterState, now: Millis): FoundProblem[] {
@@ -46,8 +38,7 @@ export class Monitor {
       ...this.#disks.problems(state),
       ...this.#routes.problems(state, now),
       ...this.#images.problems,
-      ...caProblems(this.#authorityEndsAt, now),
-      ...hostCertificateProblems(state, this.#hostEnds, now),
+      ...this.#expiry.problems(state, now),
     ];
   }
 
@@ -58,28 +49,11 @@ export class Monitor {
     const stop = edge?.onReport(() =>
       this.#routes.count(replica.state, () => edge.reports().values(), clock.now()),
     );
-    const census = this.#images.run(signal);
+    const others = Promise.all([this.#images.run(signal), this.#expiry.run(signal)]);
     do {
       this.#disks.sample(replica.state, figures, clock.now());
-      await this.#readCertificates(signal);
     } while (await pause(clock, diskSampleMs, signal));
     stop?.();
-    await census;
-  }
-
-  /** Without a majority the last answer stays. */
-  async #readCertificates(signal: AbortSignal): Promise<void> {
-    const { clock, log, authorityEndsAt } = this.#options;
-    const late = () => new SkepError('Timeout', 'the store did not answer in time');
-    try {
-      this.#authorityEndsAt = authorityEndsAt();
-      if (this.#authorityEndsAt === undefined) return;
-      const hosts = await withDeadline(clock, readDeadlineMs, signal, late, (within) =>
-        listRecords(this.#options, hostPrefix, certificateSchema, within),
-      );
-      this.#hostEnds = new Map(hosts.map(({ name, notAfter }) => [name, notAfter]));
-    } catch (error) {
-      log.debug('monitor.certificates_unread', { reason: messageOf(error) });
-    }
+    await others;
   }
 }

@@ -241,7 +241,7 @@ const harmless = `
   addAlertChannel testAlertChannel removeAlertChannel muteAlerts unmuteAlerts alerts addSink testSink removeSink
   rekeyMeshHost setMeshHost syncMesh saveBackup setBackupPassphrase removeBackup
   joinServer addServer removeServer defragServer setAutoServers promoteServer
-  challenge join renewCertificate createToken revokeToken enter addUser revokeUser changeGrants renewUser
+  challenge join renewCertificate returnHost createToken revokeToken enter addUser revokeUser changeGrants renewUser
   confirmTrust startRotation finishRotation abortRotation revokeCertificates`;
 
 test('every route that changes something, and every leader loop, has a row or is known to be harmless', () => {

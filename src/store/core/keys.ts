@@ -95,6 +95,8 @@ export const tokenPrefix = `${root}auth/token/`;
 export const userPrefix = `${root}auth/user/`;
 /** The newest certificate of each host, by name. */
 export const hostPrefix = `${root}auth/host/`;
+/** Has no content. The hosts that nobody has removed or forgotten, by name. Older releases write none. */
+export const memberPrefix = `${root}auth/member/`;
 export const certificatePrefix = `${root}auth/certificate/`;
 export const revokedKey = (serial: string): string => keyOf('revoked', { serial });
 

@@ -85,6 +85,7 @@ export const shownFields = words({
   joinServer: 'server peerUrl',
   join: 'tokenId addresses request storeRequest mesh.publicKey mesh.endpoint mesh.routes',
   renewCertificate: 'addresses request storeRequest',
+  returnHost: 'addresses request',
   enter: 'request',
   addUser: 'request',
   renewUser: 'request',

@@ -16,6 +16,7 @@ const relearnMs: Readonly<Partial<Record<ProblemCode, number>>> = {
   'disk.filling': longestViewMs + diskSampleMs,
   'route.errors': errorHistoryMs,
   'certificate.host': 2 * diskSampleMs,
+  'certificate.lockout': 60_000,
 };
 
 /** @param key of an incident that is not among `incidents` */

@@ -28,6 +28,8 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'image.rollback': { isEvent: true, afterMs: 10 * second },
   'image.newer': { isEvent: true },
   'image.lost-earlier': { isEvent: true },
+  'certificate.away': { isEvent: true },
+  'certificate.user': { isEvent: true },
   'volume.changed': { isEvent: true, afterMs: 10 * second },
   // On a host that runs only a server, this is how its loss shows.
   'server.silent': { afterMs: 40 * second },

@@ -1,0 +1,107 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { stateReplica } from '../../../test/kit/store/state-replica.ts';
+import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { silentLog } from '../../base/log.ts';
+import type { User } from '../../model/auth.ts';
+import type { CellId } from '../../model/ids.ts';
+import { memoryBbs } from '../../store/memory/memory-bbs.ts';
+import { ExpiryWatch, expiryReadMs } from './expiry-watch.ts';
+import { userProblems } from './problems.ts';
+import { hostKey, putJson, recordPuts } from './records.ts';
+
+const day = 86_400_000;
+
+function watching(present: string[]) {
+  const clock = virtualClock();
+  const [bbs, replica, stop] = [
+    memoryBbs({ clock }),
+    stateReplica({ cells: present }),
+    new AbortController(),
+  ];
+  onTestFinished(() => stop.abort());
+  const authorities = () => ({ endsAt: Infinity, hashes: ['ca'] });
+  const watch = new ExpiryWatch({ bbs, replica, clock, log: silentLog, authorities });
+  const recordOf = (name: string, daysAgo: number, authority = 'ca') => {
+    const issuedAt = clock.now() - daysAgo * day;
+    const about = { serial: `${name}${daysAgo}`, name: name as CellId, roles: [], issuedBy: '', keyHash: '' };
+    return { v: 1 as const, ...about, issuedAt, notAfter: issuedAt + 30 * day, authority };
+  };
+  return {
+    clock,
+    issue: (...what: Parameters<typeof recordOf>) =>
+      bbs.commit([{ compare: [], puts: recordPuts(recordOf(...what)) }], stop),
+    issueAsOlderRelease: (name: string, daysAgo: number) =>
+      bbs.commit([{ compare: [], puts: [putJson(hostKey(name), recordOf(name, daysAgo))] }], stop),
+    async start() {
+      void watch.run(stop.signal);
+      await clock.advance(1);
+    },
+    problems: () => watch.problems(replica.state, clock.now()),
+  };
+}
+
+test.each([
+  [21, 'ca', undefined, ''],
+  [25.5, 'ca', 'certificate.away', 'expires in 4 d. It may return by itself for another 339 d'],
+  [100, 'ca', 'certificate.away', 'has expired. It may return by itself'],
+  [340.5, 'ca', 'certificate.lockout', 'for another 24 d'],
+  [
+    366,
+    'ca',
+    'certificate.lockout',
+    'It cannot return by itself, because its last renewal was more than a year',
+  ],
+  [1, 'former', 'certificate.lockout', 'is no longer valid. It cannot return by itself, because the CAs'],
+])('an absent host that has renewed %d days ago, by the CA %s', async (days, authority, code, words) => {
+  const { issue, start, problems } = watching([]);
+  await issue('b', days, authority);
+  await start();
+  const expected = { code, subject: 'b', text: expect.stringContaining(words) };
+  expect(problems()).toMatchObject(code === undefined ? [] : [expected]);
+});
+
+test('a host that renews right after its start is never blamed', async () => {
+  const { issue, start, problems, clock } = watching(['a']);
+  await issue('a', 40);
+  await start();
+  expect(problems()).toEqual([]);
+  await issue('a', 0);
+  await clock.advance(expiryReadMs.due);
+  expect(problems()).toEqual([]);
+});
+
+test('a host that does not renew is named, and only until it has', async () => {
+  const { issue, start, problems, clock } = watching(['a']);
+  await issue('a', 25);
+  await start();
+  await clock.advance(expiryReadMs.due);
+  expect(problems()).toMatchObject([{ code: 'certificate.host', subject: 'a' }]);
+  await issue('a', 0);
+  await clock.advance(expiryReadMs.due);
+  expect(problems()).toEqual([]);
+});
+
+test('a host that an older release has forgotten is no problem', async () => {
+  const { issueAsOlderRelease, start, problems } = watching([]);
+  await issueAsOlderRelease('gone', 100);
+  await start();
+  expect(problems()).toEqual([]);
+});
+
+test.each([
+  [{ renews: true }, 90, 15, undefined],
+  [{ renews: true }, 90, 13, 'any command with their context renews it'],
+  [
+    { application: 'shop' },
+    365,
+    13,
+    'skep user revoke ann, then skep user add ann --role operator --app shop',
+  ],
+  [{}, 4, 2, undefined],
+  [{}, 4, 0.5, '--role operator --file FILE'],
+  [{}, 4, -1, undefined],
+])('a user %j with access for %d days, of which %d are left', (more, life, left, hint) => {
+  const times = { createdAt: (left - life) * day, expiresAt: left * day };
+  const user = { name: 'ann', role: 'operator', console: false, ...times, ...more } as User;
+  expect(userProblems(user, 0)).toMatchObject(hint ? [{ hint: expect.stringContaining(hint) }] : []);
+});

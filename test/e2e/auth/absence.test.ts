@@ -1,0 +1,114 @@
+/** A whole cluster that was off for 40 days: real agents, etcd and TLS, and certificates signed in the past. */
+
+import { join } from 'node:path';
+import { expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { silentLog } from '../../../src/base/log.ts';
+import { systemClock } from '../../../src/base/node/system-clock.ts';
+import { systemRng } from '../../../src/base/node/system-rng.ts';
+import { x509Maker } from '../../../src/base/node/x509-maker.ts';
+import { HostCertificates } from '../../../src/daemon/host-certificates.ts';
+import { type HostPki, PkiDirectory } from '../../../src/daemon/pki-files.ts';
+import type { CellId } from '../../../src/model/ids.ts';
+import { issueHost } from '../../../src/server/auth/issue.ts';
+import { readCaSet, recordPuts } from '../../../src/server/auth/records.ts';
+import type { Bbs } from '../../../src/store/bbs.ts';
+import { etcdBbs } from '../../../src/store/etcd/etcd-bbs.ts';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import { type TlsAgent, type TlsCluster, tlsCluster } from '../../kit/tls-cluster.ts';
+
+const { signal } = new AbortController();
+const past = { clock: { ...systemClock, now: () => Date.now() - 40 * 86_400_000 } };
+const pkiOf = ({ folder }: TlsAgent) => new PkiDirectory(join(folder, 'data'));
+const heldBy = (agent: TlsAgent) => pkiOf(agent).readHost() as HostPki;
+
+function storeOf(cluster: TlsCluster): Bbs & { close(): void } {
+  const founder = cluster.agent('a');
+  return etcdBbs({
+    endpoints: [`https://${founder.address}:${cluster.ports.etcdClient}`],
+    credentials: new HostCertificates(pkiOf(founder), heldBy(founder)).storeCredentials,
+    clock: systemClock,
+    log: silentLog,
+    rng: systemRng,
+  });
+}
+
+/** Signs the host's keys in the past, and stores the records. Returns what its disk must hold. */
+async function signedInPast(bbs: Bbs, agent: TlsAgent): Promise<HostPki> {
+  const held = heldBy(agent);
+  const { cluster, store } = held;
+  const { answer, record } = await issueHost(past, x509Maker, await readCaSet({ bbs }, signal), {
+    name: agent.name as CellId,
+    roles: store ? ['server', 'cell'] : ['cell'],
+    addresses: [agent.address, '127.0.0.1'],
+    request: await x509Maker.requestFor(agent.name, cluster.key),
+    storeRequest: store && (await x509Maker.requestFor(agent.name, store.key)),
+    by: 'the test',
+  });
+  await bbs.commit([{ compare: [], puts: recordPuts(record) }], { signal });
+  return {
+    ...held,
+    cluster: { ...cluster, certificate: answer.certificate },
+    store: store && { ...store, ...answer.store },
+  };
+}
+
+test('servers, a cell and a former server return by themselves, and a revoked cell does not', async () => {
+  const cluster = await tlsCluster();
+  onTestFinished(() => cluster.close(), 120_000);
+  onTestFailed(() => cluster.tell());
+  const until = (args: string[], isRight: (out: string) => boolean) =>
+    eventually(args.join(' '), 120_000, async () => {
+      const { code, stdout, stderr } = await cluster.skep(args);
+      if (code !== 0 || !isRight(stdout)) throw new Error(stdout + stderr);
+    });
+  const hosts = [
+    ['b', '127.0.0.2', 'server'],
+    ['former', '127.0.0.3', 'server'],
+    ['cell', '127.0.0.4', 'cell'],
+    ['revoked', '127.0.0.4', 'cell'],
+  ] as const;
+  const flagsOf = (role: string) => [
+    '--join',
+    `127.0.0.1:${cluster.ports.api}`,
+    `--server=${role === 'server'}`,
+  ];
+  for (const [name, address, role] of hosts)
+    cluster.start(name, address, [
+      ...flagsOf(role),
+      '--token-file',
+      await cluster.token(role, `token-${name}`),
+    ]);
+  await until(['status'], (out) => out.includes('5 present') && out.match(/ follower/g)?.length === 2);
+
+  const bbs = storeOf(cluster);
+  onTestFinished(() => bbs.close());
+  const disks = new Map<TlsAgent, HostPki>();
+  for (const agent of cluster.agents) disks.set(agent, await signedInPast(bbs, agent));
+  await cluster.kill(cluster.agent('former'));
+  await cluster.stop(cluster.agent('revoked'));
+  await until(['server', 'remove', 'former', '--yes', '--force'], () => true);
+  await until(['cert', 'revoke', 'revoked', '--yes'], () => true);
+  await cluster.stop(cluster.agent('cell'));
+  await Promise.all(['a', 'b'].map((name) => cluster.kill(cluster.agent(name))));
+  for (const [agent, disk] of disks) pkiOf(agent).writeHost(disk);
+
+  // The first cell starts before any server has a valid certificate.
+  cluster.start('cell', '127.0.0.4', flagsOf('cell'));
+  cluster.start('a', '127.0.0.1');
+  cluster.start('b', '127.0.0.2', flagsOf('server'));
+  await until(['status'], (out) => out.includes('3 present') && out.includes('former is away'));
+  const { stdout } = await cluster.skep(['status']);
+  expect(stdout).toContain('former is away, and its certificate has expired. It may return by itself');
+  expect(stdout).not.toMatch(/certificate of/);
+
+  cluster.start('former', '127.0.0.3', flagsOf('server'));
+  const revoked = cluster.start('revoked', '127.0.0.4', flagsOf('cell'));
+  await until(['events'], (out) => out.includes('former returned as a cell'));
+  await eventually('the revoked cell is refused', 120_000, async () =>
+    expect(cluster.log(revoked)).toContain('revoked cannot return by itself'),
+  );
+  await until(['cells', '-o', 'json'], (out) => {
+    const rows = JSON.parse(out) as { presence?: { cellId: string } }[];
+    return rows.flatMap(({ presence }) => presence?.cellId ?? []).join() === 'a,b,cell,former';
+  });
+}, 600_000);
