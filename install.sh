@@ -36,6 +36,8 @@ What this host does (the next run remembers it):
   --join HOST:PORT      join the cluster of this server. This needs a token of it:
   --token-file FILE     read the token from this file
   --token -             read the token from standard input
+  --rejoin              with --join and a new token: replace the certificates of this
+                        host, because the cluster refuses them. Its volumes stay
   --advertise-addr IP   the address at which other hosts reach this one
   --mesh                encrypt all traffic between hosts with WireGuard. Give it to
                         every host, from the first one on
@@ -96,6 +98,7 @@ from_environment() {
   ROLE=${SKEP_INSTALL_ROLE:-}
   JOIN=${SKEP_INSTALL_JOIN:-}
   TOKEN_FILE=${SKEP_INSTALL_TOKEN_FILE:-}
+  REJOIN=''
   ADDRESS=${SKEP_INSTALL_ADVERTISE_ADDR:-}
   MESH=${SKEP_INSTALL_MESH:+1}
   ENDPOINT=${SKEP_INSTALL_ENDPOINT:-}
@@ -173,6 +176,7 @@ plain_flag() {
     --allow-unsigned) ALLOW_UNSIGNED=1 ;;
     --allow-reboot) ALLOW_REBOOT=1 ;;
     --install-docker) INSTALL_DOCKER=1 ;;
+    --rejoin) REJOIN=1 ;;
     --mesh) MESH=1 ;;
     --demo) DEMO=1 ;;
     --check) MODE=check ;;
@@ -207,6 +211,7 @@ check_usage() {
     misuse "--join needs HOST:PORT, such as 10.0.0.11:7400"
   fi
   if [ -n "$TOKEN_FILE" ] && [ -z "$JOIN" ]; then misuse "a token works only with --join HOST:PORT"; fi
+  if [ -n "$REJOIN" ] && [ -z "$TOKEN_FILE" ]; then misuse "--rejoin needs --join and a new token"; fi
   if [ -n "$ADDRESS" ] && ! is_ipv4 "$ADDRESS"; then
     misuse "--advertise-addr needs an IPv4 address, such as 10.0.0.11"
   fi
@@ -284,7 +289,7 @@ places() {
 
 load() {
   # parts: begin (a built install.sh has them here)
-  for part in say disk journal check release packages engine choices join program agent service services shells mesh demo rollback volumes uninstall; do
+  for part in say disk journal check release packages engine choices join rejoin program agent service services shells mesh demo rollback volumes uninstall; do
     if [ ! -r "$HERE/packaging/install/$part.sh" ]; then
       echo "install.sh: $HERE/packaging/install/$part.sh is missing: run install.sh from a whole checkout" >&2
       exit 1

@@ -129,6 +129,7 @@ step_agent() {
     return 0
   fi
   step 'The agent' 9
+  drop_certificates
   wanted_stamp="$RELEASE $CONFIG_SUM $UNIT_SUM"
   if [ "$(current_release)" = "$RELEASE" ] && agent_is_current; then
     step_ok "runs already, pid $(agent_pid)"

@@ -5,7 +5,7 @@
 
 # check_join: a host that has its certificate joined long ago.
 check_join() {
-  if [ -z "$JOIN" ] || [ -f "$(data_folder)/pki/host.json" ]; then return 0; fi
+  if [ -z "$JOIN" ] || { [ -z "$REJOIN" ] && [ -f "$(data_folder)/pki/host.json" ]; }; then return 0; fi
   if [ -z "$TOKEN_FILE" ] && ! has_text "$TOKEN" && [ -z "$(setting tokenFile '')" ]; then
     problem "to join $JOIN this host needs a token" \
       "on a server: skep token create --role $(join_role) --print-join; then --token-file FILE"

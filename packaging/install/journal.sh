@@ -241,7 +241,7 @@ keep_if_joined() {
 
 # Whether this run has started the host's first agent, with settings that name a cluster.
 is_joining() {
-  grep -q '^agent-started' "$UNDO" && { [ -z "$BEFORE" ] || grep -q '^data' "$UNDO"; } &&
+  grep -q '^agent-started' "$UNDO" && { [ -z "$BEFORE" ] || [ -n "$REJOIN" ] || grep -q '^data' "$UNDO"; } &&
     sed 's/#.*//' "$CONFIG" | grep '^join:' | grep -qv '\[ *\]'
 }
 

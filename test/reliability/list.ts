@@ -53,6 +53,7 @@ import { badUpdates, replaced } from './rows/updates.ts';
 import { withCluster } from './session.ts';
 import { sinksRow } from './sinks/rows.ts';
 import * as testbeds from './testbeds.ts';
+import { longAbsence } from './upkeep/absence.ts';
 import { healthyDatabase } from './upkeep/healthy-database.ts';
 import { upgradeFromRelease } from './upkeep/last-release.ts';
 import { recovered, restoredElsewhere } from './upkeep/recovery.ts';
@@ -123,6 +124,7 @@ export const rows: readonly ListedRow[] = [
     hostRemoval,
     healthyDatabase,
     meshUpkeepRow,
+    longAbsence,
     recovered,
     restoredElsewhere,
     upgradeFromRelease,

@@ -10,7 +10,7 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
-import { type AddPlan, type HostPlan, isNew } from './core/plan.ts';
+import { type AddPlan, getsRelease, type HostPlan, isNew } from './core/plan.ts';
 import { endText, planLines } from './core/plan-prose.ts';
 import { checkDestination } from './core/ssh-words.ts';
 import { patiently } from './install.ts';
@@ -32,6 +32,9 @@ one of its servers.
 
 An installation continues when the connection breaks. Type the same command again, and it
 continues where it stopped.
+
+It also mends a host that the cluster has locked out, and keeps its data. If your context has
+expired, name any server: you get a new certificate.
 
 Examples:
   $ skep host add root@host-a root@host-b root@host-c
@@ -113,7 +116,7 @@ async function add(
   refuseTakenName(cli, contextName, cluster?.id);
   showPlan(cli, found);
   if (isOnlyPlan === true) {
-    await printHosts(cli, plan, (host) => !isNew(host));
+    await printHosts(cli, plan, (host) => !getsRelease(host));
     return exitCodes.done;
   }
   const changed = plan.hosts.filter(({ action }) => action !== 'keep');

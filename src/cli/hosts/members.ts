@@ -102,7 +102,7 @@ export async function fromAny<T>(cli: Cli, visits: Visits, search: Search<T>): P
   throw new SkepError('Unavailable', `${search.none}:${reasons.join('')}`, { hint: search.hint });
 }
 
-async function askJson<T>(remote: Remote, schema: z.ZodType<T>, ...words: string[]): Promise<T> {
+export async function askJson<T>(remote: Remote, schema: z.ZodType<T>, ...words: string[]): Promise<T> {
   const answer = readJson(schema, await remote.must(skepScript(...words, '-o', 'json')));
   if (answer !== undefined) return answer;
   throw new SkepError('Internal', `the answer to 'skep ${words.join(' ')}' cannot be read`);

@@ -2,8 +2,9 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
+import { freeName } from './absent.ts';
 import { type Arch, doorOf, votes } from './core/facts.ts';
-import { type HostPlan, installWords, isNew, type Refusal } from './core/plan.ts';
+import { getsRelease, type HostPlan, installWords, isNew, type Refusal } from './core/plan.ts';
 import { install, patiently, upload } from './install.ts';
 import { cellsOf, readKey, statusOf, type Visited, type Visits, withToken, writeKey } from './members.ts';
 import { hostProgress, type Tell } from './progress.ts';
@@ -47,13 +48,15 @@ export async function setUp(cli: Cli, visits: Visits, survey: Survey): Promise<O
   const newServers: Promise<void>[] = [];
 
   async function bring(host: HostPlan, remote: Remote, tell: Tell): Promise<string[]> {
-    const release = isNew(host) ? releases.get(host.facts.arch) : undefined;
-    if (release === undefined)
-      return host.action === 'keep' ? [] : await install(cli, remote, { release, words: [] }, tell);
+    const release = getsRelease(host) ? releases.get(host.facts.arch) : undefined;
+    if (release === undefined) {
+      const words = host.action === 'reconnect' && cluster !== undefined ? ['--join', cluster.join] : [];
+      return host.action === 'keep' ? [] : await install(cli, remote, { release, words }, tell);
+    }
     await upload(cli, remote, release, tell);
     const words = (join?: string): string[] => [
       ...installWords(host, plan, join),
-      ...(allowsReboot(program) ? ['--allow-reboot'] : []),
+      ...(isNew(host) && allowsReboot(program) ? ['--allow-reboot'] : []),
     ];
     if (host === founder) {
       const said = await install(cli, remote, { release, words: words() }, tell);
@@ -68,6 +71,7 @@ export async function setUp(cli: Cli, visits: Visits, survey: Survey): Promise<O
       tell('waiting for the servers');
       await Promise.all(newServers);
     }
+    await freeName(server, host);
     return await withToken(cli, server, host.role === 'both' ? 'server' : 'cell', (token) =>
       install(cli, remote, { release, words: words(join), token }, tell),
     );
@@ -116,7 +120,7 @@ async function releasesOf(
 ): Promise<ReadonlyMap<Arch | undefined, Release>> {
   const releases = new Map<Arch | undefined, Release>();
   // An etcd from the oldest system runs on the newer ones.
-  const fresh = plan.hosts.filter(isNew).toSorted((a, b) => a.facts.libc - b.facts.libc);
+  const fresh = plan.hosts.filter(getsRelease).toSorted((a, b) => a.facts.libc - b.facts.libc);
   for (const { destination, facts } of fresh) {
     const { arch } = facts;
     if (program === undefined || arch === undefined || releases.has(arch)) continue;

@@ -5,13 +5,14 @@ import { plural } from '../../base/core/text.ts';
 import { isLoopback, splitPort } from '../../model/address.ts';
 import type { Cli } from '../cli.ts';
 import { escapeLines, escapeText } from '../core/escape.ts';
+import { refuseOlderInstaller, withAbsentHosts } from './absent.ts';
 import { doorsOf, votes } from './core/facts.ts';
 import {
   type AddPlan,
   type ClusterNow,
+  getsRelease,
   type HostPlanOptions,
   installWords,
-  isNew,
   planHosts,
   type Refusal,
   refusalsOf,
@@ -109,8 +110,8 @@ export async function survey(cli: Cli, visits: Visits, options: AddOptions): Pro
   stopAt(cli, [...closed, ...refusalsOf(hosts, clusterId, options)]);
   const cluster =
     clusterId === undefined ? undefined : await existing(cli, visits, clusterId, hosts, options);
-  const plan = planHosts(hosts, cluster, options);
-  const fresh = plan.hosts.filter(isNew);
+  const plan = await withAbsentHosts(cli, planHosts(hosts, cluster, options), cluster?.server.remote);
+  const fresh = plan.hosts.filter(getsRelease);
   if (fresh.length === 0) return { plan, cluster, program: undefined };
   if (cluster !== undefined && isLoopback(cluster.door)) {
     throw new SkepError(
@@ -124,6 +125,7 @@ export async function survey(cli: Cli, visits: Visits, options: AddOptions): Pro
   const program = await (cluster === undefined
     ? ownProgram(cli)
     : programOfHost(cluster.server.remote, cluster.server.facts.release));
+  refuseOlderInstaller(plan, program);
   const unfit = await forHosts(cli, fresh, async (host) => {
     const { remote } = await visits.visit(host.destination);
     const script = checkScript(installWords(host, plan, cluster?.join));

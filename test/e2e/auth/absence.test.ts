@@ -2,55 +2,12 @@
 
 import { join } from 'node:path';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
-import { silentLog } from '../../../src/base/log.ts';
-import { systemClock } from '../../../src/base/node/system-clock.ts';
-import { systemRng } from '../../../src/base/node/system-rng.ts';
-import { x509Maker } from '../../../src/base/node/x509-maker.ts';
-import { HostCertificates } from '../../../src/daemon/host-certificates.ts';
 import { type HostPki, PkiDirectory } from '../../../src/daemon/pki-files.ts';
-import type { CellId } from '../../../src/model/ids.ts';
-import { issueHost } from '../../../src/server/auth/issue.ts';
-import { readCaSet, recordPuts } from '../../../src/server/auth/records.ts';
-import type { Bbs } from '../../../src/store/bbs.ts';
-import { etcdBbs } from '../../../src/store/etcd/etcd-bbs.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
-import { type TlsAgent, type TlsCluster, tlsCluster } from '../../kit/tls-cluster.ts';
+import { signedInPast } from '../../kit/past-certificates.ts';
+import { type TlsAgent, tlsCluster } from '../../kit/tls-cluster.ts';
 
-const { signal } = new AbortController();
-const past = { clock: { ...systemClock, now: () => Date.now() - 40 * 86_400_000 } };
 const pkiOf = ({ folder }: TlsAgent) => new PkiDirectory(join(folder, 'data'));
-const heldBy = (agent: TlsAgent) => pkiOf(agent).readHost() as HostPki;
-
-function storeOf(cluster: TlsCluster): Bbs & { close(): void } {
-  const founder = cluster.agent('a');
-  return etcdBbs({
-    endpoints: [`https://${founder.address}:${cluster.ports.etcdClient}`],
-    credentials: new HostCertificates(pkiOf(founder), heldBy(founder)).storeCredentials,
-    clock: systemClock,
-    log: silentLog,
-    rng: systemRng,
-  });
-}
-
-/** Signs the host's keys in the past, and stores the records. Returns what its disk must hold. */
-async function signedInPast(bbs: Bbs, agent: TlsAgent): Promise<HostPki> {
-  const held = heldBy(agent);
-  const { cluster, store } = held;
-  const { answer, record } = await issueHost(past, x509Maker, await readCaSet({ bbs }, signal), {
-    name: agent.name as CellId,
-    roles: store ? ['server', 'cell'] : ['cell'],
-    addresses: [agent.address, '127.0.0.1'],
-    request: await x509Maker.requestFor(agent.name, cluster.key),
-    storeRequest: store && (await x509Maker.requestFor(agent.name, store.key)),
-    by: 'the test',
-  });
-  await bbs.commit([{ compare: [], puts: recordPuts(record) }], { signal });
-  return {
-    ...held,
-    cluster: { ...cluster, certificate: answer.certificate },
-    store: store && { ...store, ...answer.store },
-  };
-}
 
 test('servers, a cell and a former server return by themselves, and a revoked cell does not', async () => {
   const cluster = await tlsCluster();
@@ -80,10 +37,10 @@ test('servers, a cell and a former server return by themselves, and a revoked ce
     ]);
   await until(['status'], (out) => out.includes('5 present') && out.match(/ follower/g)?.length === 2);
 
-  const bbs = storeOf(cluster);
-  onTestFinished(() => bbs.close());
+  const server = { pki: pkiOf(cluster.agent('a')), etcd: `127.0.0.1:${cluster.ports.etcdClient}` };
   const disks = new Map<TlsAgent, HostPki>();
-  for (const agent of cluster.agents) disks.set(agent, await signedInPast(bbs, agent));
+  for (const agent of cluster.agents)
+    disks.set(agent, await signedInPast(server, { ...agent, held: pkiOf(agent).readHost() as HostPki }));
   await cluster.kill(cluster.agent('former'));
   await cluster.stop(cluster.agent('revoked'));
   await until(['server', 'remove', 'former', '--yes', '--force'], () => true);

@@ -25,6 +25,10 @@ export interface Facts {
   readonly release: string;
   /** The public key that its upgrades must be signed with. */
   readonly pinned: string;
+  /** Its certificate, as PEM; '': none. */
+  readonly certificate: string;
+  /** Its settings turn the cell off. */
+  readonly isOnlyServer: boolean;
   readonly hasMesh: boolean;
   /** It keeps the private key that signs upgrades. */
   readonly hasKey: boolean;
@@ -52,6 +56,8 @@ export function parseFacts(text: string): Facts {
     address: of('address'),
     release: of('release'),
     pinned: of('pinned'),
+    certificate: of('certificate').replaceAll('\\n', '\n'),
+    isOnlyServer: of('cell') === 'no',
     hasMesh: of('mesh') === 'yes',
     hasKey: of('key') === 'yes',
     isRunning: of('running') === 'yes',

@@ -19,6 +19,8 @@ export interface PlanFacts {
 
 export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: PlanFacts): string[] {
   const installs = (host: HostPlan): string => {
+    if (host.action === 'rejoin') return `Skep ${facts.version}, new certificates`;
+    if (host.action === 'reconnect') return 'the address of a server';
     if (!isNew(host))
       return host.action === 'keep' ? 'nothing: it is in the cluster' : 'the rest of its installation';
     return `Skep ${facts.version}${host.facts.hasEngine ? '' : ', Docker'}`;
@@ -49,6 +51,7 @@ export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: Plan
   const outerHint = 'If a host has an outer address, as in a cloud, name it: --address HOST=IP.';
   const total = facts.hostCount + fresh.length;
   const notes = [
+    ...hosts.filter(({ action }) => action === 'rejoin').map(rejoinText),
     fresh.length > 0 &&
       'New hosts also get the Debian packages that Skep uses, such as nftables, HAProxy and restic.',
     fresh.length > 0 && facts.allowsReboot && 'Their settings let `skep host reboot` restart them.',
@@ -80,6 +83,14 @@ export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: Plan
     ...renderTable(columns, hosts, { headers: true, wide: false }).map((line) => `  ${line}`),
     ...notes.filter((note) => note !== false).map(escapeText),
   ];
+}
+
+function rejoinText({ name, revokes }: HostPlan): string {
+  const first = {
+    certificates: ` First Skep revokes the certificates that the cluster lists for ${name}.`,
+    servers: ` First Skep removes ${name} from the servers.`,
+  };
+  return `${name} is locked out, and joins again. Its volumes and containers stay.${revokes ? first[revokes] : ''}`;
 }
 
 export function endText(done: readonly { readonly name: string }[]): string {

@@ -31,8 +31,10 @@ export interface HostPlanOptions {
 }
 
 export interface HostPlan extends Seen {
-  /** `finish`: it has joined, but its installation was cut. */
-  readonly action: 'found' | 'join' | 'finish' | 'keep';
+  /** `finish`: it has joined, but its installation was cut. `rejoin`, `reconnect`: see absent.ts. */
+  readonly action: 'found' | 'join' | 'finish' | 'keep' | 'rejoin' | 'reconnect';
+  /** Before it joins again, its name is made free: its `certificates` are revoked, or it also leaves the `servers`. */
+  readonly revokes?: 'certificates' | 'servers' | undefined;
   readonly name: string;
   readonly role: 'both' | 'cell';
   /** With the mesh, its endpoint; undefined: it is behind NAT. */
@@ -57,6 +59,8 @@ export interface Refusal {
 }
 
 export const isNew = ({ action }: HostPlan): boolean => action === 'found' || action === 'join';
+
+export const getsRelease = (host: HostPlan): boolean => isNew(host) || host.action === 'rejoin';
 
 /** Why hosts cannot be in this cluster, whatever their roles are. */
 export function refusalsOf(
@@ -204,6 +208,8 @@ const plainName = (text: string): string =>
  * @param door undefined: as a founder. Before the cluster exists, every host is checked so.
  */
 export function installWords(host: HostPlan, plan: AddPlan, door: string | undefined): string[] {
+  if (host.action === 'rejoin')
+    return [host.facts.isOnlyServer ? 'server' : 'cell', '--rejoin', '--join', door ?? '', '--token', '-'];
   const { hasMesh, meshRange } = plan;
   const address = host.address ?? (door === undefined ? host.facts.addresses[0] : undefined);
   const range = meshRange === undefined ? [] : ['--mesh-range', meshRange];

@@ -30,7 +30,10 @@ echo "libc=$(getconf GNU_LIBC_VERSION)"
 echo "addresses=$(awk '/\\|-- / { a = $NF } /\\/32 host LOCAL/ && a !~ /^127\\./ { print a }' /proc/net/fib_trie | sort -u | xargs)"
 echo "routed=$(ip -4 route show default | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p;q' | xargs -r ip -4 -o addr show | awk '{ print $4; exit }')"
 echo "engine=$(command -v dockerd || command -v podman)"
-echo "cluster=$(grep -o '"clusterId":"[^"]*' "\${data:-$root/var/lib/skep}/pki/host.json" | cut -d '"' -f 4)"
+pki=\${data:-$root/var/lib/skep}/pki
+echo "cluster=$(grep -hos '"clusterId":"[^"]*' "$pki/host.json" "$pki.old/host.json" | head -n 1 | cut -d '"' -f 4)"
+printf 'certificate=%s\\n' "$(grep -os '"cluster":{"ca":"[^"]*","certificate":"[^"]*' "$pki/host.json" | cut -d '"' -f 10)"
+if grep -q '^  *enabled: *false' "$config"; then echo cell=no; fi
 echo "name=$(setting name)"
 echo "address=$(setting address)"
 echo "release=$(basename "$(readlink "$current")")"

@@ -1,0 +1,53 @@
+/** Finds the hosts of `skep host add` that are locked out or have lost their servers. core/absent.ts decides. */
+import { X509Certificate } from 'node:crypto';
+import { z } from 'zod';
+import { certificateViewSchema } from '../../api/auth/auth-shapes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Cli } from '../cli.ts';
+import { mendingOf } from './core/absent.ts';
+import { votes } from './core/facts.ts';
+import { type AddPlan, type HostPlan, isNew } from './core/plan.ts';
+import { skepScript } from './core/scripts.ts';
+import { askJson, cellsOf, statusOf } from './members.ts';
+import { installerOf, type Program } from './release.ts';
+import type { Remote } from './ssh.ts';
+
+export async function withAbsentHosts(cli: Cli, plan: AddPlan, server: Remote | undefined): Promise<AddPlan> {
+  if (server === undefined || plan.hosts.every(isNew)) return plan;
+  const [{ servers }, cells, certificates] = await Promise.all([
+    statusOf(server),
+    cellsOf(server),
+    askJson(server, z.array(certificateViewSchema), 'cert', 'ls'),
+  ]);
+  const sight = {
+    seen: [...cells.present, ...servers.filter(votes).map((one) => one.server)],
+    servers: servers.map((one) => one.server),
+    certificates,
+    now: cli.io.clock.now(),
+  };
+  const hosts = plan.hosts.map((host) =>
+    isNew(host) ? host : mendingOf(host, certificateIn(host.facts.certificate), sight),
+  );
+  return { ...plan, hosts };
+}
+
+function certificateIn(pem: string): { serial: string; notAfter: number } | undefined {
+  try {
+    const { serialNumber, validToDate } = new X509Certificate(pem);
+    return { serial: serialNumber, notAfter: validToDate.getTime() };
+  } catch {
+    return undefined;
+  }
+}
+
+export function refuseOlderInstaller({ hosts }: AddPlan, program: Program): void {
+  const host = hosts.find(({ action }) => action === 'rejoin');
+  if (host === undefined || installerOf(program).includes('--rejoin')) return;
+  const message = `${host.name} is locked out, and Skep ${program.version} cannot add it again`;
+  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade the cluster first: skep upgrade' });
+}
+
+/** The cluster refuses to remove a server that its majority needs. */
+export async function freeName(server: Remote, { name, revokes }: HostPlan): Promise<void> {
+  if (revokes !== undefined) await server.must(skepScript('cert', 'revoke', name, '--yes'));
+}

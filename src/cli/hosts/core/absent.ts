@@ -1,0 +1,52 @@
+/** Decides how `skep host add` mends a host that has joined once, and that the cluster does not see now. */
+import { SkepError } from '../../../base/core/errors.ts';
+import type { HostPlan } from './plan.ts';
+
+export interface ListedCertificate {
+  readonly serial: string;
+  readonly name: string;
+  readonly roles: readonly string[];
+  readonly notAfter: number;
+  readonly revokedAt?: number | undefined;
+  readonly authorityName: string;
+}
+
+export interface ClusterSight {
+  /** Cells that are present, and servers that vote. */
+  readonly seen: readonly string[];
+  readonly servers: readonly string[];
+  readonly certificates: readonly ListedCertificate[];
+  readonly now: number;
+}
+
+/**
+ * `rejoin`: the cluster refuses its certificate, so it gets new keys with a token. `reconnect`: its certificate is good,
+ * but it may know only servers that are gone.
+ * @param own the certificate on its disk. Undefined: an earlier run was cut after it had removed that
+ */
+export function mendingOf(
+  host: HostPlan,
+  own: { readonly serial: string; readonly notAfter: number } | undefined,
+  { seen, servers, certificates, now }: ClusterSight,
+): HostPlan {
+  const { name, destination, facts } = host;
+  const ofName = certificates.filter((one) => one.name === name && one.roles.includes('cell'));
+  const listed = ofName.find(({ serial }) => serial === own?.serial);
+  const isRefused =
+    own === undefined ||
+    own.notAfter <= now ||
+    listed?.revokedAt !== undefined ||
+    listed?.authorityName === 'previous';
+  if (seen.includes(name)) {
+    if (!isRefused) return host;
+    throw new SkepError('ResourceExists', `${destination} is locked out, and another host runs as ${name}`, {
+      hint: `if it has returned at this moment, type the command again. Otherwise remove the other one first: skep host rm ${name}`,
+    });
+  }
+  const isServer = servers.includes(name);
+  if (!isRefused && listed !== undefined && (isServer || !facts.isOnlyServer))
+    return isServer || host.action === 'finish' ? host : { ...host, action: 'reconnect' };
+  const isNameTaken = ofName.some(({ notAfter, revokedAt }) => notAfter > now && revokedAt === undefined);
+  const revokes = isServer ? 'servers' : isNameTaken ? 'certificates' : undefined;
+  return { ...host, action: 'rejoin', role: facts.isOnlyServer ? 'both' : 'cell', revokes };
+}

@@ -1,0 +1,80 @@
+/** Row 120: a cell of a mesh returns after a long absence, and `skep host add` mends a revoked cell and a context. */
+
+import { writeFileSync } from 'node:fs';
+import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { checkout } from '../../kit/install/install.ts';
+import type { Playable } from '../definition.ts';
+import { attempt, laptop, type, useCheckout } from '../hosts/laptop.ts';
+import { fileOn, bareRig as rig } from '../hosts/rig.ts';
+import type { Notes } from '../notes.ts';
+
+export const longAbsence: Playable = {
+  id: 120,
+  name: 'absence',
+  fault:
+    'the certificate of a cell [expires](security.md#after-a-long-absence) while its mesh gets a new key; then the cell is revoked, and the context expires',
+  outcome: 'the cell returns by itself, one `skep host add` mends the rest, and the volume keeps its data',
+  play: playAbsence,
+};
+
+const word = 'kept-in-a-volume';
+const hostFile = '/var/lib/skep/pki/host.json';
+
+async function playAbsence(notes: Notes): Promise<void> {
+  await rig.run(['up', '2'], 1_200_000);
+  await useCheckout();
+  await type(notes, 'skep host add root@h1 root@h2 --mesh --yes');
+  const isLive = await rig.must('h2', 'docker info -f {{.LiveRestoreEnabled}}');
+  notes.holds('the Docker of the installer has live-restore', isLive.trim() === 'true', isLive);
+  await type(notes, 'skep user add brief --role admin --ttl 1m --file brief.json');
+  await rig.must('h2', `sh ${checkout}/scripts/test-image.sh ${testImage}`);
+  await type(notes, 'skep volume create data --cell h2');
+  await type(notes, `skep run db ${testImage} -v data:/data --stop-grace 0s -- sleep 9999`);
+  await type(notes, `skep exec db/0 -- sh -c 'echo ${word} >/data/word'`);
+
+  await returnByItself(notes);
+  await addLockedOut(notes);
+}
+
+async function hasData(notes: Notes, when: string): Promise<void> {
+  const read = await eventually('db answers', 180_000, () =>
+    rig.must(laptop, 'skep exec db/0 -- cat /data/word'),
+  );
+  notes.holds(`${when}, the volume has its data`, read.trim() === word, read);
+}
+
+/** The new key of h1 breaks the tunnel, so h2 must ask outside of it. */
+async function returnByItself(notes: Notes): Promise<void> {
+  await rig.must('h2', 'systemctl stop skep');
+  const code = `import { signedInPast } from '${checkout}/test/kit/past-certificates.ts';
+    import { PkiDirectory } from '${checkout}/src/daemon/pki-files.ts';
+    const server = { pki: new PkiDirectory('/var/lib/skep'), etcd: '198.18.0.1:7401' };
+    const held = ${await rig.must('h2', `cat ${hostFile}`)};
+    console.log(JSON.stringify(await signedInPast(server, { name: 'h2', address: '198.18.0.2', held })));`;
+  writeFileSync(fileOn('h1', 'root/age.mjs'), code);
+  writeFileSync(fileOn('h2', hostFile), await rig.must('h1', '/opt/skep/current/node /root/age.mjs'));
+  await type(notes, 'skep mesh rekey h1 --yes');
+  await rig.must('h2', 'systemctl start skep');
+  await eventually('h2 returns', 180_000, () =>
+    rig.must(laptop, "skep events | grep 'h2 returned as a cell'"),
+  );
+  await hasData(notes, 'after the return');
+}
+
+async function addLockedOut(notes: Notes): Promise<void> {
+  const containers = () => rig.must('h2', 'docker ps -q --filter label=skep.guid=db');
+  const before = await containers();
+  await type(notes, 'skep cert revoke h2');
+  await eventually('h2 is away', 60_000, () => rig.must(laptop, "skep status | grep 'h2 lost'"));
+  await type(notes, 'skep ctx rm default && skep ctx add brief.json --name brief');
+  await eventually('the context expires', 120_000, () => rig.must(laptop, '! skep ps'));
+  const { output } = await attempt(notes, 'skep ps');
+  notes.holds('the refusal names the user and the command', /of brief expired[^]*skep host add/.test(output));
+
+  await type(notes, 'skep host add root@h2 --yes');
+  await hasData(notes, 'after skep host add');
+  notes.holds('its container has run on', before !== '' && before === (await containers()));
+  const again = await type(notes, 'skep host add root@h2 --yes');
+  notes.holds('a second run changes nothing', again.includes('nothing: it is in the cluster'), again);
+  await type(notes, 'skep status');
+}
