@@ -69,6 +69,7 @@ ready_engine() {
     engine_packages
     # shellcheck disable=SC2086 # a list of names
     if change "apt-get install $wanted"; then
+      keep_containers_running
       apt_install package $wanted
       # Since Debian 13 the client is a package of its own.
       have docker || apt_install package docker-cli
@@ -83,6 +84,28 @@ ready_engine() {
   if [ -z "$DRY_RUN" ]; then
     find_engine || fail 'Docker does not answer' "see why: docker version" "$DOCKERD_LOG"
   fi
+}
+
+DOCKER_SETTINGS=/etc/docker/daemon.json
+DOCKER_DATA=/var/lib/docker
+LIVE_RESTORE='{ "live-restore": true }'
+
+# Only for a Docker that this script installs on a host that never had one. Earlier data may be that of a Swarm, and
+# there Docker does not start with this setting.
+keep_containers_running() {
+  if [ -e "$DOCKER_SETTINGS" ] || [ -e "$DOCKER_DATA" ]; then return 0; fi
+  echo "$LIVE_RESTORE" >"$WORK/daemon.json"
+  mkdir -p -m 755 "${DOCKER_SETTINGS%/*}"
+  made docker-settings "$DOCKER_SETTINGS"
+  write_file "$WORK/daemon.json" "$DOCKER_SETTINGS" 644
+  note "containers survive a restart of Docker (live-restore in $DOCKER_SETTINGS); remove that before you use Swarm"
+}
+
+# When the Docker of this script is gone. A file that somebody has edited stays.
+remove_docker_settings() {
+  if have dockerd || ! was_made docker-settings "$DOCKER_SETTINGS"; then return 0; fi
+  if [ "$(cat "$DOCKER_SETTINGS" 2>/dev/null)" = "$LIVE_RESTORE" ]; then rm -f "$DOCKER_SETTINGS"; fi
+  rmdir "${DOCKER_SETTINGS%/*}" 2>/dev/null || true
 }
 
 engine_packages() {

@@ -191,6 +191,7 @@ remove_debian_packages() {
       stop_our_dockerd
       # shellcheck disable=SC2086 # a list of names
       remove_packages $names || kept='other packages need some of them, or apt-get failed'
+      remove_docker_settings
     fi
   fi
   if [ -n "$kept" ]; then

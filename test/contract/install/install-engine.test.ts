@@ -54,3 +54,25 @@ test.each([
     await new Promise((resolve) => server.close(resolve));
   }
 });
+
+test.each([
+  ['a host that never had Docker gets live-restore', ':', '', '{ "live-restore": true }'],
+  ['settings of the user stay', 'mkdir etc; echo mine >etc/daemon.json', '', 'mine'],
+  ['a host with earlier data, maybe of a Swarm, gets none', 'mkdir data', '', 'none'],
+  ['a Docker of the user gets none', 'have() { [ "$1" = dockerd ]; }', '', 'none'],
+  ['the removal of Docker removes it', ':', 'remove_docker_settings', 'none'],
+  ['the removal keeps an edited file', ':', 'echo mine >etc/daemon.json; remove_docker_settings', 'mine'],
+])('%s', (_, before, after, settings) => {
+  const script = `
+    RUN=. LOG=./log WORK=. DRY_RUN=1
+    . "${part}"
+    DOCKER_SETTINGS=$PWD/etc/daemon.json DOCKER_DATA=$PWD/data
+    for name in have find_engine podman_can_start; do eval "$name() { false; }"; done
+    for name in change apt_install apt_try start_docker note made was_made; do eval "$name() { true; }"; done
+    write_file() { cp "$1" "$2"; }
+    ${before}
+    ready_engine
+    ${after}
+    cat etc/daemon.json 2>/dev/null || echo none`;
+  expect(execFileSync('sh', ['-euc', script], { cwd: folder, encoding: 'utf8' }).trim()).toBe(settings);
+});
