@@ -67,7 +67,10 @@ function roomText(survives: Survives, anyCell: string): string {
 function lossText(kind: string, losses: Survives['worstCells']): string {
   const [worst] = losses;
   if (worst === undefined) return `some ${kind}s`;
-  const more = losses.length === 1 ? '' : ` and ${plural(losses.length - 1, `more ${kind}`)}`;
+  const more =
+    losses.length === 1
+      ? ''
+      : ` (or ${losses.length === 2 ? `one other ${kind}` : `any of ${losses.length - 1} other ${kind}s`})`;
   const head = `${kind} ${worst.name}${more}`;
   return `${head}: ${plural(worst.unplaced, 'instance')} would not fit (${worst.reason})`;
 }

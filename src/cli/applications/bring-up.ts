@@ -1,5 +1,6 @@
 /** Builds, plans and applies what `skep up` has read. */
 
+import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Reading } from '../../compose/read/reading.ts';
 import { some } from '../../compose/translate/spot.ts';
@@ -48,7 +49,7 @@ export async function bringUp(cli: Cli, whole: Loaded, flags: UpFlags): Promise<
   const filling = { spec: loaded.spec, fills: loaded.fills };
   const refill = [...(flags.refill ?? [])];
   refuseUnknownRefill(filling, refill);
-  const { spec, warnings } = await buildImages(cli, loaded, flags, whole.builds);
+  const { spec, warnings, missing } = await buildImages(cli, loaded, flags, whole.builds);
   const empty = flags.empty?.map((typed) => volumeNamed(typed, reading, spec));
   const wish = { spec, only, keep, pull: flags.pull, refill, adopt: choicesOf(flags.adopt), empty };
   if (flags.rehearse === true) {
@@ -57,7 +58,7 @@ export async function bringUp(cli: Cli, whole: Loaded, flags: UpFlags): Promise<
   }
   const backups = await dueBackups(cli, spec.name, loaded.backups);
   const besides: Besides = {
-    amend: (plan) => withBackups({ ...plan, warnings: [...plan.warnings, ...warnings] }, backups),
+    amend: (plan) => withBackups(withBuilds(plan, warnings, missing), backups),
     async agreed(plan) {
       // The apply notes which state of the directory each volume has got.
       for (const name of await fillVolumes(cli, filling, plan)) if (!refill.includes(name)) refill.push(name);
@@ -80,6 +81,22 @@ export async function bringUp(cli: Cli, whole: Loaded, flags: UpFlags): Promise<
     throw withNetworkLine(error, reading, spec);
   });
   return code === exitCodes.done ? await setBackups(cli, spec.name, backups) : code;
+}
+
+/** The server compares only names. To build an image that no cell has is a change too. */
+function withBuilds(
+  plan: ApplicationPlan,
+  warnings: readonly string[],
+  missing: readonly string[],
+): ApplicationPlan {
+  const lost = plan.hasChanges
+    ? []
+    : missing.map((image) => `no cell has image ${image}. skep up builds it again`);
+  return {
+    ...plan,
+    hasChanges: plan.hasChanges || lost.length > 0,
+    warnings: [...plan.warnings, ...warnings, ...lost],
+  };
 }
 
 /** Nothing is built, filled or set up for the services that stay as they are. */

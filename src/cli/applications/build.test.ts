@@ -3,14 +3,25 @@ import { createHook } from 'node:async_hooks';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { sendData } from '../../agent/links/send.ts';
 import { architectureFor, type BuildCell } from '../../compose/translate/build-platform.ts';
 import { externalInputs } from '../../compose/translate/dockerfile.ts';
 import { placementSchema } from '../../model/placement.ts';
+import { operations } from '../../server/http/operations.ts';
 import { pushedImageKey } from '../../store/core/keys.ts';
+
+/** No leader applies anything here, so a test says when the application runs already. */
+const cluster = { runsIt: false };
+const { planApplication } = operations;
+const planUnlessItRuns: typeof planApplication = async (...input) => ({
+  ...(await planApplication(...input)),
+  ...(cluster.runsIt && { services: [], hasChanges: false }),
+});
+beforeAll(() => void Object.assign(operations, { planApplication: planUnlessItRuns }));
+afterAll(() => void Object.assign(operations, { planApplication }));
 
 const fixture = cliFixture();
 let top = '';
@@ -104,6 +115,15 @@ test('a base counts if it was made on this machine, and not if it was pulled', a
     nameOfWeb({ LOCAL: JSON.stringify({ Id, RepoDigests }) });
   expect(await withBase('a', 'debian@sha256:1')).toBe(await nameOfWeb());
   expect(await withBase('a')).not.toBe(await withBase('b'));
+});
+
+test('a plan has changes while no cell has a built image', async () => {
+  cluster.runsIt = true;
+  onTestFinished(() => {
+    cluster.runsIt = false;
+  });
+  const { code, out } = await up('--plan');
+  expect([code, out]).toEqual([11, expect.stringMatching(/no cell has image shop-web:built-\w+\. skep up/)]);
 });
 
 test('an image that no cell has any more is built again, after its base', async () => {

@@ -38,6 +38,8 @@ interface Site extends BuildEnvironment, BuildFlags {
   readonly application: string;
   /** For a plan: the commands of the file that would run. */
   readonly warnings: Set<string>;
+  /** For a plan: the images that no cell has. */
+  readonly missing: Set<string>;
   /** For each name of an image on this machine, what this run has built under it last. */
   readonly made: Map<string, { readonly build: Build; readonly platform: string | undefined }>;
 }
@@ -59,11 +61,15 @@ export async function buildImages(
   loaded: Loaded,
   flags: BuildFlags,
   all: readonly Build[],
-): Promise<{ readonly spec: ApplicationSpec; readonly warnings: readonly string[] }> {
+): Promise<{
+  readonly spec: ApplicationSpec;
+  readonly warnings: readonly string[];
+  readonly missing: readonly string[];
+}> {
   const { spec, builds, reading } = loaded;
   if (spec === undefined || reading === undefined)
     throw new SkepError('InvalidRequest', 'the files were refused');
-  if (builds.length === 0) return { spec, warnings: [] };
+  if (builds.length === 0) return { spec, warnings: [], missing: [] };
   const { client, signal } = cli;
   const cells = await cellsOf(cli);
   const asked = client.call('getApplicationSpec', { params: { name: spec.name }, query: {} }, { signal });
@@ -77,6 +83,7 @@ export async function buildImages(
     application: spec.name,
     made: new Map(),
     warnings: new Set(),
+    missing: new Set(),
     madeHere: (image) => madeHere(cli, image),
   };
   const byService = new Map<string, Built>();
@@ -103,7 +110,7 @@ export async function buildImages(
     ...one,
     lrp: withImages(one, (name, image) => byService.get(name) ?? byImage.get(fullImageName(image))),
   }));
-  return { spec: { ...spec, services }, warnings: [...site.warnings] };
+  return { spec: { ...spec, services }, warnings: [...site.warnings], missing: [...site.missing] };
 }
 
 function withImages(
@@ -152,6 +159,7 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
   let pushed = await pushedAs(cli, name);
   if (pushed?.isOnCells !== true || inputs.isAlwaysBuilt || site.pull === true) {
     if (site.plan === true) {
+      if (pushed?.isOnCells === false) site.missing.add(name);
       for (const one of [...inputs.bases, build])
         if (one.command) site.warnings.add(commandWarning(one, { folder: site.folder, platform }));
       cli.note(

@@ -194,7 +194,7 @@ describe('skep status', () => {
     [{ cellCount: 0, cell: false, zone: false }, 'no loss: no cell is present'],
     [
       { cell: false, worstCells: [loss, { ...loss, name: 'c2' }] },
-      'not the loss of cell c1 and 1 more cell: 1 instance would not fit (disk); nor of zone b: 12 instances would not fit (memory)',
+      'not the loss of cell c1 (or one other cell): 1 instance would not fit (disk); nor of zone b: 12 instances would not fit (memory)',
     ],
   ])('%j', (change, text) => {
     expect(survivesText({ ...survives, ...change })).toBe(text);

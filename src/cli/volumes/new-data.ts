@@ -1,9 +1,10 @@
 /** Follows a backup, a restore or an import to its end, and watches what starts on the new data. */
 
 import { withTimes } from '../../api/moments.ts';
+import type { Why } from '../../api/status/why-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { hasCrashedSince } from '../../model/crash-time.ts';
-import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -46,7 +47,7 @@ export async function isDone(cli: Cli, id: VolumeId, jobId: string, noun: string
   return outcome === 'done';
 }
 
-/** Returns the exit status: 1 when an instance crashes. */
+/** Returns the exit status: 1 when an instance crashes, or cannot start. */
 export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
   const { client, io, signal } = cli;
   const { users, restored } = await findVolume(cli, volumeText(id));
@@ -63,23 +64,38 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
       );
       const hasCompleted = all.length > 0 && all.every(({ state }) => state === 'COMPLETED');
       readyAt = isReady ? (readyAt ?? now) : undefined;
-      return { why, hasCrashed, hasCompleted, isSteady: hasCompleted || now - (readyAt ?? now) >= steadyMs };
+      const isApart = all.some(({ placementError }) => placementError?.cause?.code === 'volumes-apart');
+      // The refusal may be from before this restore.
+      const behind = isApart ? await volumesElsewhere(cli, id, guid) : [];
+      return {
+        why,
+        behind,
+        hasCrashed,
+        hasCompleted,
+        isSteady: hasCompleted || now - (readyAt ?? now) >= steadyMs,
+      };
     };
-    const { why, hasCrashed, hasCompleted, isSteady } = await follow(cli, {
+    const { why, behind, hasCrashed, hasCompleted, isSteady } = await follow(cli, {
       what: `the start of ${guid} on the new data`,
       howToWatch: `skep why ${guid}`,
       everyMs: pollMs,
       ask,
       isDone: (now) =>
-        now.hasCrashed || now.isSteady || (readyAt === undefined && io.clock.monotonic() > giveUpAt),
+        now.behind.length > 0 ||
+        now.hasCrashed ||
+        now.isSteady ||
+        (readyAt === undefined && io.clock.monotonic() > giveUpAt),
     });
+    if (behind.length > 0) {
+      cli.warn(`The new data is in place, but ${guid} also needs ${behind.join(', ')} on the same cell.\n`);
+      printWhy(cli, why);
+      return exitCodes.failed;
+    }
     if (hasCrashed || !isSteady) {
       cli.warn(
         `The new data is in place, but ${guid} ${hasCrashed ? 'crashes on it' : 'does not run yet'}.\n`,
       );
-      const now = io.clock.now();
-      for (const line of whyLines({ ...why, events: [] }, now, cli.paint, io.offsetMinutes(now)))
-        cli.warn(line);
+      printWhy(cli, why);
       return exitCodes.failed;
     }
     if (hasCompleted)
@@ -87,6 +103,20 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
     else if (why.instances.length > 0) cli.note(`${guid} runs on the new data.`);
   }
   return exitCodes.done;
+}
+
+function printWhy({ io, paint, warn }: Cli, why: Why): void {
+  const now = io.clock.now();
+  for (const line of whyLines({ ...why, events: [] }, now, paint, io.offsetMinutes(now))) warn(line);
+}
+
+/** The other volumes of this LRP whose home is another cell. */
+async function volumesElsewhere({ client, signal }: Cli, id: VolumeId, guid: string): Promise<string[]> {
+  const { rows } = await client.call('listVolumes', { query: { domain: id.domain } }, { signal });
+  const own = rows.find((one) => isSameVolume(one, id))?.home;
+  return rows
+    .filter(({ home = own, users }) => home !== own && users.some((user) => user.guid === guid))
+    .map(volumeText);
 }
 
 export const allowMissingOption = [

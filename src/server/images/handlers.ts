@@ -7,7 +7,7 @@ import { plural } from '../../base/core/text.ts';
 import { inSlices } from '../../base/slices.ts';
 import { type Capability, capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
-import { fullImageName, imagesToRun, splitImage } from '../../model/image-name.ts';
+import { fullImageName, imagesToRun } from '../../model/image-name.ts';
 import { historyOf, lrpOf } from '../../store/core/definitions.ts';
 import { neededImages } from '../../store/core/needed-images.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
@@ -17,7 +17,7 @@ import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { putEvent, write } from '../write.ts';
 import { gonePushes } from './census.ts';
-import { askForCopies, batchesOf } from './holders.ts';
+import { isOnCells } from './holders.ts';
 import { forgetPushes, listPushes, readPushed } from './pushed.ts';
 import { listWatchedImages } from './watch/view.ts';
 
@@ -37,14 +37,7 @@ const getPushedImage: Handler<'getPushedImage'> = async (
   const state = await currentState(context, signal);
   const [pushed] = await readPushed(context.bbs, [image], signal, caller?.application);
   if (pushed === undefined) return { isOnCells: false };
-  const { id } = pushed;
-  const exact = `${splitImage(image).name}@${id}`;
-  const cells = [...new Set([...pushed.cells, ...state.cells.keys()])].filter((one) => state.cells.has(one));
-  for (const batch of batchesOf(cells)) {
-    const answers = await askForCopies(context, batch, [exact], signal, listDeadlineMs);
-    if (answers.some(({ copies }) => copies.length > 0)) return { id, isOnCells: true };
-  }
-  return { id, isOnCells: false };
+  return { id: pushed.id, isOnCells: await isOnCells(context, state, pushed, signal, listDeadlineMs) };
 };
 
 async function imagesOfCells(

@@ -4,10 +4,12 @@ import { askedCopiesMax, type ImageCopies } from '../../api/images/image-copies.
 import { inSlices } from '../../base/slices.ts';
 import { newFields } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
+import { splitImage } from '../../model/image-name.ts';
 import { imagesOfCell } from '../../store/core/needed-images.ts';
+import type { ClusterState } from '../../store/core/state.ts';
 import { type Asking, askCells, toEach } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
-import { readPushed } from './pushed.ts';
+import { type PushedImage, readPushed } from './pushed.ts';
 
 type Looking = Asking & Pick<ApiContext, 'replica' | 'bbs'>;
 
@@ -46,6 +48,23 @@ export async function askForCopies(
 ): Promise<(ImageCopies & { readonly cellId: CellId })[]> {
   const { answers } = await askCells(asking, 'imageCopies', toEach(cells, { images }), signal, deadlineMs);
   return answers.map(({ cellId, answer }) => ({ ...answer, cellId }));
+}
+
+/** Whether a cell that answers has it. Those that got the push are asked first. */
+export async function isOnCells(
+  asking: Asking,
+  state: ClusterState,
+  pushed: PushedImage,
+  signal: AbortSignal,
+  deadlineMs: number,
+): Promise<boolean> {
+  const exact = `${splitImage(pushed.image).name}@${pushed.id}`;
+  const cells = [...new Set([...pushed.cells, ...state.cells.keys()])].filter((one) => state.cells.has(one));
+  for (const batch of batchesOf(cells)) {
+    const answers = await askForCopies(asking, batch, [exact], signal, deadlineMs);
+    if (answers.some(({ copies }) => copies.length > 0)) return true;
+  }
+  return false;
 }
 
 /**

@@ -36,6 +36,11 @@ function desk(cells: Record<string, FakeCell>, { isOld = false } = {}) {
   const clock = virtualClock();
   const asked: string[] = [];
   const answerOf = (cell: FakeCell, request: StreamRequest): unknown => {
+    if (request.kind === 'imageCopy' && request.action === 'list')
+      return {
+        store: 's',
+        copies: cell.held ? request.images.map((name) => ({ image: name, layers: [] })) : [],
+      };
     if (request.kind !== 'image' || cell.held === 'silence') return undefined;
     if (!request.inRegistry) return { held: cell.held };
     return cell.registry === 'silence' ? undefined : (cell.registry ?? 'manifest unknown');
@@ -167,6 +172,18 @@ test('an LRP keeps its digest when the same name is given and the registry is aw
   const { pin } = desk({ a: {} });
   expect(await pin({ image, imageDigest: digest('a') })).toMatchObject({ pinned: digest('a') });
   expect(await pin({ image: 'other', imageDigest: digest('a') })).toMatchObject({ pinned: undefined });
+});
+
+test.each([
+  [{}, [expect.stringMatching(/^no cell that answers has the image web:1, .* skep image push web:1$/)]],
+  [{ held: loaded }, []],
+])('the outlook of a pushed image, when the only cell has %j', async (cell, warnings) => {
+  const { state, context } = desk({ a: cell });
+  const value = JSON.stringify({ v: 1, image: 'web:1', id: digest('a'), platform: 'linux/x64', cells: [] });
+  const bbs = { read: async () => ({ records: [{ value }] }) };
+  const lrp = { ...buildDesired({ image: 'web:1' }), imageDigest: digest('a') };
+  const look = await imageOutlook({ ...context, bbs } as never, state(), lrp, lrp, never);
+  expect(look.warnings).toEqual(warnings);
 });
 
 test('the outlook names the folders whose data goes, and cells with different images', async () => {

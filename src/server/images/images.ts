@@ -12,7 +12,14 @@ import type { CellPresence } from '../../model/cell.ts';
 import { type Defined } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
-import { imageToRun, isBuiltName, isExact, registryHostOf, repositoryOf } from '../../model/image-name.ts';
+import {
+  imagesToRun,
+  imageToRun,
+  isBuiltName,
+  isExact,
+  registryHostOf,
+  repositoryOf,
+} from '../../model/image-name.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -28,8 +35,9 @@ import {
   notPinned,
   outlookOf,
 } from './core/image-outlook.ts';
+import { isOnCells } from './holders.ts';
 import type { ImageLookup } from './lookup.ts';
-import { pushedId } from './pushed.ts';
+import { pushedId, readPushed } from './pushed.ts';
 import { sourcesOf } from './registry-sources.ts';
 
 /** For everything that happens while somebody waits for `skep run`. */
@@ -168,7 +176,8 @@ export async function imageOutlook(
     const isAbout = said === undefined || !('digest' in said) || said.digest === named.imageDigest;
     return { guid: before.guid, after: named, held, found: isAbout ? said : undefined, platforms };
   };
-  const [main, sidecars, running] = await Promise.all([
+  const [lost, main, sidecars, running] = await Promise.all([
+    lostImageWarnings(context, state, before, after, signal),
     factsOf(after),
     Promise.all((after.sidecars ?? []).map(factsOf)),
     Promise.all(
@@ -179,7 +188,11 @@ export async function imageOutlook(
   ]);
   const { warnings, deletes } = outlookOf({ ...main, running });
   return {
-    warnings: [...warnings, ...sidecars.flatMap((facts) => outlookOf({ ...facts, running: [] }).warnings)],
+    warnings: [
+      ...lost,
+      ...warnings,
+      ...sidecars.flatMap((facts) => outlookOf({ ...facts, running: [] }).warnings),
+    ],
     deletes,
   };
 }
@@ -335,4 +348,35 @@ function remember<T>(answers: Map<string, T>, image: string, answer: T): void {
   answers.set(image, answer);
   const [oldest] = answers.keys();
   if (answers.size > rememberedMax && oldest !== undefined) answers.delete(oldest);
+}
+
+const lostDeadlineMs = 3_000;
+
+/** A rollback names pushed images that no registry has, and that every cell may have lost since. */
+async function lostImageWarnings(
+  context: ApiContext,
+  state: ClusterState,
+  before: Pick<DesiredLrp, 'guid'>,
+  after: Defined,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const running = runningImages(state, before).map(([, image]) => image);
+  const pinned = imagesToRun(after).filter((image) => isExact(image) && !running.includes(image));
+  if (pinned.length === 0) return [];
+  const late = () => new SkepError('Timeout', 'the store did not answer in time');
+  // A plan also works without a majority.
+  const pushes = await withDeadline(context.clock, lostDeadlineMs, signal, late, (within) =>
+    readPushed(context.bbs, pinned, within),
+  ).catch(() => []);
+  const warnings: string[] = [];
+  for (const pushed of pushes) {
+    if (pushed === undefined || (await isOnCells(context, state, pushed, signal, lostDeadlineMs))) continue;
+    const way = isBuiltName(pushed.image)
+      ? 'Build it again: skep up with the sources of that time'
+      : `Push it again: skep image push ${pushed.image}`;
+    warnings.push(
+      `no cell that answers has the image ${pushed.image}, so ${before.guid} cannot start with it. ${way}`,
+    );
+  }
+  return warnings;
 }

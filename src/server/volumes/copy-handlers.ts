@@ -32,9 +32,11 @@ function homeOf(state: ClusterState, volume: Volume): CellId {
   if (home === undefined || isNew === true)
     throw refusal(`volume ${text} holds nothing yet`, 'try again when something has used it');
   if (hasSet(state, { cellId: home, id: data })) return home;
-  const hint = standbyCopyOf(volume)
-    ? `to continue with its standby copy: skep volume takeover ${text}`
-    : `see: skep volume show ${text}`;
+  const copy = standbyCopyOf(volume);
+  const hint =
+    copy && hasSet(state, copy)
+      ? `to continue with its standby copy: skep volume takeover ${text}`
+      : `see: skep volume show ${text}`;
   throw refusal(
     `the home of ${text}, ${home}, ${state.cells.has(home) ? 'does not find its data' : 'is away'}`,
     hint,
