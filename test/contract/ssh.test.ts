@@ -8,14 +8,24 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import type { Cli } from '../../src/cli/cli.ts';
 import { loginsOf, rememberLogins } from '../../src/cli/hosts/logins.ts';
-import { openLocal, openRemote } from '../../src/cli/hosts/ssh.ts';
+import { openRemote as open, openLocal, type Remote } from '../../src/cli/hosts/ssh.ts';
 import type { Io } from '../../src/cli/io.ts';
 import { TestInput } from '../kit/cli/cli-run.ts';
 import { sshHosts } from '../kit/install/ssh-hosts.ts';
 import { because, noRoot } from '../kit/skips.ts';
 
 const hosts = sshHosts();
-afterAll(() => hosts.remove());
+const opened: Remote[] = [];
+afterAll(() => {
+  for (const remote of opened) remote.close();
+  hosts.remove();
+});
+
+async function openRemote(cli: Cli, destination: string): Promise<Remote> {
+  const remote = await open(cli, destination);
+  opened.push(remote);
+  return remote;
+}
 
 /** With `typed`, it has a terminal. */
 function cliOf(typed?: string, env: Record<string, string> = {}): Cli {
@@ -44,7 +54,7 @@ function withAnn(name: string, rule: string, more: Parameters<typeof hosts.add>[
   const before = Object.keys(files).map(
     (file) => `mount --bind ${hosts.folder}/${name}.${file} /etc/${file}`,
   );
-  hosts.add(name, { ...more, ssh: ['User ann'], before: before.join('\n') });
+  hosts.add(name, { ...more, ssh: ['User ann'], before: [...before, more.before].join('\n') });
 }
 
 describe.skipIf(because(noRoot))('over ssh', () => {
@@ -64,6 +74,40 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     await expect(remote.run('cat >/dev/null; sleep 5', { deadlineMs: 1 })).rejects.toMatchObject({
       code: 'Timeout',
     });
+  });
+
+  it('shares one connection among all scripts, and makes one more after a break', async () => {
+    hosts.add('limited');
+    const remote = await openRemote(cliOf(), 'limited');
+    const some = () => Promise.all(['a', 'b', 'c'].map((word) => remote.must(`printf ${word}`)));
+    expect([await some(), await some()].join()).toBe('a,b,c,a,b,c');
+    expect(hosts.connections('limited')).toBe(1);
+    await expect(remote.run('kill -s KILL $PPID')).rejects.toMatchObject({ kind: 'broken' });
+    expect([await some(), await some()].join()).toBe('a,b,c,a,b,c');
+    expect(hosts.connections('limited')).toBe(2);
+  });
+
+  it('uses a connection that the user shares already, and leaves it open', async () => {
+    hosts.add('shared', { ssh: [`ControlPath ${hosts.folder}/shared.socket`] });
+    const ssh = (...words: string[]) =>
+      execFileSync('ssh', [...words, 'shared'], { env: hosts.env, stdio: 'ignore' });
+    ssh('-fNM');
+    const remote = await openRemote(cliOf(), 'shared');
+    remote.close();
+    ssh('-O', 'exit');
+    expect(hosts.connections('shared')).toBe(1);
+  });
+
+  it('asks for the password of a sudo that has other words and reads ahead', async () => {
+    const sudo = `#!/bin/sh
+      [ "$1" != -n ] || { echo 'sudo: interactive authentication is required' >&2; exit 1; }
+      printf '[sudo: %s] Password: ' "$4" >&2; sleep 0.2
+      [ "$(dd bs=8k count=1 status=none | head -n 1)" = sesame ] && shift 4 && exec "$@"`;
+    writeFileSync(join(hosts.folder, 'other-sudo'), sudo, { mode: 0o755 });
+    withAnn('other', '', { before: `mount --bind ${hosts.folder}/other-sudo /usr/bin/sudo` });
+    const remote = await openRemote(cliOf('sesame\r'), 'other');
+    expect(await remote.run('cat', { input: 'secret' })).toEqual({ code: 0, stdout: 'secret', stderr: '' });
+    expect(hosts.connections('other')).toBe(1);
   });
 
   it('becomes root with sudo, and asks for its password at a terminal', async () => {
@@ -91,12 +135,8 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     const asked = join(hosts.folder, 'askpass');
     writeFileSync(asked, `#!/bin/sh\necho >>${asked}.count; echo sesame\n`, { mode: 0o755 });
     const remote = await openRemote(cliOf('', { SSH_ASKPASS: asked, SSH_ASKPASS_REQUIRE: 'force' }), 'typed');
-    try {
-      expect(await remote.must('id -un')).toBe('root\n');
-      expect(readFileSync(`${asked}.count`, 'utf8')).toBe('\n');
-    } finally {
-      remote.close();
-    }
+    expect(await remote.must('id -un')).toBe('root\n');
+    expect(readFileSync(`${asked}.count`, 'utf8')).toBe('\n');
   });
 
   it.each(['-oProxyCommand=true', 'a b', 'root@-x', 'a;b', 'a:22', ''])('refuses the host %j', (host) =>

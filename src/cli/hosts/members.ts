@@ -102,8 +102,14 @@ export async function fromAny<T>(cli: Cli, visits: Visits, search: Search<T>): P
   throw new SkepError('Unavailable', `${search.none}:${reasons.join('')}`, { hint: search.hint });
 }
 
+/** Questions to one server take turns. A strict sshd allows only two sessions on a connection. */
+const lastQuestions = new WeakMap<Remote, Promise<string>>();
+
 export async function askJson<T>(remote: Remote, schema: z.ZodType<T>, ...words: string[]): Promise<T> {
-  const answer = readJson(schema, await remote.must(skepScript(...words, '-o', 'json')));
+  const ask = (): Promise<string> => remote.must(skepScript(...words, '-o', 'json'));
+  const question = lastQuestions.get(remote)?.then(ask, ask) ?? ask();
+  lastQuestions.set(remote, question);
+  const answer = readJson(schema, await question);
   if (answer !== undefined) return answer;
   throw new SkepError('Internal', `the answer to 'skep ${words.join(' ')}' cannot be read`);
 }

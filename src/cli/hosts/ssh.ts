@@ -3,9 +3,6 @@
  * hosts. Secrets belong into the input of a script, because the host's `ps` shows the script itself.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { withDeadline } from '../../base/clock.ts';
@@ -16,17 +13,17 @@ import { mayAsk, readPassword } from '../prompt.ts';
 import {
   beginMark,
   checkDestination,
+  isAskedAgain,
+  isMendedByAsking,
   remoteCommand,
   SshError,
-  sshFailure,
-  sshOptions,
+  scriptFailure,
+  statusOfSsh,
 } from './core/ssh-words.ts';
+import { type Connection, SshConnection } from './ssh-connection.ts';
+import { exitOf, keptChars, textOf } from './ssh-process.ts';
 
 const defaultDeadlineMs = 120_000;
-const typingDeadlineMs = 10 * 60_000;
-/** Of each stream, the end is kept. */
-const keptChars = 4 * 1_024 ** 2;
-const statusOfSsh = 255;
 
 export interface ScriptOptions {
   readonly input?: string | AsyncIterable<Uint8Array>;
@@ -43,21 +40,21 @@ export interface Ran {
 
 export interface Remote {
   readonly destination: string;
-  /** Each script makes a new connection. @throws SshError when it fails or breaks; Timeout */
+  /** All scripts share one connection. After a break, the next one logs in again. @throws SshError; Timeout */
   run(script: string, options?: ScriptOptions): Promise<Ran>;
   /** Returns the output. It also throws when the status is not 0, with the last lines. */
   must(script: string, options?: ScriptOptions): Promise<string>;
-  /** Ends the connection that is kept open after the user has typed something for ssh. */
+  /** Ends the connection. The command does not end before that. */
   close(): void;
 }
 
 interface Login {
   readonly destination: string;
-  /** The program and its arguments, before the remote command. */
-  words: readonly string[];
+  readonly connection: Connection;
+  /** Lets ssh ask at the terminal. It is gone once that was tried. */
+  askSsh?: (() => Promise<void>) | undefined;
   sudoPassword?: string;
   sudoTries?: number;
-  close?: () => void;
 }
 
 /**
@@ -66,13 +63,19 @@ interface Login {
  * @throws SshError, whose message does not name the host
  */
 export async function openRemote(cli: Cli, destination: string): Promise<Remote> {
-  const words = ['ssh', ...sshOptions, '-o', 'BatchMode=yes', '--', checkDestination(destination)];
-  return await open(cli, { destination, words });
+  const connection = new SshConnection(cli, checkDestination(destination));
+  return await open(cli, { destination, connection, askSsh: () => connection.logInAtTerminal() });
 }
+
+const noConnection: Connection = {
+  words: () => Promise.resolve(['sh', '-c']),
+  check: () => Promise.resolve(''),
+  close: () => undefined,
+};
 
 /** The same for this machine, without ssh. */
 export const openLocal = (cli: Cli): Promise<Remote> =>
-  open(cli, { destination: 'localhost', words: ['sh', '-c'] });
+  open(cli, { destination: 'localhost', connection: noConnection });
 
 async function open(cli: Cli, login: Login): Promise<Remote> {
   const run: Remote['run'] = (script, options = {}) => runScript(cli, login, script, options);
@@ -85,16 +88,24 @@ async function open(cli: Cli, login: Login): Promise<Remote> {
       const said = (stderr.trim() || stdout.trim()).split('\n').slice(-12).join('\n');
       throw new SkepError('Internal', said || `a command exited with status ${code}`);
     },
-    close: () => login.close?.(),
+    close: () => login.connection.close(),
   };
+  try {
+    await becomeRoot(cli, login);
+    return remote;
+  } catch (error) {
+    remote.close();
+    throw error;
+  }
+}
+
+async function becomeRoot(cli: Cli, login: Login): Promise<void> {
   for (;;) {
     try {
-      await run('true');
-      return remote;
+      await runScript(cli, login, 'true', {});
+      return;
     } catch (error) {
-      if (await askAbout(cli, login, error)) continue;
-      remote.close();
-      throw error;
+      if (!(await askAbout(cli, login, error))) throw error;
     }
   }
 }
@@ -106,11 +117,13 @@ const questions = new WeakMap<Cli, Promise<unknown>>();
 /** True when the user has answered something, so that another try makes sense. */
 async function askAbout(cli: Cli, login: Login, error: unknown): Promise<boolean> {
   if (!(error instanceof SshError) || !mayAsk(cli)) return false;
-  const isForSsh = ['unknownKey', 'password', 'refusedKey'].includes(error.kind) && login.close === undefined;
-  if (!isForSsh && (error.kind !== 'sudoPassword' || login.sudoTries === sudoTriesMax)) return false;
+  const askSsh = isMendedByAsking(error) ? login.askSsh : undefined;
+  if (askSsh === undefined && (error.kind !== 'sudoPassword' || login.sudoTries === sudoTriesMax))
+    return false;
+  login.askSsh = undefined;
   const turn = (questions.get(cli) ?? Promise.resolve()).then(async () => {
     cli.signal.throwIfAborted();
-    if (isForSsh) return await keepOpen(cli, login);
+    if (askSsh !== undefined) return await askSsh();
     const what = login.sudoTries === undefined ? 'Password' : 'That was wrong. Password';
     login.sudoTries = (login.sudoTries ?? 0) + 1;
     login.sudoPassword = await readPassword(cli, `${what} for sudo on ${login.destination}`);
@@ -123,53 +136,54 @@ async function askAbout(cli: Cli, login: Login, error: unknown): Promise<boolean
   return true;
 }
 
-/** One connection for which ssh may ask at the terminal. Later scripts share it. It ends with its input, so with us. */
-async function keepOpen(cli: Cli, login: Login): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'skep-'));
-  const shared = [...sshOptions, '-S', join(folder, 'ssh')];
-  const own = ['-o', 'ControlMaster=yes', '-o', 'ControlPersist=no', '--', login.destination];
-  const child = spawn('ssh', [...shared, ...own, `echo ${beginMark}; exec cat`], { env: cli.io.env });
-  const close = (): void => {
-    child.kill();
-    rmSync(folder, { recursive: true, force: true });
-  };
-  const said = textOf(child.stderr);
-  const late = (): Error => new SkepError('Timeout', 'nobody answered the question of ssh');
-  const loggedIn = new Promise<void>((resolve, reject) => {
-    const printed = textOf(child.stdout);
-    child.stdout.on('data', () => printed().includes(beginMark) && resolve());
-    child.once('error', reject).once('close', () => reject(sshFailure(login.destination, said(), false)));
-  });
-  await withDeadline(cli.io.clock, typingDeadlineMs, cli.signal, late, () => loggedIn).catch((error) => {
-    close();
-    throw error;
-  });
-  login.close = close;
-  login.words = ['ssh', ...shared, '-o', 'ControlMaster=no', '-o', 'BatchMode=yes', '--', login.destination];
-}
-
 async function runScript(cli: Cli, login: Login, script: string, options: ScriptOptions): Promise<Ran> {
   const { deadlineMs = defaultDeadlineMs } = options;
   const late = (): Error =>
     new SkepError('Timeout', `a command has not ended after ${formatDuration(deadlineMs)}`, {
       hint: 'look whether the host or its line is overloaded, then run the same command again',
     });
+  const [program = 'ssh', ...words] = await login.connection.words();
   return await withDeadline(cli.io.clock, deadlineMs, cli.signal, late, async (signal) => {
-    const [program = 'ssh', ...words] = login.words;
-    const command = remoteCommand(login.sudoPassword !== undefined);
-    // Without a terminal, the ssh of a jump host cannot ask either: it does not get our options.
+    const hasPassword = login.sudoPassword !== undefined;
+    const command = remoteCommand(hasPassword);
     const child = spawn(program, [...words, command], { env: cli.io.env, detached: true, signal });
     const stderr = textOf(child.stderr);
-    const { code, stdout, hasBegun } = await talk(child, inputOf(login, script, options), options.output);
-    if (!hasBegun || code === statusOfSsh) throw sshFailure(login.destination, stderr(), hasBegun);
-    return { code, stdout, stderr: stderr() };
+    const input = inputOf(login, script, options, () => sudoVerdict(child, stderr));
+    const { code, stdout, hasBegun } = await talk(child, input, options.output);
+    if (hasBegun && code !== statusOfSsh) return { code, stdout, stderr: afterBeginning(stderr()) };
+    const said = `${stderr()}${code === statusOfSsh ? await login.connection.check() : ''}`;
+    throw scriptFailure(login.destination, { code, said, hasBegun, hasPassword });
   });
 }
 
-async function* inputOf({ sudoPassword }: Login, script: string, { input = '' }: ScriptOptions) {
-  const start = `echo ${beginMark}; cd /; PATH=$PATH:/usr/local/bin:/usr/local/sbin:/usr/sbin:/sbin`;
+/** Without what the login and sudo have printed. */
+const afterBeginning = (stderr: string): string => stderr.split(`${beginMark}\n`).at(-1) ?? '';
+
+/** Whether sudo has taken the password. */
+function sudoVerdict(child: ChildProcessWithoutNullStreams, stderr: () => string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const look = (): void => {
+      if (stderr().includes(beginMark)) resolve(true);
+      else if (isAskedAgain(stderr())) resolve(false);
+    };
+    child.stderr.on('data', look).once('close', () => resolve(false));
+    look();
+  });
+}
+
+async function* inputOf(
+  { sudoPassword }: Login,
+  script: string,
+  { input = '' }: ScriptOptions,
+  isAccepted: () => Promise<boolean>,
+) {
+  const start = `echo ${beginMark}; echo ${beginMark} >&2; cd /; PATH=$PATH:/usr/local/bin:/usr/local/sbin:/usr/sbin:/sbin`;
   yield `${Buffer.from(`${start}\n${script}`).toString('base64')}\n`;
-  if (sudoPassword !== undefined) yield `${sudoPassword}\n`;
+  if (sudoPassword !== undefined) {
+    yield `${sudoPassword}\n`;
+    // sudo must not read the input: it would take it for more passwords, or keep a part of it.
+    if (input === '' || !(await isAccepted())) return;
+  }
   if (typeof input === 'string') yield input;
   else yield* input;
 }
@@ -179,15 +193,7 @@ async function talk(
   input: AsyncIterable<string | Uint8Array>,
   output: Writable | undefined,
 ): Promise<{ code: number; stdout: string; hasBegun: boolean }> {
-  const ended = new Promise<number>((resolve, reject) => {
-    child.once('close', (code) => resolve(code ?? statusOfSsh));
-    child.on('error', (error: NodeJS.ErrnoException) => {
-      const hint = 'install the client of OpenSSH: apt-get install openssh-client';
-      reject(
-        error.code === 'ENOENT' ? new SkepError('InvalidConfig', 'there is no ssh here', { hint }) : error,
-      );
-    });
-  });
+  const ended = exitOf(child);
   // A script may end without reading all. Its status says how it went.
   pipeline(Readable.from(input), child.stdin).catch(() => undefined);
   let hasBegun = false;
@@ -213,12 +219,4 @@ async function talk(
   });
   const [code] = await Promise.all([ended, pipeline(child.stdout, afterMark, output ?? keep)]);
   return { code, stdout, hasBegun };
-}
-
-function textOf(stream: Readable): () => string {
-  let text = '';
-  stream.setEncoding('utf8').on('data', (chunk: string) => {
-    text = (text + chunk).slice(-keptChars);
-  });
-  return () => text;
 }

@@ -87,7 +87,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     const { code, stdout, stderr } = await add('bare');
     expect(stdout, stderr).toMatch(/^ {2}bare +bare +server and cell +10\.9\.1\.7 +Skep [\d.]+, Docker$/m);
     expect(stderr).toContain('Set up 1 host? There is no terminal');
-    expect([code, readdirSync(root)]).toEqual([2, []]);
+    expect([code, readdirSync(root), hosts.connections('bare')]).toEqual([2, [], 1]);
   });
 
   it('continues an upload and an installation when the connection breaks', async () => {
@@ -116,6 +116,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     const remote = await openRemote(cli, 'shaky');
     await upload(cli, remote, release, tell);
     const notes = await install(cli, remote, { release, words: ['both'], token: 'secret' }, tell);
+    remote.close();
     const broke = 'the connection broke; trying again';
     expect(steps).toEqual([
       'receiving the release',

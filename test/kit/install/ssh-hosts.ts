@@ -33,6 +33,8 @@ export interface SshHosts {
   readonly env: Readonly<Record<string, string>>;
   /** Returns the directory that install.sh takes for `/`. */
   add(name: string, options?: SshHostOptions): string;
+  /** How many connections a host has got. */
+  connections(name: string): number;
   remove(): void;
 }
 
@@ -65,6 +67,7 @@ export function sshHosts(): SshHosts {
         `set -e; root=${root}; hostname ${name}; mount -t tmpfs -o mode=755 tmpfs /run; mkdir /run/sshd`,
         `ip link add eth0 type veth peer name far; ip addr add ${address}/24 dev eth0; ip link set eth0 up`,
         'ip link set lo up; ip link set far up',
+        `printf . >>${at(`${name}.connections`)}`,
         before,
         `exec /usr/sbin/sshd -i -E /dev/null -f ${at(`${name}.sshd`)}`,
       ];
@@ -80,6 +83,7 @@ export function sshHosts(): SshHosts {
         appendFileSync(at('known_hosts'), `${name} ${publicKey(knownKey === 'right' ? 'host' : 'other')}`);
       return root;
     },
+    connections: (name) => readFileSync(at(`${name}.connections`)).length,
     remove: () => rmSync(folder, { recursive: true, force: true }),
   };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { sshFailure } from './ssh-words.ts';
+import { scriptFailure, sshFailure } from './ssh-words.ts';
 
 const closed = 'kex_exchange_identification: Connection closed by remote host';
 
@@ -10,8 +10,26 @@ test.each([
   expect(sshFailure('far', `${reason}\r\n${closed}\r\n`, false).message).toBe(reason),
 );
 
-test('a wrong password of sudo does not send the user to a terminal', () => {
-  const said = 'Sorry, try again.\nsudo: no password was provided\nsudo: 1 incorrect password attempt';
-  const { message, hint } = sshFailure('far', said, false);
-  expect([message, hint?.includes('terminal')]).toEqual(['sudo refuses the password', false]);
+const rs = '[sudo: skep-sudo-asks] Password: ';
+
+test.each([
+  ['sudo: a password is required', 1, false, 'sudoPassword', /^sudo asks for a password/],
+  ['sudo: interactive authentication is required', 1, false, 'sudoPassword', /^sudo asks for a password/],
+  ['sh: 1: exec: sudo: not found', 127, false, 'noSudo', /root: .*not found$/],
+  [
+    'skep-sudo-asksSorry, try again.\nskep-sudo-asks\nsudo: no password',
+    1,
+    true,
+    'sudoPassword',
+    /the password$/,
+  ],
+  [`${rs}\nsudo: Authentication failed, try again.\n${rs}`, 1, true, 'sudoPassword', /the password$/],
+  ['skep-sudo-asksann is not in the sudoers file.', 1, true, 'noSudo', /root: ann is not in/],
+  [`${rs}sudo: not allowed`, 1, true, 'noSudo', /root: sudo: not allowed$/],
+  ['Timeout, server far not responding.', 255, false, 'unreachable', /^Timeout/],
+])('after sudo has started, %j with status %i', (words, code, hasPassword, kind, message) => {
+  const said = `skep-sudo-begins\n${words}\n`;
+  const error = scriptFailure('far', { code, said, hasBegun: false, hasPassword });
+  expect([error.kind, error.message]).toEqual([kind, expect.stringMatching(message)]);
+  expect(error.hint?.includes('terminal')).toBe(kind === 'sudoPassword' && !hasPassword);
 });

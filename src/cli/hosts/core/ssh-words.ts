@@ -4,6 +4,12 @@ import { shellWord } from '../../../base/core/text.ts';
 
 /** The first line of a script's output. What stands before it is from the login, such as a talkative .bashrc. */
 export const beginMark = 'skep-script-begins';
+/** On stderr: sudo starts, and sudo asks for the password. Each sudo has its own words, so we read only ours. */
+const sudoMark = 'skep-sudo-begins';
+const promptMark = 'skep-sudo-asks';
+
+export const statusOfSsh = 255;
+const statusOfNoCommand = 127;
 
 /** @throws InvalidRequest for a word that ssh would take for an option, or pass to a shell as a part of a proxy */
 export function checkDestination(text: string): string {
@@ -33,9 +39,9 @@ export const sshOptions: readonly string[] = [
  * base64. The password of sudo is the second, if there is one.
  */
 export function remoteCommand(hasPassword: boolean): string {
-  const sudo = hasPassword ? 'sudo -k -S -p ""' : 'sudo -n';
+  const sudo = hasPassword ? `sudo -k -S -p ${promptMark}` : 'sudo -n';
   const read = 'read -r s; s=$(echo "$s" | base64 -d)';
-  return `sh -c '${read}; [ "$(id -u)" = 0 ] && exec sh -c "$s"; LC_ALL=C exec ${sudo} sh -c "$s"'`;
+  return `sh -c '${read}; [ "$(id -u)" = 0 ] && exec sh -c "$s"; echo ${sudoMark} >&2; LC_ALL=C exec ${sudo} sh -c "$s"'`;
 }
 
 export type FailureKind =
@@ -57,16 +63,58 @@ export class SshError extends SkepError {
   }
 }
 
+/** ssh could log in if it might ask the user something. */
+export const isMendedByAsking = ({ kind }: SshError): boolean =>
+  kind === 'unknownKey' || kind === 'password' || kind === 'refusedKey';
+
+/** sudo asks a second time after a wrong password. */
+export const isAskedAgain = (said: string): boolean => said.split(promptMark).length > 2;
+
+const refuse = (kind: FailureKind, message: string, hint: string): SshError =>
+  new SshError(kind, 'Unauthenticated', message, hint);
+
+const lastLine = (said: string): string => said.trim().split(/\r?\n/).at(-1) ?? '';
+
+export interface FailedScript {
+  readonly code: number;
+  /** Its stderr. */
+  readonly said: string;
+  readonly hasBegun: boolean;
+  /** sudo got a password. */
+  readonly hasPassword: boolean;
+}
+
 /** Why a script did not begin, or did not end. The message does not name the host. */
+export function scriptFailure(destination: string, failed: FailedScript): SshError {
+  const { code, said, hasBegun, hasPassword } = failed;
+  const afterMarks =
+    said.split(new RegExp(`${sudoMark}|${beginMark}|${promptMark}(?:\\].*?: )?`)).at(-1) ?? '';
+  if (code === statusOfSsh || !said.includes(sudoMark)) return sshFailure(destination, afterMarks, hasBegun);
+  const last = lastLine(afterMarks) || `sudo exited with status ${code}`;
+  const ways = 'log in as root, or give the user NOPASSWD in sudoers';
+  if (isAskedAgain(said))
+    return refuse('sudoPassword', 'sudo refuses the password', `type that of the user on this host, ${ways}`);
+  if (hasPassword || code === statusOfNoCommand)
+    return refuse(
+      'noSudo',
+      `the user cannot become root: ${last}`,
+      'log in as root, or let the user run sudo',
+    );
+  return refuse(
+    'sudoPassword',
+    `sudo asks for a password, or refuses this user: ${last}`,
+    `run this at a terminal and type the password, ${ways}`,
+  );
+}
+
+/** Why ssh could not log in, or lost the connection. The message does not name the host. */
 export function sshFailure(destination: string, said: string, hasBegun: boolean): SshError {
   const host = shellWord(destination);
-  const last = said.trim().split(/\r?\n/).at(-1) || 'ssh gave no reason';
+  const last = lastLine(said) || 'ssh gave no reason';
   if (hasBegun) {
     const hint = 'run the same command again';
     return new SshError('broken', 'Unavailable', `the connection broke: ${last}`, hint);
   }
-  const refuse = (kind: FailureKind, message: string, hint: string): SshError =>
-    new SshError(kind, 'Unauthenticated', message, hint);
   if (/HOST IDENTIFICATION HAS CHANGED|REVOKED HOST KEY/.test(said)) {
     const remove = /ssh-keygen -f .* -R \S+/.exec(said)?.[0] ?? 'ssh-keygen -R NAME';
     const hint = `somebody may be intercepting the connection. If you have reinstalled the host: ${remove}`;
@@ -86,19 +134,6 @@ export function sshFailure(destination: string, said: string, hasBegun: boolean)
   if (/Permission denied \(|Too many authentication failures/.test(said)) {
     const hint = `check the user, and load the key with ssh-add; to see which keys ssh tries: ssh -v ${host} true`;
     return refuse('refusedKey', 'it refuses your key', hint);
-  }
-  if (/sudo: .*(password is required|incorrect password)|Sorry, try again/.test(said)) {
-    const ways = 'log in as root, or give the user NOPASSWD in sudoers';
-    return /incorrect password|Sorry, try again/.test(said)
-      ? refuse('sudoPassword', 'sudo refuses the password', `type that of the user on this host, ${ways}`)
-      : refuse('sudoPassword', 'sudo asks for a password', `run this at a terminal and type it, ${ways}`);
-  }
-  if (said.includes('sudo')) {
-    return refuse(
-      'noSudo',
-      `the user cannot become root: ${last}`,
-      'log in as root, or let the user run sudo',
-    );
   }
   // When a jump host fails, its own reason comes before the lines about the closed connection.
   const reason = /^(ssh: |channel \d+: open failed).*/m.exec(said)?.[0] ?? last;

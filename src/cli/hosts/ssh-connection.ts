@@ -1,0 +1,122 @@
+/**
+ * The one connection to a host that all scripts of a command share. Firewalls count connections: `ufw limit ssh`
+ * refuses the sixth within 30 s.
+ */
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Cli } from '../cli.ts';
+import { beginMark, sshFailure, sshOptions } from './core/ssh-words.ts';
+import { exitOf, isShared, textOf } from './ssh-process.ts';
+
+const loginDeadlineMs = 120_000;
+const typingDeadlineMs = 10 * 60_000;
+const batch = ['-o', 'BatchMode=yes'];
+
+export interface Connection {
+  /** The program and its arguments, before the remote command. It logs in if no connection is open. */
+  words(): Promise<readonly string[]>;
+  /** After ssh has failed for a script: forgets a connection that has broken, and returns what its ssh said. */
+  check(): Promise<string>;
+  close(): void;
+}
+
+/** The ssh that keeps the connection open. */
+interface Held {
+  readonly socket: readonly string[];
+  said(): string;
+  end(): void;
+}
+
+export class SshConnection implements Connection {
+  readonly #cli: Cli;
+  readonly #destination: string;
+  #words: Promise<readonly string[]> | undefined;
+  #held: Held | undefined;
+  /** It stays after its end, for what it said. */
+  #last: Held | undefined;
+
+  constructor(cli: Cli, destination: string) {
+    this.#cli = cli;
+    this.#destination = destination;
+  }
+
+  words(): Promise<readonly string[]> {
+    this.#words ??= this.#find().catch((error: unknown) => {
+      this.close();
+      throw error;
+    });
+    return this.#words;
+  }
+
+  /** Logs in, and lets ssh ask its questions at the terminal. */
+  async logInAtTerminal(): Promise<void> {
+    this.close();
+    this.#words = Promise.resolve(await this.#logIn(true));
+  }
+
+  async check(): Promise<string> {
+    const held = this.#last;
+    if (held === undefined) return '';
+    const isOpen = await isShared(this.#cli.io, this.#destination, held.socket, this.#cli.signal);
+    if (!isOpen && this.#held === held) this.close();
+    return held.said();
+  }
+
+  close(): void {
+    this.#held?.end();
+    this.#held = undefined;
+    this.#words = undefined;
+  }
+
+  async #find(): Promise<readonly string[]> {
+    const isOwn = await isShared(this.#cli.io, this.#destination, [], this.#cli.signal);
+    return await (isOwn ? this.#hold([], ['-o', 'ControlMaster=no'], false) : this.#logIn(false));
+  }
+
+  #logIn(mayAsk: boolean): Promise<readonly string[]> {
+    const folder = mkdtempSync(join(tmpdir(), 'skep-'));
+    const master = ['-o', 'ControlMaster=yes', '-o', 'ControlPersist=no'];
+    const remove = (): void => rmSync(folder, { recursive: true, force: true });
+    return this.#hold(['-S', join(folder, 'ssh')], master, mayAsk, remove);
+  }
+
+  /** This ssh ends with its input, so it never outlives this process. */
+  async #hold(
+    socket: readonly string[],
+    options: readonly string[],
+    mayAsk: boolean,
+    cleanUp?: () => void,
+  ): Promise<readonly string[]> {
+    const words = [...sshOptions, ...socket, ...options, ...(mayAsk ? [] : batch), '--', this.#destination];
+    // Without a terminal, the ssh of a jump host cannot ask either: it does not get our options.
+    const child = spawn('ssh', [...words, `echo ${beginMark}; exec cat`], {
+      env: this.#cli.io.env,
+      detached: !mayAsk,
+    });
+    const end = (): void => {
+      child.kill();
+      cleanUp?.();
+    };
+    const held = { socket, said: textOf(child.stderr), end };
+    this.#held = held;
+    this.#last = held;
+    child.once('exit', () => this.#held === held && this.close());
+    await this.#loggedIn(child, held, mayAsk);
+    return ['ssh', ...sshOptions, ...socket, '-o', 'ControlMaster=no', ...batch, '--', this.#destination];
+  }
+
+  #loggedIn(child: ChildProcessWithoutNullStreams, { said }: Held, mayAsk: boolean): Promise<void> {
+    const { io, signal } = this.#cli;
+    const printed = textOf(child.stdout);
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    child.stdout.on('data', () => printed().includes(beginMark) && resolve());
+    exitOf(child).then(() => reject(sshFailure(this.#destination, `${printed()}${said()}`, false)), reject);
+    const late = (): Error =>
+      new SkepError('Timeout', mayAsk ? 'nobody answered the question of ssh' : 'the login does not end');
+    return withDeadline(io.clock, mayAsk ? typingDeadlineMs : loginDeadlineMs, signal, late, () => promise);
+  }
+}

@@ -1,0 +1,52 @@
+/** What every run of the user's `ssh` needs: its end, and what it said. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import type { Readable } from 'node:stream';
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Io } from '../io.ts';
+import { statusOfSsh } from './core/ssh-words.ts';
+
+/** Of each stream, the end is kept. */
+export const keptChars = 4 * 1_024 ** 2;
+const checkDeadlineMs = 10_000;
+
+/** The exit status, once all output is read. */
+export function exitOf(child: ChildProcess): Promise<number> {
+  return new Promise((resolve, reject) => {
+    child.once('close', (code) => resolve(code ?? statusOfSsh));
+    child.on('error', (error: NodeJS.ErrnoException) => {
+      const hint = 'install the client of OpenSSH: apt-get install openssh-client';
+      reject(
+        error.code === 'ENOENT' ? new SkepError('InvalidConfig', 'there is no ssh here', { hint }) : error,
+      );
+    });
+  });
+}
+
+export function textOf(stream: Readable): () => string {
+  let text = '';
+  stream.setEncoding('utf8').on('data', (chunk: string) => {
+    text = (text + chunk).slice(-keptChars);
+  });
+  return () => text;
+}
+
+/**
+ * Whether a shared connection is open.
+ * @param socket `-S PATH`; empty: that of the user's config. Its login may have needed a second factor
+ */
+export function isShared(
+  { env, clock }: Pick<Io, 'env' | 'clock'>,
+  destination: string,
+  socket: readonly string[],
+  outer: AbortSignal,
+): Promise<boolean> {
+  const late = (): Error =>
+    new SkepError('Timeout', 'the shared connection of your ssh does not answer', {
+      hint: 'end the ssh that holds it: ControlPath in your config of ssh names its socket',
+    });
+  return withDeadline(clock, checkDeadlineMs, outer, late, async (signal) => {
+    const words = [...socket, '-O', 'check', '--', destination];
+    return (await exitOf(spawn('ssh', words, { env, signal, stdio: 'ignore', detached: true }))) === 0;
+  });
+}
