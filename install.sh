@@ -57,6 +57,7 @@ Where Skep comes from (default: this file or checkout):
   --allow-unsigned      accept a release file without a signature
 
   --install-docker      install Docker from the distribution if no engine answers
+  --allow-selinux       install although SELinux is in enforcing mode
   --demo                also build a small image, offline, and run three instances of
                         it; installs Docker if it is missing
   --check               check whether Skep can be set up here, and change nothing
@@ -113,6 +114,7 @@ from_environment() {
   RELEASE_KEY=${SKEP_INSTALL_RELEASE_KEY:-}
   ALLOW_UNSIGNED=${SKEP_INSTALL_ALLOW_UNSIGNED:-}
   INSTALL_DOCKER=${SKEP_INSTALL_INSTALL_DOCKER:-}
+  ALLOW_SELINUX=${SKEP_INSTALL_ALLOW_SELINUX:-}
   DEMO=${SKEP_INSTALL_DEMO:-}
   DRY_RUN=${SKEP_INSTALL_DRY_RUN:-}
   PURGE=''
@@ -175,6 +177,7 @@ plain_flag() {
   case $1 in
     --allow-unsigned) ALLOW_UNSIGNED=1 ;;
     --allow-reboot) ALLOW_REBOOT=1 ;;
+    --allow-selinux) ALLOW_SELINUX=1 ;;
     --install-docker) INSTALL_DOCKER=1 ;;
     --rejoin) REJOIN=1 ;;
     --mesh) MESH=1 ;;
@@ -212,9 +215,10 @@ check_usage() {
   fi
   if [ -n "$TOKEN_FILE" ] && [ -z "$JOIN" ]; then misuse "a token works only with --join HOST:PORT"; fi
   if [ -n "$REJOIN" ] && [ -z "$TOKEN_FILE" ]; then misuse "--rejoin needs --join and a new token"; fi
-  if [ -n "$ADDRESS" ] && ! is_ipv4 "$ADDRESS"; then
-    misuse "--advertise-addr needs an IPv4 address, such as 10.0.0.11"
+  if [ -n "$ADDRESS" ] && ! is_ipv4 "$ADDRESS" && ! is_ipv6 "$ADDRESS"; then
+    misuse "--advertise-addr needs an IP address, such as 10.0.0.11 or fd00::11"
   fi
+  case $ADDRESS in [fF][eE][89abAB]?:*) misuse "--advertise-addr needs an address that is not link-local, such as fd00::11" ;; esac
   check_mesh_usage
   if [ -n "$NAME" ] && ! printf '%s' "$NAME" | grep -qE '^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$'; then
     misuse "--name must start with a letter or digit and have only letters, digits, dots, dashes and underscores"
@@ -247,6 +251,19 @@ check_mesh_usage() {
 
 is_ipv4() {
   printf '%s' "$1" | grep -qE '^((25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])\.){3}(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])$'
+}
+
+# Eight groups, or fewer and one "::".
+is_ipv6() {
+  printf '%s\n' "$1" | awk '{
+    halves = split($0, half, "::")
+    for (h = 1; h <= halves; h++) {
+      count = split(half[h], group, ":")
+      for (g = 1; g <= count; g++) if (group[g] !~ /^[0-9a-fA-F]+$/ || length(group[g]) > 4) exit 1
+      groups += count
+    }
+    exit !(NR == 1 && (halves == 1 ? groups == 8 : halves == 2 && groups > 0 && groups < 8))
+  }'
 }
 
 misuse() {
@@ -289,7 +306,7 @@ places() {
 
 load() {
   # parts: begin (a built install.sh has them here)
-  for part in say disk journal check release packages engine choices join rejoin program agent service services shells mesh demo rollback volumes uninstall; do
+  for part in say disk journal check confinement release packages engine choices join rejoin program agent service services shells mesh demo rollback volumes uninstall; do
     if [ ! -r "$HERE/packaging/install/$part.sh" ]; then
       echo "install.sh: $HERE/packaging/install/$part.sh is missing: run install.sh from a whole checkout" >&2
       exit 1

@@ -2,6 +2,8 @@
 # etc-hosts.sh FILE [FOLDER]: puts the names of services from FOLDER at the end of FILE, which is /etc/hosts. Without
 # FOLDER it takes them away. Each line of ours has a mark, and all other lines stay as they are.
 set -eu
+# shellcheck source=/dev/null # checked by itself
+. "$(dirname "$0")/install/disk.sh"
 file=$(readlink -f "$1")
 names=${2:-}
 mark=' # written by Skep'
@@ -19,6 +21,6 @@ trap 'rm -f "$new"' EXIT
 cp -a "$file" "$new"
 awk "!/$mark\$/" "$file" >"$new"
 if [ -n "$ours" ]; then printf '%s\n' "$ours" >>"$new"; fi
-sync "$new"
+sync_files "$new"
 mv "$new" "$file"
-sync "$(dirname "$file")"
+sync_files "$(dirname "$file")"

@@ -13,7 +13,7 @@ const begin = '  # parts: begin';
 const end = '  # parts: end';
 const unpinned = "PINNED_KEY=''";
 
-/** What a release takes from packaging/: templates and the demo; the parts of install.sh are in install.sh. */
+/** What a release takes from packaging/: templates, the demo, and the one part of install.sh that they use. */
 const templates = [
   'agent.yaml',
   'complete.sh',
@@ -21,6 +21,7 @@ const templates = [
   'demo-serve.sh',
   'dns-steer.sh',
   'etc-hosts.sh',
+  'install/disk.sh',
   'mesh.sh',
   'network.sh',
   'skep-address.service',

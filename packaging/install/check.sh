@@ -48,6 +48,7 @@ check_all() {
   if [ -n "$DEMO" ] && [ "$ROLE" = cell ] && ! has_api; then
     problem 'the demo needs the API, which a host that is only a cell does not have' 'leave out --demo here; on a server: skep run'
   fi
+  check_confinement
   check_engine
   check_space
   check_folders

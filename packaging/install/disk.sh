@@ -2,22 +2,41 @@
 # The one way to write a file that must survive a power cut; test/repo/durable.test.ts finds every other. It syncs single
 # files and directories, because a sync of everything waits for every writer of a busy host.
 
+# The sync of Rust's coreutils, as in Ubuntu 26.04, syncs everything whatever files it gets. Its `sync -d` may leave
+# out a new name or mode. So Perl, which every Debian and Ubuntu has, does it there.
+FSYNC=
+# shellcheck disable=SC2016 # for Perl to expand
+case $(command -v perl >/dev/null && sync --version 2>/dev/null) in
+  *uutils*) FSYNC='use IO::Handle; for (@ARGV) { my $file; open($file, "<", $_) && $file->sync or die "sync $_: $!\n" }' ;;
+esac
+
+# sync_files PATH...: files or directories. The unit of the agent and etc-hosts.sh use it too.
+sync_files() {
+  if [ -n "$FSYNC" ]; then LC_ALL=C perl -e "$FSYNC" -- "$@"; else sync "$@"; fi
+}
+
 # write_file SOURCE PATH [MODE]: a cut leaves the old file or the new one, and after the call the new one.
 write_file() {
   cp -p "$1" "$2.skep-new" &&
     { [ -z "${3:-}" ] || chmod "$3" "$2.skep-new"; } &&
-    sync "$2.skep-new" &&
+    sync_files "$2.skep-new" &&
     move_file "$2.skep-new" "$2"
 }
 
 # move_file FROM TO: within one directory, for what is on the disk already.
-move_file() { mv -fT "$1" "$2" && sync "${2%/*}"; }
+move_file() { mv -fT "$1" "$2" && sync_files "${2%/*}"; }
 
 # move_tree FROM TO: the same for a directory that another program has filled.
-move_tree() { find "$1" ! -type l -exec sync {} + && move_file "$1" "$2"; }
+move_tree() {
+  if [ -n "$FSYNC" ]; then
+    LC_ALL=C find "$1" ! -type l -exec perl -e "$FSYNC" -- {} +
+  else
+    find "$1" ! -type l -exec sync {} +
+  fi && move_file "$1" "$2"
+}
 
 # add_line FILE LINE: a cut during the call may tear this line, but none before it.
-add_line() { printf '%s\n' "$2" >>"$1" && sync "$1" "${1%/*}"; }
+add_line() { printf '%s\n' "$2" >>"$1" && sync_files "$1" "${1%/*}"; }
 
 # drop_lines FILE GREP-ARGUMENTS...: takes out the lines that match.
 drop_lines() {
@@ -32,7 +51,7 @@ sync_folders() {
     shift
     if [ -d "$synced" ]; then set -- "$@" "$synced"; fi
   done
-  if [ $# -gt 0 ]; then sync "$@"; fi
+  if [ $# -gt 0 ]; then sync_files "$@"; fi
 }
 
 # Where this script and the programs that it calls create and remove things.

@@ -56,6 +56,7 @@ export const fileNeeds: Readonly<Record<string, readonly string[] | 'all'>> = {
   'test/contract/alerts/': [],
   'test/contract/completion': ['zsh', 'fish'],
   'test/contract/install/install-engine': [],
+  'test/contract/install/install-refusals': [],
   'test/contract/install/install-role': [],
   'test/contract/install/install-services': [],
   'test/contract/launcher': [],

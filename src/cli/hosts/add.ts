@@ -49,6 +49,7 @@ interface Flags {
   readonly mesh?: boolean;
   readonly meshRange?: string;
   readonly via?: string;
+  readonly allowSelinux?: boolean;
 }
 
 export function hostAddCommand(host: Host): Command {
@@ -72,6 +73,7 @@ export function hostAddCommand(host: Host): Command {
       }),
     )
     .option('--via <host>', 'how to log in to a server of the cluster', checkDestination)
+    .option('--allow-selinux', 'install also where SELinux is in enforcing mode')
     .addHelpText('after', manual)
     .action((hosts: string[], flags: Flags) =>
       runCli(host, command, (cli) =>
@@ -102,6 +104,7 @@ function optionsOf(hosts: readonly string[], flags: Flags): AddOptions {
     meshRange: flags.meshRange,
     isNew: flags.new === true,
     via: flags.via,
+    allowsSelinux: flags.allowSelinux,
   };
 }
 

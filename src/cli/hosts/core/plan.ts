@@ -26,6 +26,7 @@ export interface HostPlanOptions {
   /** Undefined: as the cluster has it. A new one gets it if a host has a public address. */
   readonly mesh: boolean | undefined;
   readonly meshRange?: string | undefined;
+  readonly allowsSelinux?: boolean | undefined;
   /** By destination. */
   readonly addresses: ReadonlyMap<string, string>;
 }
@@ -49,6 +50,7 @@ export interface AddPlan {
   readonly hasMesh: boolean;
   /** Undefined: the usual one. */
   readonly meshRange: string | undefined;
+  readonly allowsSelinux: boolean;
   /** The cluster will lack servers, and chooses them among its cells. */
   readonly lacksServers: boolean;
 }
@@ -171,6 +173,7 @@ export function planHosts(
     hosts: [...members, ...joining],
     hasMesh,
     meshRange,
+    allowsSelinux: options.allowsSelinux === true,
     lacksServers: seats < Math.min(room, fresh.length),
   };
 }
@@ -218,6 +221,7 @@ export function installWords(host: HostPlan, plan: AddPlan, door: string | undef
     '--name',
     host.name,
     '--install-docker',
+    ...(plan.allowsSelinux ? ['--allow-selinux'] : []),
     ...(hasMesh ? ['--mesh'] : []),
     ...(address === undefined ? [] : [hasMesh ? '--endpoint' : '--advertise-addr', address]),
     ...(door === undefined ? range : ['--join', door, '--token', '-']),

@@ -1,0 +1,27 @@
+# shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
+# Refuses hosts on which Skep's files would be out of reach: of systemd under SELinux, or of a Docker in a snap.
+
+check_confinement() {
+  # A host that has its agent must always be able to take an upgrade.
+  if [ "$ROLE" = cli ] || { [ -L "$CURRENT" ] && [ -f "$CONFIG" ]; }; then return 0; fi
+  if [ -z "$ALLOW_SELINUX" ] && [ "$(cat "$ROOT/sys/fs/selinux/enforce" 2>/dev/null)" = 1 ]; then
+    problem "SELinux is in enforcing mode. Skep has no policy for it, so systemd may not start the agent" \
+      'type setenforce 0 and write SELINUX=permissive into /etc/selinux/config; or try it all the same: --allow-selinux'
+  fi
+  if runs_containers && docker_is_snap; then
+    problem "Docker is from a snap, so its containers cannot use Skep's files and volumes" \
+      "save the data of its containers, remove it with 'snap remove docker', and let Skep install Docker: --install-docker"
+  fi
+}
+
+# The command of a snap is often not on root's PATH. A second Docker must not be installed beside it then.
+docker_is_snap() {
+  if ! docker_answers; then
+    [ -e "$ROOT/snap/docker/current" ]
+    return
+  fi
+  case $(timeout 20 docker info --format '{{.DockerRootDir}} {{.OperatingSystem}}' 2>/dev/null) in
+    /var/snap/* | *' Ubuntu Core '*) return 0 ;;
+  esac
+  return 1
+}
