@@ -44,6 +44,7 @@ check_all() {
     return 0
   fi
   check_commands
+  check_etcd
   check_choices
   if [ -n "$DEMO" ] && [ "$ROLE" = cell ] && ! has_api; then
     problem 'the demo needs the API, which a host that is only a cell does not have' 'leave out --demo here; on a server: skep run'
@@ -81,20 +82,23 @@ check_commands() {
     have "$command" || problem "the command $command is missing" \
       "install it: apt-get install coreutils diffutils gawk grep sed tar util-linux"
   done
-  if have etcd && etcd_is_old && is_server && [ -z "$FROM_FILE$OFFLINE" ] && [ ! -x "$HERE/etcd" ] &&
-    ! is_release_file "$SELF"; then
-    problem "etcd $(etcd_version) is installed, and Skep needs 3.4 or later" "$NEWER_ETCD"
-  fi
-  if ! have apt-get; then
-    have etcd || [ -n "$FROM_FILE$OFFLINE" ] || is_release_file "$SELF" || ! is_server ||
-      problem 'etcd is missing, and there is no apt-get to install it with' \
-        'install etcd 3.4 or later so that the command etcd is on PATH'
-  fi
   case $ROOT in
     *[[:space:]]*) problem "SKEP_INSTALL_ROOT is '$ROOT'" 'choose a directory without blanks in its name' ;;
     '' | /*) ;;
     *) problem "SKEP_INSTALL_ROOT is '$ROOT'" 'choose an absolute path' ;;
   esac
+}
+
+# skep host add checks with this script alone, and sets SKEP_INSTALL_BRINGS_ETCD: its release file will have one.
+check_etcd() {
+  if ! is_server || [ -n "$FROM_FILE$OFFLINE${SKEP_INSTALL_BRINGS_ETCD:-}" ]; then return 0; fi
+  if is_release_file "$SELF" || [ -x "$HERE/etcd" ]; then return 0; fi
+  if have etcd && etcd_is_old; then
+    problem "etcd $(etcd_version) is installed, and Skep needs 3.4 or later" "$NEWER_ETCD"
+  elif ! have etcd && ! have apt-get; then
+    problem 'etcd is missing, and there is no apt-get to install it with' \
+      'install etcd 3.4 or later so that the command etcd is on PATH'
+  fi
 }
 
 # Installs a container engine only if somebody asked for it, at a terminal or with an option.

@@ -76,7 +76,10 @@ role_settings() {
     \[*) printf "join: ['%s']\n" "$JOIN" ;;
     *) printf 'join: [%s]\n' "$JOIN" ;;
   esac
-  if [ -n "$ADDRESS" ]; then printf 'address: %s\n' "$ADDRESS"; fi
+  case $ADDRESS in
+    *:*) printf 'address: "%s"\n' "$ADDRESS" ;;
+    ?*) printf 'address: %s\n' "$ADDRESS" ;;
+  esac
   mesh_settings
   if ! is_server; then echo 'server: auto'; fi
   if [ -n "$ZONE$LABELS$ALLOW_REBOOT" ] || ! runs_containers; then

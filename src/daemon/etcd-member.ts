@@ -17,11 +17,11 @@ import type { AskingStatuses, MemberStatus, Members } from '../store/members.ts'
 import { persist } from './cluster-records.ts';
 import type { AgentContext } from './context.ts';
 import { bootstrapOf, untilVoter } from './etcd-joining.ts';
+import { etcdProgram } from './etcd-program.ts';
 import type { HostCertificates } from './host-certificates.ts';
 import { type MemberStatuses, memberStatuses } from './member-statuses.ts';
 import { outsideCredentials } from './outside-etcd.ts';
 import { membershipChecker, untilRemoved } from './removal.ts';
-import { defaultEtcd } from './script-path.ts';
 import type { EtcdTrust } from './trust-keeper.ts';
 
 export interface StoreAccess {
@@ -86,8 +86,8 @@ async function ownMember(context: AgentContext, signal: AbortSignal): Promise<Ow
   const peerUrl = url(config.ports.etcdPeer);
   const dataDir = join(config.dataDir, 'etcd');
   const bootstrap = await bootstrapOf(context, dataDir, peerUrl, signal);
-  const binary = config.etcdBinary ?? defaultEtcd();
-  const member = { name: config.name, dataDir, clientUrl, peerUrl, binary, ...bootstrap };
+  const program = await etcdProgram(config, log);
+  const member = { name: config.name, dataDir, clientUrl, peerUrl, ...program, ...bootstrap };
   const tls = certificates?.storeFiles;
   const unending = new AbortController().signal;
   const status = memberStatus({ clientUrl, credentials, clock });

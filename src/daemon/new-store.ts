@@ -24,6 +24,7 @@ import { renewStore } from './certificates.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { restoredTrust, type TrustNote } from './core/restored-trust.ts';
 import { lockDataDirectory, prepareDataDirectory } from './data-directory.ts';
+import { etcdProgram } from './etcd-program.ts';
 import { selfSigned } from './found.ts';
 import { HostCertificates } from './host-certificates.ts';
 import { type HostPki, PkiDirectory } from './pki-files.ts';
@@ -124,7 +125,8 @@ export async function withEtcd<T>(
   signal: AbortSignal,
   work: (bbs: EtcdBbs) => Promise<T>,
 ): Promise<T> {
-  const { name, ports, etcdBinary = defaultEtcd() } = config;
+  const { name, ports } = config;
+  const { binary } = await etcdProgram(config, silentLog);
   // A host gets its address in the mesh only when its new store is complete.
   const address =
     config.mesh === undefined || how.initialClusterState === 'existing' ? config.address : '127.0.0.1';
@@ -135,7 +137,7 @@ export async function withEtcd<T>(
   const credentials = certificates?.storeCredentials;
   const tls = certificates?.storeFiles;
   const common = { clock: systemClock, rng: systemRng, log: silentLog, credentials };
-  const member = { name, clientUrl, peerUrl, binary: etcdBinary, initialCluster: `${name}=${peerUrl}` };
+  const member = { name, clientUrl, peerUrl, binary, initialCluster: `${name}=${peerUrl}` };
   const etcd = await startEtcd({ ...member, ...how, ...common, tls, signal: new AbortController().signal });
   const bbs = etcdBbs({ endpoints: [withPort(address, ports.etcdClient)], ...common });
   try {

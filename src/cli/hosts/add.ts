@@ -49,6 +49,7 @@ interface Flags {
   readonly mesh?: boolean;
   readonly meshRange?: string;
   readonly via?: string;
+  readonly etcd?: readonly string[];
   readonly allowSelinux?: boolean;
 }
 
@@ -73,6 +74,11 @@ export function hostAddCommand(host: Host): Command {
       }),
     )
     .option('--via <host>', 'how to log in to a server of the cluster', checkDestination)
+    .option(
+      '--etcd <file>',
+      "a release of etcd, one for each CPU architecture (default: a host's etcd, or its package)",
+      (text, before: readonly string[] | undefined) => [...(before ?? []), text],
+    )
     .option('--allow-selinux', 'install also where SELinux is in enforcing mode')
     .addHelpText('after', manual)
     .action((hosts: string[], flags: Flags) =>
@@ -104,6 +110,7 @@ function optionsOf(hosts: readonly string[], flags: Flags): AddOptions {
     meshRange: flags.meshRange,
     isNew: flags.new === true,
     via: flags.via,
+    etcdFiles: flags.etcd,
     allowsSelinux: flags.allowSelinux,
   };
 }
@@ -154,7 +161,7 @@ async function printHosts(cli: Cli, { hosts }: AddPlan, isIn: (host: HostPlan) =
   if (isData(cli)) await printData(cli, rows);
 }
 
-function showPlan(cli: Cli, { plan, cluster, program }: Survey): void {
+function showPlan(cli: Cli, { plan, cluster, program, etcds }: Survey): void {
   const lines = planLines(plan, {
     cluster:
       cluster === undefined
@@ -163,6 +170,7 @@ function showPlan(cli: Cli, { plan, cluster, program }: Survey): void {
           ? cli.context.name
           : cluster.id,
     version: program?.version ?? '',
+    etcds,
     hostCount: cluster?.hosts.length ?? 0,
     pinned: cluster?.server.facts.pinned,
     isKeyKept: cluster === undefined || cluster.key !== undefined,

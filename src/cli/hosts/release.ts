@@ -1,6 +1,6 @@
 /**
  * Makes the release file for hosts, in memory. The program is that of this command or of a host of the cluster. Node
- * comes from npm, and etcd from a host, so this machine need not be Linux.
+ * comes from npm, and etcd from find-etcd.ts, so this machine need not be Linux.
  */
 import { execFile } from 'node:child_process';
 import type { KeyObject } from 'node:crypto';
@@ -14,8 +14,8 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
 import { pinning, releaseFileBytes, sha256Of } from '../upgrade/release-bytes.ts';
 import { downloadFiles, type Files, packFiles, unpackFiles } from './archives.ts';
-import type { Arch } from './core/facts.ts';
-import { etcdScript, programScript } from './core/scripts.ts';
+import { programScript } from './core/scripts.ts';
+import type { Etcd } from './find-etcd.ts';
 import type { Remote } from './ssh.ts';
 
 const toolDeadlineMs = 20 * 60_000;
@@ -79,9 +79,8 @@ export async function programOfHost(remote: Remote, release: string): Promise<Pr
 }
 
 export interface ReleaseOptions {
-  readonly arch: Arch;
-  /** A host with that CPU. */
-  readonly etcdFrom: Remote;
+  /** The release is for its CPU. */
+  readonly etcd: Etcd;
   /** The release pins it, and is signed with it. Undefined: unsigned, and it pins what the program pins. */
   readonly key: KeyObject | undefined;
 }
@@ -89,16 +88,16 @@ export interface ReleaseOptions {
 export async function makeRelease(
   cli: Cli,
   program: Program,
-  { arch, etcdFrom, key }: ReleaseOptions,
+  { etcd, key }: ReleaseOptions,
 ): Promise<Release> {
+  const { arch } = etcd;
   const pty = `pty-linux-${arch}.node`;
   const files: Files = new Map([...program.files].filter(([name]) => !name.endsWith('.node')));
   const isOwnNode =
     process.platform === 'linux' && process.arch === arch && process.versions.node === program.node;
-  const [node, terminals, etcd] = await Promise.all([
+  const [node, terminals] = await Promise.all([
     isOwnNode ? readFile(process.execPath) : fromNpm(cli, `node-linux-${arch}`, program.node, 'bin/node'),
     program.files.get(pty)?.bytes ?? fromNpm(cli, `@lydell/node-pty-linux-${arch}`, program.pty, 'pty.node'),
-    etcdOf(etcdFrom),
   ]);
   const script = key === undefined ? installerOf(program) : pinning(installerOf(program), key);
   const programs = { node, [pty]: terminals, etcd: etcd.bytes, 'install.sh': Buffer.from(script) };
@@ -117,19 +116,6 @@ export async function makeRelease(
   };
   const bytes = releaseFileBytes(script, about, await packFiles(files), sha256Of(sums), key);
   return { bytes, sha256: sha256Of(bytes) };
-}
-
-async function etcdOf(remote: Remote): Promise<{ bytes: Buffer; version: string }> {
-  const refuse = (why: string): SkepError =>
-    new SkepError('InvalidStateTransition', `${remote.destination} has no etcd for the release: ${why}`, {
-      hint: "make 'apt-get download etcd-server' work there, or put etcd 3.4 or later on its PATH",
-    });
-  const files = await downloadFiles(remote, etcdScript).catch((error: unknown) => {
-    throw error instanceof SkepError && error.code === 'Internal' ? refuse(error.message) : error;
-  });
-  const [bytes, version] = [files.get('etcd')?.bytes, textOf(files, 'version').trim()];
-  if (bytes !== undefined && /^3\.([4-9]|\d\d)\.[\w.+-]+$/.test(version)) return { bytes, version };
-  throw refuse(`its version is ${version || 'unknown'}`);
 }
 
 /** From the packages that npm has installed with Skep, or else from the user's registry. */

@@ -36,7 +36,7 @@ export async function setUp(cli: Cli, visits: Visits, survey: Survey): Promise<O
   const founder = plan.hosts.find(({ action }) => action === 'found');
   const key =
     founder === undefined ? cluster?.key : await foundersKey(await visits.visit(founder.destination));
-  const releases = await releasesOf(cli, visits, survey, founder === undefined ? undefined : key);
+  const releases = await releasesOf(cli, survey, key);
   const progress = hostProgress(
     cli,
     plan.hosts.map(({ name }) => name),
@@ -114,21 +114,14 @@ async function foundersKey(founder: Visited): Promise<KeyObject> {
 
 async function releasesOf(
   cli: Cli,
-  visits: Visits,
-  { plan, cluster, program }: Survey,
-  newKey: KeyObject | undefined,
+  { program, etcds }: Survey,
+  key: KeyObject | undefined,
 ): Promise<ReadonlyMap<Arch | undefined, Release>> {
   const releases = new Map<Arch | undefined, Release>();
-  // An etcd from the oldest system runs on the newer ones.
-  const fresh = plan.hosts.filter(getsRelease).toSorted((a, b) => a.facts.libc - b.facts.libc);
-  for (const { destination, facts } of fresh) {
-    const { arch } = facts;
-    if (program === undefined || arch === undefined || releases.has(arch)) continue;
-    cli.note(`Packing Skep ${program.version} for linux-${arch}…`);
-    const { remote } = cluster?.server.facts.arch === arch ? cluster.server : await visits.visit(destination);
-    const make = (): Promise<Release> =>
-      makeRelease(cli, program, { arch, etcdFrom: remote, key: newKey ?? cluster?.key });
-    releases.set(arch, await patiently(cli, cli.note, make));
+  if (program === undefined) return releases;
+  for (const etcd of etcds) {
+    cli.note(`Packing Skep ${program.version} for linux-${etcd.arch}…`);
+    releases.set(etcd.arch, await makeRelease(cli, program, { etcd, key }));
   }
   return releases;
 }

@@ -18,6 +18,7 @@ import {
   refusalsOf,
 } from './core/plan.ts';
 import { checkScript } from './core/scripts.ts';
+import { type Etcd, findEtcds, readEtcdRelease } from './find-etcd.ts';
 import { awaitInstaller } from './install.ts';
 import {
   cellsOf,
@@ -37,6 +38,8 @@ export interface AddOptions extends HostPlanOptions {
   readonly destinations: readonly string[];
   readonly isNew: boolean;
   readonly via: string | undefined;
+  /** Releases of etcd. */
+  readonly etcdFiles?: readonly string[] | undefined;
 }
 
 export interface Existing extends ClusterNow {
@@ -52,6 +55,8 @@ export interface Survey {
   readonly cluster: Existing | undefined;
   /** Undefined: no host needs it. */
   readonly program: Program | undefined;
+  /** One for each CPU of the new hosts. */
+  readonly etcds: readonly Etcd[];
 }
 
 /** Runs `work` for a few hosts at a time. Returns why it failed for which. */
@@ -95,6 +100,7 @@ function stopAt(cli: Cli, refusals: readonly Refusal[]): void {
 }
 
 export async function survey(cli: Cli, visits: Visits, options: AddOptions): Promise<Survey> {
+  const namedEtcds = await Promise.all((options.etcdFiles ?? []).map(readEtcdRelease));
   cli.note(`Checking ${plural(options.destinations.length, 'host')}…`);
   const named = options.destinations.map((destination) => ({ destination }));
   const closed = await forHosts(cli, named, async ({ destination }) => {
@@ -112,7 +118,7 @@ export async function survey(cli: Cli, visits: Visits, options: AddOptions): Pro
     clusterId === undefined ? undefined : await existing(cli, visits, clusterId, hosts, options);
   const plan = await withAbsentHosts(cli, planHosts(hosts, cluster, options), cluster?.server.remote);
   const fresh = plan.hosts.filter(getsRelease);
-  if (fresh.length === 0) return { plan, cluster, program: undefined };
+  if (fresh.length === 0) return { plan, cluster, program: undefined, etcds: [] };
   if (cluster !== undefined && isLoopback(cluster.door)) {
     throw new SkepError(
       'InvalidStateTransition',
@@ -140,7 +146,14 @@ export async function survey(cli: Cli, visits: Visits, options: AddOptions): Pro
       );
   });
   stopAt(cli, unfit);
-  return { plan, cluster, program };
+  const etcds = await findEtcds(cli, {
+    arches: [...new Set(fresh.flatMap(({ facts }) => facts.arch ?? []))],
+    hosts: [...new Set([...(cluster === undefined ? [] : [cluster.server]), ...hosts])],
+    places: ['own', 'package'],
+    named: namedEtcds,
+    running: cluster?.server.facts.etcd ?? '',
+  });
+  return { plan, cluster, program, etcds };
 }
 
 /** The current cluster. Without one, that which a named host is in: so a run that was cut continues. */

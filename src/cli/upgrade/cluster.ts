@@ -21,6 +21,8 @@ export interface ClusterUpgrade {
   readonly version: string;
   readonly action: HostAction;
   readonly cellsAtOnce: number;
+  /** Also for hosts that have the version, because the files have another etcd. */
+  readonly isForAll?: boolean;
 }
 
 interface Hosts {
@@ -130,6 +132,7 @@ async function hostsOf({ client, signal }: Cli, request: ClusterUpgrade): Promis
       version: request.version,
       arches: new Set(request.files.map(({ arch }) => arch)),
       isRollback: request.action === 'rollback',
+      isForAll: request.isForAll === true,
       cellsAtOnce: request.cellsAtOnce,
     },
   );

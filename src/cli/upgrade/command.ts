@@ -19,6 +19,8 @@ Containers run on.
 
 Without a file, the hosts get the release of this command. That is for a cluster that 'skep
 host add' made: the command logs in to a server with ssh, and signs with the key there.
+The hosts keep their etcd. --etcd brings a fix of it, also when they have this version of
+Skep. The minor version of etcd never changes.
 
 Hosts that are only cells come first, --cells of them at a time. Then the servers follow,
 one at a time, the leader last. After each step the command waits until agent, engine,
@@ -32,6 +34,7 @@ only this host and asks no other.
 
 Examples:
   $ skep upgrade
+  $ skep upgrade --etcd apt
   $ skep upgrade skep-0.3.0-linux-x64.run --plan
   $ skep upgrade skep-0.3.0-linux-x64.run --cells 5
   $ skep upgrade skep-0.3.0-linux-x64.run --rollback`;
@@ -44,6 +47,7 @@ interface Flags {
   readonly rollback?: boolean;
   readonly force?: boolean;
   readonly local?: boolean;
+  readonly etcd?: readonly string[];
   readonly via?: readonly string[];
 }
 
@@ -67,6 +71,11 @@ export function upgradeCommand(host: Host): Command {
       'without a file: how to log in to a server',
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
+    .addOption(
+      new Option('--etcd <file>', "without a file: a release of etcd, or 'apt' for the hosts' newest package")
+        .argParser((text, before: readonly string[] | undefined) => [...(before ?? []), text])
+        .conflicts(['rollback', 'local']),
+    )
     .addHelpText('after', manual)
     .action((files: string[], flags: Flags) => runCli(host, command, (cli) => upgrade(cli, files, flags)));
   return withGlobals(command);
@@ -80,13 +89,22 @@ async function upgrade(cli: Cli, paths: readonly string[], flags: Flags): Promis
   const isForced = flags.force === true;
   if (isForced && action !== 'rollback')
     throw new SkepError('InvalidRequest', '--force works only with --rollback', { hint: 'leave it out' });
+  const { via = [], etcd = [] } = flags;
+  if (etcd.length > 0 && files.length > 0)
+    throw new SkepError('InvalidRequest', 'a release file has its own etcd', { hint: 'leave out --etcd' });
   if (flags.local !== true) {
     if (action === 'rollback') await refuseNewerRecords(cli, version, isForced);
     const send = (some: readonly ReleaseFile[]): Promise<number> =>
-      upgradeCluster(cli, { files: some, version, action, cellsAtOnce: flags.cells });
+      upgradeCluster(cli, {
+        files: some,
+        version,
+        action,
+        cellsAtOnce: flags.cells,
+        isForAll: etcd.length > 0,
+      });
     if (files.length > 0 || action === 'rollback') return await send(files);
     const { withOwnRelease } = await import('./own-release.ts');
-    return await withOwnRelease(cli, flags.via ?? [], send);
+    return await withOwnRelease(cli, { via, etcd }, send);
   }
   if (files.length === 0)
     throw new SkepError('InvalidRequest', '--local needs a release file', { field: 'FILE' });

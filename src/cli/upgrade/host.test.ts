@@ -52,6 +52,14 @@ test('it waits without a word while no server answers for over a minute', async 
   expect(s.clock.pendingTimers).toBe(0);
 });
 
+test('a rollback may end at the same version, with the etcd of before', async () => {
+  const s = fixture();
+  await s.clock.advance(1_000);
+  s.host.bootId = 'new';
+  await s.clock.advance(1_000);
+  expect(await s.end).toMatchObject({ name: 'h1' });
+});
+
 test.each([
   [{}, 'h1 has not come back after 180 s: its agent has not restarted'],
   [

@@ -41,7 +41,7 @@ export interface HostTask {
   readonly action: HostAction;
   /** The file for this host's CPU; a rollback needs none. */
   readonly file: ReleaseFile | undefined;
-  /** The version that the host must run afterwards; after a rollback it must run another one. */
+  /** The version that the host must run afterwards, or from which it rolls back. */
   readonly version: string;
 }
 
@@ -60,7 +60,9 @@ export async function upgradeHost(cli: Cli, task: HostTask): Promise<HostOutcome
   if (action === 'check') return { name, ranOn: ran.length, instances: ran.length };
   const fate = await until(cli, { name, late: 'is not well', deadlineMs: settleDeadlineMs }, async () => {
     const cell = await wellCell(cli, name);
-    if ((cell.presence.version === version) !== (action === 'install'))
+    // The release before may have the same version, with another etcd.
+    const isBack = cell.presence.version !== version || cell.presence.bootId !== before.presence.bootId;
+    if (action === 'install' ? cell.presence.version !== version : !isBack)
       throw unhealthy(`it runs ${cell.presence.version}`);
     const now = await fateOf(cli, cell, ran, generations);
     if (now.undecided !== undefined) throw unhealthy(now.undecided);

@@ -8,6 +8,7 @@ import { allPages } from '../../client/pages.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import type { Arch } from '../hosts/core/facts.ts';
+import { type Etcd, findEtcds, readEtcdRelease } from '../hosts/find-etcd.ts';
 import { loginsOf } from '../hosts/logins.ts';
 import {
   fromAny,
@@ -18,21 +19,34 @@ import {
   withVisits,
 } from '../hosts/members.ts';
 import { inScratch, makeRelease, ownProgram } from '../hosts/release.ts';
+import { forHosts } from '../hosts/survey.ts';
 import { openReleaseFile, type ReleaseFile } from './release-file.ts';
 
 const arches: readonly Arch[] = ['x64', 'arm64'];
 
-/** The files last as long as `work`. There are none when every host has this version. */
+/** As `--etcd`: the newest package of the hosts' distribution. */
+const fromPackages = 'apt';
+
+export interface OwnRelease {
+  readonly via: readonly string[];
+  /** Releases of etcd, or `apt`. Empty: the hosts keep their etcd. */
+  readonly etcd: readonly string[];
+}
+
+/** The files last as long as `work`. There are none when every host has this version, and keeps its etcd. */
 export async function withOwnRelease<T>(
   cli: Cli,
-  via: readonly string[],
+  { via, etcd }: OwnRelease,
   work: (files: readonly ReleaseFile[]) => Promise<T>,
 ): Promise<T> {
   const { client, signal, io } = cli;
+  const named = await Promise.all(etcd.filter((one) => one !== fromPackages).map(readEtcdRelease));
   const cells = await allPages((after) =>
     client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
   );
-  const due = cells.map(({ presence }) => presence).filter(({ version }) => version !== io.version);
+  const due = cells
+    .map(({ presence }) => presence)
+    .filter(({ version }) => version !== io.version || etcd.length > 0);
   const newer = due.find(({ version }) => version.localeCompare(io.version, 'en', { numeric: true }) > 0);
   if (newer !== undefined) {
     throw new SkepError(
@@ -49,17 +63,28 @@ export async function withOwnRelease<T>(
   const servers = via.length > 0 ? via : await serverLogins(cli, clusterId, 'root@');
   return await inScratch(async (folder) => {
     const files = await withVisits(cli, async (visits) => {
-      const key = await keyOf(cli, visits, clusterId, servers);
-      const program = await ownProgram(cli);
-      const made: ReleaseFile[] = [];
-      for (const arch of arches.filter((one) => due.some((cell) => cell.arch === one))) {
-        cli.note(`Packing Skep ${program.version} for linux-${arch}…`);
+      const { key, server } = await keyOf(cli, visits, clusterId, servers);
+      const hosts = etcd.length > 0 ? await hostsOfCluster(cli, visits, clusterId, servers) : [];
+      const needed = arches.filter((one) => due.some((cell) => cell.arch === one));
+      for (const arch of needed.filter(
+        (one) => ![...named, ...hosts.map(({ facts }) => facts)].some((has) => has.arch === one),
+      )) {
         const others = due
           .filter((cell) => cell.arch === arch)
           .flatMap(({ cellId }) => logins.get(cellId) ?? []);
-        const { remote } = await hostWith(cli, visits, clusterId, arch, [...servers, ...others]);
-        const path = join(folder, `skep-${program.version}-linux-${arch}.run`);
-        await writeDurably(path, (await makeRelease(cli, program, { arch, etcdFrom: remote, key })).bytes);
+        hosts.push(await hostWith(cli, visits, clusterId, arch, [...servers, ...others]));
+      }
+      const places = etcd.includes(fromPackages) ? (['newest'] as const) : (['own', 'package'] as const);
+      const running = server.facts.etcd;
+      const etcds = await findEtcds(cli, { arches: needed, hosts, places, named, running });
+      refuseOlder(etcds, etcd.includes(fromPackages) ? running : '');
+      const program = await ownProgram(cli);
+      const made: ReleaseFile[] = [];
+      for (const one of etcds) {
+        const what = escapeText(`with etcd ${one.version} from ${one.from}`);
+        cli.note(`Packing Skep ${program.version} for linux-${one.arch}, ${what}…`);
+        const path = join(folder, `skep-${program.version}-linux-${one.arch}.run`);
+        await writeDurably(path, (await makeRelease(cli, program, { etcd: one, key })).bytes);
         made.push(await openReleaseFile(path));
       }
       return made;
@@ -68,12 +93,23 @@ export async function withOwnRelease<T>(
   });
 }
 
+/** A package may be older than a release of etcd that the user has named before. */
+function refuseOlder(etcds: readonly Etcd[], running: string): void {
+  const older = etcds.find(({ version }) => version.localeCompare(running, 'en', { numeric: true }) < 0);
+  if (older === undefined) return;
+  throw new SkepError(
+    'InvalidStateTransition',
+    `${older.from} have only etcd ${older.version}, and the cluster runs ${running}`,
+    { hint: 'leave out --etcd, or name a release of etcd with it' },
+  );
+}
+
 function keyOf(
   cli: Cli,
   visits: Visits,
   clusterId: string,
   destinations: readonly string[],
-): Promise<KeyObject> {
+): Promise<{ key: KeyObject; server: Visited }> {
   return fromAny(cli, visits, {
     clusterId,
     destinations,
@@ -82,9 +118,22 @@ function keyOf(
     async ask(host) {
       const key = await pinnedKeyOn(host);
       if (key === undefined) throw new Error('it does not keep the key that it has pinned');
-      return key;
+      return { key, server: host };
     },
   });
+}
+
+/** Those that answer. The new etcd must run on each. */
+async function hostsOfCluster(
+  cli: Cli,
+  visits: Visits,
+  clusterId: string,
+  destinations: readonly string[],
+): Promise<Visited[]> {
+  const hosts: Visited[] = [];
+  const named = [...new Set(destinations)].map((destination) => ({ destination }));
+  await forHosts(cli, named, async ({ destination }) => void hosts.push(await visits.visit(destination)));
+  return hosts.filter(({ facts }) => facts.cluster === clusterId);
 }
 
 function hostWith(
@@ -97,7 +146,7 @@ function hostWith(
   return fromAny(cli, visits, {
     clusterId,
     destinations,
-    none: `the release for linux-${arch} keeps the etcd of such a host, and none answers over ssh`,
+    none: `the release for linux-${arch} gets its etcd from such a host, and none answers over ssh`,
     hint: 'name one with another --via USER@HOST',
     ask: (host) =>
       host.facts.arch === arch ? Promise.resolve(host) : Promise.reject(new Error('it has another CPU')),

@@ -38,6 +38,11 @@ describe('upgrade order', () => {
       expect(order).toMatchObject({ steps: [['c2']], done: ['c1', 's1'] });
     });
 
+    it('gives another etcd also to those that have the version', () => {
+      const all = [host('c1', '2'), host('s1', '2')];
+      expect(orderUpgrade(all, ['s1'], 's1', { ...request, isForAll: true }).steps).toEqual([['c1'], ['s1']]);
+    });
+
     it('takes back only those that run the version', () => {
       const half = [host('c1', '2'), host('c2'), host('s1', '2', 'arm64')];
       const order = orderUpgrade(half, ['s1'], 's1', { ...request, isRollback: true });

@@ -19,6 +19,8 @@ export interface UpgradeOptions {
   readonly arches: ReadonlySet<string>;
   /** True: hosts that run `version` go back. False: hosts that do not run it get it. */
   readonly isRollback: boolean;
+  /** Hosts that run `version` get it too. */
+  readonly isForAll?: boolean;
   /** How many cells at a time. */
   readonly cellsAtOnce: number;
 }
@@ -44,7 +46,8 @@ export function orderUpgrade(
   leader: string | undefined,
   request: UpgradeOptions,
 ): UpgradeOrder {
-  const isDue = ({ version }: UpgradeHost): boolean => (version === request.version) === request.isRollback;
+  const isDue = ({ version }: UpgradeHost): boolean =>
+    request.isForAll === true || (version === request.version) === request.isRollback;
   const due = hosts.filter(isDue);
   const able = due
     .filter(({ arch }) => request.isRollback || request.arches.has(arch))

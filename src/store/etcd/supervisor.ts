@@ -30,6 +30,8 @@ import { assertPortFree } from './port-owner.ts';
 export interface EtcdOptions extends EtcdMemberConfig {
   /** A path, or a name to find in PATH. */
   readonly binary: string;
+  /** An etcd that runs has another version: it is restarted, and not taken over. */
+  readonly replacesRunning?: boolean;
   /** For clients of this member, with `tls`. */
   readonly credentials?: StoreCredentials | undefined;
   /** Shared with others who ask this member. The caller closes it. */
@@ -200,7 +202,11 @@ class Supervision implements EtcdSupervisor {
     await prepareDirectory(dataDir);
     const wanted = etcdArgs(this.#options);
     const living = await findEtcd(binary, dataDir);
-    if (living) {
+    if (living && this.#options.replacesRunning === true) {
+      log.info('etcd.restarts', { reason: 'the release has another version of it' });
+      await handOver(this.#options);
+      await endEtcd(living, clock);
+    } else if (living) {
       const differ = argsThatDiffer(living.args, wanted);
       if (differ.length === 0) {
         log.info('etcd.adopted', { pid: living.pid });

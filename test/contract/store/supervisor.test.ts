@@ -9,6 +9,8 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { type Log, silentLog } from '../../../src/base/log.ts';
+import { etcdProgram } from '../../../src/daemon/etcd-program.ts';
+import { etcdVersionIn, minorOf } from '../../../src/model/etcd-version.ts';
 import { etcdArgs } from '../../../src/store/core/etcd-args.ts';
 import { isAlive } from '../../../src/store/etcd/etcd-process.ts';
 import type { EtcdOptions, EtcdSupervisor } from '../../../src/store/etcd/supervisor.ts';
@@ -297,4 +299,38 @@ test('a member without the others says that it waits for them', async () => {
   expect(first.health.state).toBe('starting');
   const second = await bed.start({ ...two, initialCluster });
   await Promise.all([ready(first), ready(second)]);
+});
+
+test('a server keeps the minor version of its etcd, and takes a fix', async () => {
+  const dataDir = dirname(bed.member('one').dataDir);
+  const options = { ...bed.member('one'), dataDir: join(dataDir, 'etcd') };
+  const real = execFileSync('sh', ['-c', 'command -v etcd'], { encoding: 'utf8' }).trim();
+  const minor = minorOf(etcdVersionIn(execFileSync(real, ['--version'], { encoding: 'utf8' })) ?? '');
+  const withRelease = async (version: string) => {
+    const offered = join(dataDir, version, 'etcd');
+    await mkdir(dirname(offered), { recursive: true });
+    const script = `#!/bin/sh\n[ "$1" = --version ] || exec ${real} "$@"\necho etcd Version: ${version}`;
+    await writeFile(offered, script, { mode: 0o755 });
+    return await etcdProgram({ dataDir, etcdBinary: undefined }, silentLog, offered);
+  };
+  const spare = { binary: join(dataDir, 'etcd-program/etcd') };
+  const first = await bed.start(options);
+  await ready(first);
+  const { pid } = first;
+  await bed.abandon(first);
+  expect(await withRelease('3.99.0')).toEqual(spare);
+  expect(await withRelease('broken')).toEqual(spare);
+  expect((await readFile(spare.binary)).equals(await readFile(real))).toBe(true);
+
+  const fixed = await withRelease(`${minor}.999`);
+  const second = await bed.start({ ...options, ...fixed });
+  await ready(second);
+  expect(fixed.binary).toBe(join(dataDir, `${minor}.999/etcd`));
+  expect(etcdsOn(options.dataDir)).toEqual([String(second.pid)]);
+  expect(second.pid).not.toBe(pid);
+
+  // After a reboot, no running etcd tells the version.
+  await second.stop();
+  expect(await withRelease('3.99.0')).toEqual(spare);
+  expect(await withRelease(`${minor}.1`)).toMatchObject({ binary: join(dataDir, `${minor}.1/etcd`) });
 });

@@ -90,6 +90,21 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     expect([code, readdirSync(root), hosts.connections('bare')]).toEqual([2, [], 1]);
   });
 
+  it('takes the etcd of another host where one has an old etcd and one has no apt, and the plan says so', async () => {
+    writeFileSync(join(hosts.folder, 'old-etcd'), '#!/bin/sh\necho etcd Version: 3.3.25', { mode: 0o755 });
+    const docker = `mkdir /run/bin; printf '#!/bin/sh' >/run/bin/docker; chmod 755 /run/bin/docker`;
+    const sshd = (path: string) => [`ForceCommand PATH=${path}:$PATH; eval "$SSH_ORIGINAL_COMMAND"`];
+    hosts.add('jammy', {
+      sshd: sshd('/run/bin'),
+      before: `${docker}; cp ${hosts.folder}/old-etcd /run/bin/etcd`,
+    });
+    hosts.add('rocky', { sshd: sshd('/run/bin'), before: `${docker}\n${without('etcd', 'apt-get')}` });
+    hosts.add('debian');
+    const { code, stdout, stderr } = await add('--plan', 'jammy', 'rocky', 'debian');
+    expect(stdout, stderr).toMatch(/^The release has etcd 3\.[4-9]\.\d+, from debian\.$/m);
+    expect(code).toBe(0);
+  });
+
   it('continues an upload and an installation when the connection breaks', async () => {
     // The first connection that carries more than 300 kB breaks there.
     const cutOnce = `[ -e $root/cut ] || { mkfifo /run/line; exec 5<&0

@@ -1,6 +1,7 @@
 /** What a host says about itself, and what a server says about its cluster. */
 import { z } from 'zod';
 import { addressFrom } from '../../../api/mesh/server-addresses.ts';
+import { etcdVersionIn } from '../../../model/etcd-version.ts';
 import { isIpv4 } from '../../../model/ip.ts';
 
 export type Arch = 'x64' | 'arm64';
@@ -18,6 +19,8 @@ export interface Facts {
   /** Its IPv4 addresses. First that which ssh reached, then that of the default route. */
   readonly addresses: readonly string[];
   readonly hasEngine: boolean;
+  /** The version of the etcd that it runs, or has on its PATH; '': none. */
+  readonly etcd: string;
   /** The cluster whose certificate it has; '': none. So with the next four. */
   readonly cluster: string;
   readonly name: string;
@@ -51,6 +54,7 @@ export function parseFacts(text: string): Facts {
     libc: Number(/ 2\.(\d+)/.exec(of('libc'))?.[1] ?? 0),
     addresses: [...new Set([...first, ...own])],
     hasEngine: of('engine') !== '',
+    etcd: etcdVersionIn(of('etcd')) ?? '',
     cluster: of('cluster'),
     name: of('name'),
     address: of('address'),

@@ -15,6 +15,7 @@ export interface PlanFacts {
   readonly pinned: string | undefined;
   readonly isKeyKept: boolean;
   readonly allowsReboot: boolean;
+  readonly etcds?: readonly { readonly version: string; readonly from: string }[];
 }
 
 export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: PlanFacts): string[] {
@@ -54,6 +55,7 @@ export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: Plan
     ...hosts.filter(({ action }) => action === 'rejoin').map(rejoinText),
     fresh.length > 0 &&
       'New hosts also get the Debian packages that Skep uses, such as nftables, HAProxy and restic.',
+    ...(facts.etcds ?? []).map(({ version, from }) => `The release has etcd ${version}, from ${from}.`),
     fresh.length > 0 && facts.allowsReboot && 'Their settings let `skep host reboot` restart them.',
     keepers.length > 0 &&
       `The key that signs upgrades goes to ${names(keepers)}, where only root can read it.`,

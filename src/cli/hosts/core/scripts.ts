@@ -1,5 +1,6 @@
 /** The shell scripts that `skep host add` runs on hosts. Only install.sh changes a host; these look, and carry files. */
 import { shellWord } from '../../../base/core/text.ts';
+import type { EtcdPlace } from './etcd-choice.ts';
 
 /** Where install.sh puts things. `work` holds a release file on its way, and the log of its installation. */
 const places = `root=\${SKEP_INSTALL_ROOT:-}
@@ -20,9 +21,16 @@ while [ "\${pid:-0}" -gt 1 ]; do
   pid=$(awk '/^PPid:/ { print $2 }' "/proc/$pid/status")
 done`;
 
+/** Sets $etcd to the program that the host uses, in the order of daemon/etcd-program.ts. */
+const ownEtcd = `data=$(setting dataDir)
+for etcd in "$(setting etcdBinary)" "\${data:-$root/var/lib/skep}/etcd-program/etcd" "$current/etcd" "$(command -v etcd)"; do
+  if [ -x "$etcd" ]; then break; fi
+done
+export ETCD_UNSUPPORTED_ARCH=arm64`;
+
 /** Prints NAME=VALUE lines; facts.ts reads them. */
 export const factsScript = script(`${reachedScript}
-data=$(setting dataDir)
+${ownEtcd}
 echo "hostname=$(uname -n)"
 echo "machine=$(uname -sm)"
 echo "boot=$(cat /proc/sys/kernel/random/boot_id)"
@@ -30,6 +38,7 @@ echo "libc=$(getconf GNU_LIBC_VERSION)"
 echo "addresses=$(awk '/\\|-- / { a = $NF } /\\/32 host LOCAL/ && a !~ /^127\\./ { print a }' /proc/net/fib_trie | sort -u | xargs)"
 echo "routed=$(ip -4 route show default | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p;q' | xargs -r ip -4 -o addr show | awk '{ print $4; exit }')"
 echo "engine=$(command -v dockerd || command -v podman)"
+echo "etcd=$("$etcd" --version | grep 'etcd Version')"
 pki=\${data:-$root/var/lib/skep}/pki
 echo "cluster=$(grep -hos '"clusterId":"[^"]*' "$pki/host.json" "$pki.old/host.json" | head -n 1 | cut -d '"' -f 4)"
 printf 'certificate=%s\\n' "$(grep -os '"cluster":{"ca":"[^"]*","certificate":"[^"]*' "$pki/host.json" | cut -d '"' -f 10)"
@@ -45,7 +54,7 @@ if [ -e "$root/var/lib/skep-install/undo" ] || [ ! -e "$root/var/lib/skep-instal
 
 /** The input is install.sh. */
 export const checkScript = (words: readonly string[]): string =>
-  `file=$(mktemp -p /run) && cat >"$file" && sh "$file" --check ${quoted(words)}; status=$?; rm -f "$file"; exit $status`;
+  `file=$(mktemp -p /run) && cat >"$file" && SKEP_INSTALL_BRINGS_ETCD=1 sh "$file" --check ${quoted(words)}; status=$?; rm -f "$file"; exit $status`;
 
 /** The command `skep` of a server, on its local socket. */
 export const skepScript = (...words: string[]): string => script(`skep ${quoted(words)}`);
@@ -60,16 +69,31 @@ export const programScript = script(
   'cd "$current/" && tar -czf - --exclude=./cache --exclude=./node --exclude=./etcd --exclude=./SHA256SUMS .',
 );
 
-/** Prints a tar.gz with `etcd` and `version`: the etcd that the host uses, or that of its distribution. Installs nothing. */
-export const etcdScript = script(`at=$(mktemp -d -p /var/tmp) && trap 'rm -rf "$at"' EXIT && cd "$at" || exit
-download() { apt-get -q -o APT::Sandbox::User=root download etcd-server >&2; }
-if [ -x "$current/etcd" ]; then cp "$current/etcd" etcd
-elif command -v etcd >/dev/null; then cp "$(command -v etcd)" etcd
-else
-  cp /var/cache/apt/archives/etcd-server_*.deb . 2>/dev/null || download || { apt-get -q update >&2; download; } || exit
-  dpkg-deb --fsys-tarfile "$(ls ./*.deb | tail -n 1)" | tar -xO ./usr/bin/etcd >etcd
-fi
-chmod 755 etcd && ./etcd --version | awk 'NR == 1 { print $3 }' >version && tar -czf - etcd version`);
+/** Fresh lists of packages go into a directory of their own, so the host stays as it is. */
+const fromPackage = (
+  ways: string,
+): string => `command -v apt-get >/dev/null || { echo 'there is no apt-get' >&2; exit 1; }
+get() { apt-get -q -o APT::Sandbox::User=root "$@" >&2; }
+cached() { cp /var/cache/apt/archives/etcd-server_*.deb . 2>/dev/null; }
+fresh() {
+  mkdir -p lists/partial && set -- -o "Dir::State::lists=$at/lists" -o "Dir::Cache=$at"
+  get "$@" update; get "$@" download etcd-server
+}
+${ways} || exit
+dpkg-deb --fsys-tarfile "$(ls ./*.deb | sort -V | tail -n 1)" | tar -xO ./usr/bin/etcd >etcd`;
+
+const etcdFrom: Readonly<Record<EtcdPlace, string>> = {
+  own: 'cp "$etcd" etcd',
+  package: fromPackage('cached || get download etcd-server || fresh'),
+  newest: fromPackage('fresh'),
+};
+
+/** Prints a tar.gz with `etcd` and `version`. It installs nothing. Hardened hosts run no program in /var/tmp. */
+export const etcdScript = (place: EtcdPlace): string =>
+  script(`${ownEtcd}
+at=$(mktemp -d -p /var/cache) && trap 'rm -rf "$at"' EXIT && cd "$at" || exit
+${etcdFrom[place]}
+chmod 755 etcd && ./etcd --version >version && tar -czf - etcd version`);
 
 export const readKeyScript = script('cat "$key" 2>/dev/null || true');
 

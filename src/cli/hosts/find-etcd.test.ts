@@ -1,0 +1,98 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Cli } from '../cli.ts';
+import { packFiles } from './archives.ts';
+import { parseFacts } from './core/facts.ts';
+import { etcdScript } from './core/scripts.ts';
+import { type EtcdSearch, findEtcds, readEtcdRelease } from './find-etcd.ts';
+import type { Visited } from './members.ts';
+import type { Remote } from './ssh.ts';
+
+const cli = { signal: new AbortController().signal } as Cli;
+const archiveOf = (files: Record<string, string>): Promise<Buffer> =>
+  packFiles(
+    new Map(
+      Object.entries(files).map(([name, text]) => [
+        name,
+        { bytes: Buffer.from(text, 'latin1'), isProgram: true },
+      ]),
+    ),
+  );
+
+interface System {
+  readonly libc: number;
+  readonly own?: string;
+  readonly packaged?: string;
+  readonly cpu?: string;
+}
+
+/** Its programs need its own glibc. */
+function host(destination: string, { libc, own = '', packaged, cpu = 'x86_64' }: System): Visited {
+  const must: Remote['must'] = async (script, options) => {
+    const version = script === etcdScript('own') ? own : packaged;
+    if (version === undefined) throw new Error('there is no apt-get');
+    options?.output?.end(await archiveOf({ etcd: `GLIBC_2.${libc}`, version: `etcd Version: ${version}` }));
+    return '';
+  };
+  const facts = parseFacts(`machine=Linux ${cpu}\nlibc=glibc 2.${libc}\netcd=etcd Version: ${own}`);
+  return { destination, facts, remote: { must } as Remote };
+}
+
+const jammy = host('jammy', { libc: 35, own: '3.3.25', packaged: '3.3.25' });
+const rocky = host('rocky', { libc: 36 });
+const older = host('older', { libc: 35, packaged: '3.4.23' });
+const newer = host('newer', { libc: 41, packaged: '3.5.16' });
+const arm = host('arm', { libc: 41, own: '3.5.16', packaged: '3.4.30', cpu: 'aarch64' });
+
+async function found(hosts: Visited[], more: Partial<EtcdSearch> = {}): Promise<string> {
+  const arches = [...new Set(hosts.flatMap(({ facts }) => facts.arch ?? []))];
+  const etcds = await findEtcds(cli, {
+    arches,
+    hosts,
+    places: ['own', 'package'],
+    named: [],
+    running: '',
+    ...more,
+  });
+  return etcds.map(({ version, from }) => `${version} from ${from}`).join(', ');
+}
+
+test.each([
+  [[rocky, older], '3.4.23 from the packages of older'],
+  [[newer, older], '3.4.23 from the packages of older'],
+  [[jammy, host('own', { libc: 35, own: '3.5.9' })], '3.5.9 from own'],
+  [[older, arm], '3.4.23 from the packages of older, 3.4.30 from the packages of arm'],
+])('any host with a good etcd gives it: %#', async (hosts, wanted) => {
+  expect(await found(hosts)).toBe(wanted);
+});
+
+test('without one, it names the reason of each host and the way out', async () => {
+  const error = await found([jammy, rocky, newer]).catch((thrown: unknown) => thrown);
+  expect(error).toMatchObject({ hint: expect.stringContaining('--etcd etcd-v3.5.N-linux-amd64.tar.gz') });
+  expect((error as Error).message.split('\n    ').slice(1)).toEqual([
+    'jammy: etcd 3.3.25, and Skep needs 3.4 or later',
+    'the packages of jammy: etcd 3.3.25, and Skep needs 3.4 or later',
+    'the packages of rocky: there is no apt-get',
+    'the packages of newer: etcd 3.5.16 needs glibc 2.41, and a host has 2.35',
+  ]);
+});
+
+test('a cluster keeps its minor version', async () => {
+  await expect(found([newer], { running: '3.4.23' })).rejects.toThrow('3.5.16, and the cluster keeps 3.4');
+});
+
+test("a release of etcd comes before any host's, if it fits", async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'skep-etcd-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const read = async (name: string, program: string) => {
+    writeFileSync(join(folder, 'etcd.tgz'), await archiveOf({ [`${name}/etcd`]: program }));
+    return [await readEtcdRelease(join(folder, 'etcd.tgz'))];
+  };
+  const named = await read('etcd-v3.5.21-linux-amd64', `${'\x7fELF'.padEnd(18)}\x3e`);
+  expect(await found([jammy, older], { named })).toBe(`3.5.21 from ${folder}/etcd.tgz`);
+  await expect(found([older], { named, running: '3.4.23' })).rejects.toThrow('the cluster keeps 3.4');
+  await expect(found([arm], { named })).rejects.toThrow('it is for linux-x64');
+  await expect(read('etcd-v3.5.21-darwin-arm64', 'other')).rejects.toThrow('it has no etcd for Linux');
+});

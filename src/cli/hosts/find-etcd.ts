@@ -1,0 +1,124 @@
+/** Gets the etcd for the release of each CPU: from a release of etcd that the user names, or from a host. */
+import { readFile } from 'node:fs/promises';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { etcdVersionIn, minorOf } from '../../model/etcd-version.ts';
+import type { Cli } from '../cli.ts';
+import { downloadFiles, unpackFiles } from './archives.ts';
+import {
+  type EtcdFacts,
+  type EtcdNeeds,
+  type EtcdPlace,
+  placesToLook,
+  programFacts,
+  whyUnfit,
+} from './core/etcd-choice.ts';
+import type { Arch } from './core/facts.ts';
+import { etcdScript } from './core/scripts.ts';
+import { patiently } from './install.ts';
+import type { Visited } from './members.ts';
+
+export interface Etcd extends EtcdFacts {
+  readonly bytes: Buffer;
+  readonly arch: Arch;
+  /** Where it is from, for the plan. */
+  readonly from: string;
+}
+
+export interface EtcdSearch {
+  readonly arches: readonly Arch[];
+  /** The hosts that may give one. It must run on all of them. */
+  readonly hosts: readonly Visited[];
+  readonly places: readonly EtcdPlace[];
+  /** What the user has named. For its CPU, no host is asked. */
+  readonly named: readonly Etcd[];
+  /** The version that the cluster runs; '': none yet. */
+  readonly running: string;
+}
+
+const reasonsShown = 6;
+
+/** All have one minor version. @throws InvalidStateTransition with the reason of each host */
+export async function findEtcds(cli: Cli, search: EtcdSearch): Promise<Etcd[]> {
+  const found: Etcd[] = [];
+  const unused = search.named.find(({ arch }) => !search.arches.includes(arch));
+  if (unused !== undefined)
+    throw refusedFile(unused.from, `it is for linux-${unused.arch}, and no host with that CPU needs an etcd`);
+  let version = search.running || search.named[0]?.version;
+  for (const arch of search.arches) {
+    const libcs = search.hosts.filter(({ facts }) => facts.arch === arch).map(({ facts }) => facts.libc);
+    const needs = {
+      arch,
+      minor: version && minorOf(version),
+      libc: libcs.length > 0 ? Math.min(...libcs) : 0,
+    };
+    const named = search.named.find((one) => one.arch === arch);
+    const why = named && whyUnfit(named, needs);
+    if (named !== undefined && why !== undefined) throw refusedFile(named.from, why);
+    const etcd = named ?? (await fromHosts(cli, search, needs));
+    found.push(etcd);
+    version = etcd.version;
+  }
+  return found;
+}
+
+async function fromHosts(cli: Cli, { hosts, places }: EtcdSearch, needs: EtcdNeeds): Promise<Etcd> {
+  const reasons: string[] = [];
+  for (const { host, place } of placesToLook(hosts, places, needs.arch)) {
+    const { etcd: version } = host.facts;
+    const known = place === 'own' ? whyUnfit({ version, libc: 0 }, needs) : undefined;
+    const got = known ?? (await download(cli, host, place, needs.arch));
+    const why = typeof got === 'string' ? got : whyUnfit(got, needs);
+    if (typeof got !== 'string' && why === undefined) return got;
+    reasons.push(`\n    ${sourceOf(host, place)}: ${why}`);
+  }
+  const file = `etcd-v${needs.minor ?? '3.5'}.N-linux-${needs.arch === 'x64' ? 'amd64' : 'arm64'}.tar.gz`;
+  throw new SkepError(
+    'InvalidStateTransition',
+    `no host has a good etcd for linux-${needs.arch}, so nothing was changed:${reasons.slice(0, reasonsShown).join('')}`,
+    { hint: `download a release from https://github.com/etcd-io/etcd/releases, and add --etcd ${file}` },
+  );
+}
+
+const sourceOf = ({ destination }: Visited, place: EtcdPlace): string =>
+  place === 'own' ? destination : `the packages of ${destination}`;
+
+/** A text says why there is none. */
+async function download(cli: Cli, host: Visited, place: EtcdPlace, arch: Arch): Promise<Etcd | string> {
+  try {
+    const files = await patiently(cli, cli.note, () => downloadFiles(host.remote, etcdScript(place)));
+    const bytes = files.get('etcd')?.bytes ?? Buffer.alloc(0);
+    const version = etcdVersionIn(files.get('version')?.bytes.toString() ?? '') ?? '';
+    return {
+      bytes,
+      version,
+      arch,
+      libc: programFacts(bytes.toString('latin1')).libc,
+      from: sourceOf(host, place),
+    };
+  } catch (error) {
+    cli.signal.throwIfAborted();
+    return messageOf(error).split('\n').at(-1) ?? '';
+  }
+}
+
+const refusedFile = (path: string, why: string): SkepError =>
+  new SkepError('InvalidRequest', `--etcd ${path}: ${why}`, {
+    field: '--etcd',
+    hint: 'name a file from https://github.com/etcd-io/etcd/releases, such as etcd-v3.5.21-linux-amd64.tar.gz',
+  });
+
+/** Reads an archive as etcd publishes them. The name of its directory has the version. */
+export async function readEtcdRelease(path: string): Promise<Etcd> {
+  const files = await readFile(path)
+    .then(unpackFiles)
+    .catch((error: unknown) => {
+      throw refusedFile(path, messageOf(error));
+    });
+  for (const [name, { bytes }] of files) {
+    const version = /^etcd-v(\d[\w.+-]*)-linux-\w+\/etcd$/.exec(name)?.[1];
+    if (version === undefined) continue;
+    const { arch, libc } = programFacts(bytes.toString('latin1'));
+    if (arch !== undefined) return { bytes, version, arch, libc, from: path };
+  }
+  throw refusedFile(path, 'it has no etcd for Linux on x86_64 or aarch64');
+}
