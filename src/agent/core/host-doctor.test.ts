@@ -42,6 +42,18 @@ test('a host that is well has no finding, and no remedy', () => {
   expect(findings({})).toEqual({});
 });
 
+test.each([
+  [undefined, 'GRUB_CMDLINE_LINUX in /etc/default/grub'],
+  ['/boot/firmware/cmdline.txt', 'the one line in /boot/firmware/cmdline.txt'],
+])('with the file %s, options of the kernel go to %s', (cmdlineFile, place) => {
+  const remedies = hostChecks({
+    ...well,
+    engine: { found: { ...engine, warnings: ['WARNING: No memory limit support'] } },
+    kernel: { found: { ...kernel, controllers: ['cpu', 'pids'], cmdlineFile } },
+  }).flatMap(({ remedy }) => remedy ?? []);
+  expect(remedies).toEqual([expect.stringContaining(place), expect.stringContaining(place)]);
+});
+
 test.each<[string, Partial<HostProbe>, Record<string, string>]>([
   ['all programs for volumes', { lackingPrograms: [] }, {}],
   ['no restic', { lackingPrograms: ['restic'] }, { 'volumes.programs': 'warn' }],

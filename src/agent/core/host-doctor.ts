@@ -37,6 +37,8 @@ export interface HostProbe {
     readonly overlay: boolean;
     readonly forwarding: boolean;
     readonly controllers: readonly string[];
+    /** The file with its options, where the host boots without GRUB, as a Raspberry Pi does. */
+    readonly cmdlineFile?: string | undefined;
   }>;
   /** Undefined without systemd, or when it knows no such unit. */
   readonly unit: Found<
@@ -59,7 +61,7 @@ export interface HostProbe {
 export function hostChecks(probe: HostProbe, problems: readonly HostProblem[] = []): Check[] {
   const checks = [
     ...problemChecks(problems),
-    ...engineChecks(probe.engine),
+    ...engineChecks(probe.engine, probe.kernel),
     diskSpace(probe),
     diskLatency(probe),
     memoryCheck(probe.memory),
@@ -129,7 +131,7 @@ const oldest: Readonly<Record<string, readonly [major: number, minor: number]>> 
   podman: [4, 3],
 };
 
-function engineChecks(engine: Found<EngineFacts>): Check[] {
+function engineChecks(engine: Found<EngineFacts>, kernel: HostProbe['kernel']): Check[] {
   if ('missing' in engine) {
     return [
       check(
@@ -165,7 +167,7 @@ function engineChecks(engine: Found<EngineFacts>): Check[] {
           'engine.cgroups',
           'warn',
           'version 1: there Podman does not say that a container ran out of memory, but only status 137',
-          'boot with: systemd.unified_cgroup_hierarchy=1   (GRUB_CMDLINE_LINUX in /etc/default/grub)',
+          bootWith('systemd.unified_cgroup_hierarchy=1', kernel),
         )
       : check('engine.cgroups', 'ok', `version ${cgroupVersion}`),
   ];
@@ -176,13 +178,18 @@ function engineChecks(engine: Found<EngineFacts>): Check[] {
   }
   const limits = warnings.filter((text) => /No (memory|pids|cpu)/i.test(text));
   if (limits.length > 0) {
-    const remedy =
-      'boot with: cgroup_enable=memory swapaccount=1   (GRUB_CMDLINE_LINUX in /etc/default/grub)';
+    const remedy = bootWith('cgroup_enable=memory swapaccount=1', kernel);
     checks.push(
       check('engine.limits', 'warn', limits.map((text) => text.replace(/^WARNING: /, '')).join('; '), remedy),
     );
   }
   return checks;
+}
+
+function bootWith(options: string, kernel: HostProbe['kernel']): string {
+  const file = 'found' in kernel ? kernel.found.cmdlineFile : undefined;
+  const place = file ? `at the end of the one line in ${file}` : 'GRUB_CMDLINE_LINUX in /etc/default/grub';
+  return `boot with: ${options}   (${place})`;
 }
 
 function isOld(name: string): boolean {
@@ -268,7 +275,7 @@ function kernelChecks(kernel: HostProbe['kernel']): Check[] {
       'kernel.controllers',
       lacking.length === 0 ? 'ok' : 'bad',
       lacking.length === 0 ? neededControllers.join(', ') : `cannot limit ${lacking.join(', ')}`,
-      'boot with: cgroup_enable=memory   (GRUB_CMDLINE_LINUX in /etc/default/grub)',
+      bootWith('cgroup_enable=memory', kernel),
     ),
     check(
       'kernel.forwarding',

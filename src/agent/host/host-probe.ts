@@ -210,6 +210,7 @@ async function askKernel() {
     overlay: /\boverlay\b/.test(filesystems),
     forwarding: forward.trim() === '1',
     controllers: await controllersOf(),
+    cmdlineFile: ['/boot/firmware/cmdline.txt', '/boot/cmdline.txt'].find((path) => existsSync(path)),
   };
 }
 

@@ -201,6 +201,7 @@ test('logs in over HTTPS with a token that no command line has, and follows no r
   await refusal({ url: https.url.replace('stacks', 'moved') }).toThrow(
     new RegExp(`has moved.* with ${https.url}$`),
   );
+  await refusal({ url: https.url.replace(/\.git$/, '') }).toThrow(/wants \.git at the end of the URL/);
 
   const silent = createServer();
   const stop = new AbortController();

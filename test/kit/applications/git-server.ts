@@ -91,6 +91,8 @@ export class GitServer {
     const server = httpsServer({ key, cert }, (request, response) => {
       if (request.url?.startsWith('/moved'))
         response.writeHead(301, { location: request.url.replace('moved', 'stacks') }).end();
+      else if (request.url?.startsWith('/stacks/'))
+        response.writeHead(301, { location: request.url.replace('stacks', 'stacks.git') }).end();
       else if (request.headers.authorization !== `Basic ${btoa(login)}`) response.writeHead(401).end();
       else this.#backend(request, response);
     });

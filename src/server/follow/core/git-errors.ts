@@ -4,6 +4,12 @@ import { cleanLine } from '../../../base/core/clean-text.ts';
 export const movedText = (url = 'its new URL'): string =>
   `the repository has moved. Repeat \`skep app follow\` with ${url}`;
 
+/** GitLab redirects a URL without `.git`, though nothing has moved. */
+export const redirectText = (url: string, target: string | undefined): string =>
+  target === `${url.replace(/\/$/, '')}.git`
+    ? `the git server wants .git at the end of the URL. Repeat \`skep app follow\` with ${target}`
+    : movedText(target);
+
 const known: readonly (readonly [RegExp, string])[] = [
   [
     /Host key verification failed|HOST IDENTIFICATION HAS CHANGED/,

@@ -3,7 +3,7 @@ import { cleanLine } from '../../../base/core/clean-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { commitSchema } from '../../../model/follow.ts';
-import { movedText } from '../core/git-errors.ts';
+import { movedText, redirectText } from '../core/git-errors.ts';
 import type { Source } from '../git.ts';
 import type { Session } from './session.ts';
 
@@ -24,7 +24,7 @@ async function listRefs(session: Session, { url, isTag }: Source, refs: readonly
   const args = ['ls-remote', isTag ? '--tags' : '--heads', '--', url, ...refs];
   const listed = await session.git(args, session.limits.askMs).catch(async (error: unknown) => {
     if (messageOf(error) !== movedText()) throw error;
-    throw new SkepError('Unavailable', movedText(await newUrlOf(session, url, args)));
+    throw new SkepError('Unavailable', redirectText(url, await newUrlOf(session, url, args)));
   });
   return new Map([...listed.matchAll(/^(\w+)\t(.+)$/gm)].map(([, commit, ref = '']) => [ref, commit]));
 }
