@@ -1,4 +1,4 @@
-/** The Docker of the machine on which the command is typed. The adapter is run/local-engine.ts. */
+/** The engine of the user's `docker` command. The adapter is run/local-engine.ts. */
 
 import { SkepError } from '../base/core/errors.ts';
 import {

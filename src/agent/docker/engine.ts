@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { Agent, type ClientRequest, type IncomingMessage } from 'node:http';
+import { connect } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
@@ -15,9 +16,14 @@ import type { RegistryLogin } from './registry-login.ts';
 
 // The address of the engine: the one in the settings, or the first usual socket that exists.
 
-type EngineAddress =
+type DirectAddress =
   | { readonly kind: 'socket'; readonly path: string }
   | { readonly kind: 'tcp'; readonly host: string; readonly port: number };
+
+/** An agent connects directly. A command may reach the user's engine through a program. */
+export type EngineAddress =
+  | DirectAddress
+  | { readonly kind: 'program'; readonly name: string; readonly connect: () => Duplex };
 
 /** Docker comes first, because a host with both engines runs its workloads there. */
 const wellKnownSockets = ['/var/run/docker.sock', '/run/podman/podman.sock'] as const;
@@ -42,7 +48,7 @@ export function findEngine(
     exists: existsSync,
     mayUse: mayWrite,
   },
-): EngineAddress {
+): DirectAddress {
   const dockerHost = configured ?? environment['DOCKER_HOST'];
   if (dockerHost) return parseDockerHost(dockerHost);
   const runtimeDir = environment['XDG_RUNTIME_DIR'];
@@ -53,10 +59,11 @@ export function findEngine(
 
 /** The address for messages. */
 export function addressText(address: EngineAddress): string {
+  if (address.kind === 'program') return address.name;
   return address.kind === 'socket' ? address.path : `tcp://${withPort(address.host, address.port)}`;
 }
 
-function parseDockerHost(dockerHost: string): EngineAddress {
+function parseDockerHost(dockerHost: string): DirectAddress {
   const path = /^unix:\/\/(\/.+)$/.exec(dockerHost)?.[1];
   if (path) return { kind: 'socket', path };
   const tcp = /^tcp:\/\/(?:\[([0-9a-fA-F:]+)\]|([^:/[\]]+))(?::(\d{1,5}))?\/?$/.exec(dockerHost);
@@ -169,9 +176,12 @@ export function connectEngine(options: {
 /** Podman closes unused connections after 10 s, and a request at that moment would fail. */
 const idleConnectionMs = 4_000;
 
-interface TcpAddress {
-  readonly host: string;
-  readonly port: number;
+/** Opens a connection, without an agent. */
+export function openConnection(address: EngineAddress): Duplex {
+  if (address.kind === 'program') return address.connect();
+  return address.kind === 'socket'
+    ? connect(address.path)
+    : connect({ host: address.host, port: address.port, noDelay: true });
 }
 
 type AddRequest = (request: ClientRequest, ...rest: unknown[]) => void;
@@ -188,15 +198,17 @@ const { addRequest } = Agent.prototype as unknown as { readonly addRequest: AddR
  * - It hands sockets over without a listener for errors, and an error that nobody hears ends this process, too.
  */
 export class QuietAgent extends Agent {
-  readonly #tcp: TcpAddress | undefined;
+  readonly #address: EngineAddress | undefined;
 
   /**
    * @param idleMs how long an unused connection stays open
-   * @param tcp where to connect, whatever socket a request names
+   * @param address where to connect, whatever socket a request names
    */
-  constructor(idleMs: number = idleConnectionMs, tcp?: TcpAddress) {
-    super({ keepAlive: true, maxFreeSockets: 16, timeout: idleMs });
-    this.#tcp = tcp;
+  constructor(idleMs: number = idleConnectionMs, address?: EngineAddress) {
+    // Each program may log in over SSH, and hosts refuse many logins at once.
+    const maxSockets = address?.kind === 'program' ? 2 : Infinity;
+    super({ keepAlive: true, maxSockets, maxFreeSockets: 16, timeout: idleMs });
+    this.#address = address;
   }
 
   addRequest(request: ClientRequest, ...rest: unknown[]): void {
@@ -207,9 +219,7 @@ export class QuietAgent extends Agent {
   }
 
   override createConnection(...args: Parameters<Agent['createConnection']>): Duplex | null | undefined {
-    const [options, ...rest] = args;
-    const target = this.#tcp === undefined ? options : { ...options, ...this.#tcp, path: undefined };
-    const socket = super.createConnection(target as typeof options, ...rest);
+    const socket = this.#address ? openConnection(this.#address) : super.createConnection(...args);
     return socket?.on('error', () => undefined);
   }
 
@@ -219,16 +229,12 @@ export class QuietAgent extends Agent {
 }
 
 /**
- * Names no API version, so each engine uses its newest one. The number of connections has no limit here, because the
+ * Names no API version, so each engine uses its newest one. The number of direct connections has no limit, because the
  * callers limit their requests. `host: undefined` keeps docker-modem from reading DOCKER_HOST itself.
  */
 function dockerodeAt(address: EngineAddress): Docker {
-  const isTcp = address.kind === 'tcp';
-  const agent = new QuietAgent(
-    idleConnectionMs,
-    isTcp ? { host: address.host, port: address.port } : undefined,
-  );
-  const socketPath = isTcp ? addressText(address) : address.path;
+  const agent = new QuietAgent(idleConnectionMs, address.kind === 'socket' ? undefined : address);
+  const socketPath = addressText(address);
   const options = { socketPath, host: undefined, port: undefined, protocol: 'http' as const, agent };
   return new Docker(options);
 }

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { json } from 'node:stream/consumers';
-import type { Engine } from './engine.ts';
+import { type Engine, openConnection } from './engine.ts';
 
 interface Upload {
   readonly method: 'PUT' | 'POST';
@@ -18,10 +18,9 @@ export async function uploadTar(
   tar: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): Promise<void> {
-  const to = address.kind === 'socket' ? { socketPath: address.path } : address;
   // Without keep-alive, an engine that refuses would close before its reason can be read.
   const headers = { 'content-type': 'application/x-tar', connection: 'keep-alive' };
-  const upload = request({ ...to, ...target, headers, signal, agent: false });
+  const upload = request({ ...target, headers, signal, createConnection: () => openConnection(address) });
   upload.on('error', () => undefined);
   const send = async (): Promise<void> => {
     for await (const chunk of tar) if (await new Promise((ended) => upload.write(chunk, ended))) return;

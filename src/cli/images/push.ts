@@ -33,7 +33,7 @@ export function pushCommand(host: Host): Command {
   const command = new Command('push')
     .summary('send an image of this machine to cells')
     .description('Sends an image from the container engine of this machine to the cells that need it.')
-    .argument('<image>', 'as `docker images` shows it; DOCKER_HOST names another engine')
+    .argument('<image>', 'as `docker images` shows it; Skep uses the same engine')
     .addHelpText(
       'after',
       `${manual}\n  $ skep image push web:2\n  $ skep image push web:dev --as web:3 --all`,

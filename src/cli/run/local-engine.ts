@@ -1,9 +1,7 @@
-/** Connects to the Docker of this machine, for `skep import` and `skep up --take-over`. */
+/** Connects to the user's Docker, for `skep import` and `skep up --take-over`. */
 import { engineStatus } from '../../agent/docker/docker-errors.ts';
-import { connectEngine, findEngine } from '../../agent/docker/engine.ts';
-import { silentLog } from '../../base/log.ts';
-import { systemClock } from '../../base/node/system-clock.ts';
 import type { LocalEngine } from '../local-engine.ts';
+import { userEngine } from './user-engine.ts';
 
 /** The engine kills a container when its own time to stop is over. */
 const stopDeadlineMs = 900_000;
@@ -12,8 +10,8 @@ function unlessDone(error: unknown): void {
   if (engineStatus(error) !== 304) throw error;
 }
 
-export function localEngine(signal: AbortSignal): LocalEngine {
-  const engine = connectEngine({ address: findEngine(undefined), clock: systemClock, log: silentLog });
+export async function localEngine(signal: AbortSignal): Promise<LocalEngine> {
+  const engine = await userEngine(signal);
   return {
     get: (path) => engine.getJson({ what: `read ${path.split('?')[0]}`, signal }, path),
     updateService: ({ ID, Version }, spec) =>

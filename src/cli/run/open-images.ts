@@ -1,16 +1,14 @@
 /** Opens what `skep image push` and `skep image load` send. */
 import { open, stat } from 'node:fs/promises';
 import { addAbortSignal, type Readable } from 'node:stream';
-import { connectEngine, findEngine } from '../../agent/docker/engine.ts';
 import { readArchive } from '../../agent/docker/image-archive.ts';
 import { readNewLayers } from '../../agent/docker/image-reading.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { silentLog } from '../../base/log.ts';
-import { systemClock } from '../../base/node/system-clock.ts';
 import type { ImageArchive } from '../../model/image-content.ts';
 import type { Io } from '../io.ts';
 import { keepKnownLayers, readKnownLayers } from './known-layers.ts';
+import { userEngine } from './user-engine.ts';
 
 export const openImages: Io['openImages'] = async (from, signal) => {
   // /tmp is often in memory.
@@ -28,7 +26,7 @@ export const openImages: Io['openImages'] = async (from, signal) => {
 };
 
 async function fromEngine(image: string, folder: string, signal: AbortSignal): Promise<ImageArchive> {
-  const engine = connectEngine({ address: findEngine(undefined), clock: systemClock, log: silentLog });
+  const engine = await userEngine(signal);
   const known = await readKnownLayers();
   const archive = await readNewLayers(engine, { image, folder, known, signal });
   return { ...archive, close: () => archive.close().then(() => keepKnownLayers(known)) };

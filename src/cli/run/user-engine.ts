@@ -1,0 +1,72 @@
+/** Finds the engine of the user's `docker` command, so that Skep reads an image where `docker build` has put it. */
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { connectEngine, type Engine, type EngineAddress, findEngine } from '../../agent/docker/engine.ts';
+import { cleanLine } from '../../base/core/clean-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { silentLog } from '../../base/log.ts';
+import { systemClock } from '../../base/node/system-clock.ts';
+import { ProgramSocket } from './program-socket.ts';
+
+const askMaxMs = 30_000;
+const usualHost = 'unix:///var/run/docker.sock';
+const hint = 'check that `docker info` works. `docker context ls` shows which engine it uses';
+
+let shared: Engine | undefined;
+
+/** One for the whole command, so that it keeps its connections. */
+export async function userEngine(signal: AbortSignal): Promise<Engine> {
+  shared ??= connectEngine({ address: await findUserEngine(signal), clock: systemClock, log: silentLog });
+  return shared;
+}
+
+/** Only `docker` knows what DOCKER_HOST, DOCKER_CONTEXT and its own files mean together. */
+async function findUserEngine(signal: AbortSignal): Promise<EngineAddress> {
+  const context = await askDocker(['context', 'inspect', '--format={{.Endpoints.docker.Host}}'], signal);
+  const host = context.stdout.trim();
+  if (!/^[a-z]+:\/\/\S*$/.test(host)) {
+    // Podman's `docker` has no contexts, and a machine may have only a socket.
+    if (!(await askDocker(['--version'], signal)).stdout.startsWith('Docker version'))
+      return findEngine(undefined);
+    throw new SkepError(
+      'InvalidConfig',
+      `docker cannot say which engine it uses: ${reasonIn(context.stderr)}`,
+      { hint },
+    );
+  }
+  if (host === usualHost && !existsSync(usualHost.replace('unix://', '')) && !process.env['DOCKER_HOST'])
+    return findEngine(undefined);
+  const path = /^unix:\/\/(\/.+)$/.exec(host)?.[1];
+  return path !== undefined && existsSync(path) ? { kind: 'socket', path } : throughDocker(host);
+}
+
+/** `docker` makes the connection, with the user's own ssh or certificates. */
+function throughDocker(host: string): EngineAddress {
+  const name = cleanLine(host, 200);
+  const failure = (stderr: string) =>
+    new SkepError('Unavailable', `docker cannot reach its engine at ${name}: ${reasonIn(stderr)}`, { hint });
+  return {
+    kind: 'program',
+    name,
+    connect: () => new ProgramSocket('docker', ['system', 'dial-stdio'], failure),
+  };
+}
+
+/** The last line, without the command line of ssh that Docker puts before it. */
+function reasonIn(stderr: string): string {
+  const last = stderr.trim().split('\n').at(-1) ?? '';
+  return cleanLine(last.replace(/^.*\bstderr=(?=\S)/, ''), 400) || 'it gave no reason';
+}
+
+/** Both texts are empty when `docker` is not installed. */
+function askDocker(
+  args: readonly string[],
+  signal: AbortSignal,
+): Promise<{ stdout: string; stderr: string }> {
+  return new Promise((resolve, reject) => {
+    const limits = { signal: AbortSignal.any([signal, AbortSignal.timeout(askMaxMs)]) };
+    execFile('docker', args, limits, (error, stdout, stderr) =>
+      signal.aborted ? reject(signal.reason) : resolve({ stdout: error ? '' : stdout, stderr }),
+    );
+  });
+}
