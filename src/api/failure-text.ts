@@ -1,6 +1,8 @@
 /** Why a send to an alert channel or a sink failed, in one line that may be stored and shown. */
 import { z } from 'zod';
 import { cleanLine } from '../base/core/clean-text.ts';
+import { messageOf } from '../base/core/errors.ts';
+import { ProxyError } from '../base/outgoing/core/proxy-error.ts';
 
 const quoteMaxChars = 200;
 
@@ -37,13 +39,6 @@ export function statusText(status: number, body: string, secrets: readonly strin
   return `the receiver answers with status ${status}${reason === '' ? '' : `: ${reason}`}`;
 }
 
-/** The header has seconds or a date. */
-export function retryAfterMs(header: string | undefined, now: number): number | undefined {
-  if (header === undefined) return undefined;
-  const waitMs = /^-?[\d.]+$/.test(header) ? Math.ceil(Number(header) * 1_000) : Date.parse(header) - now;
-  return Number.isFinite(waitMs) && waitMs > 0 ? waitMs : undefined;
-}
-
 const networkFailures = (sender: string, noun: string): readonly (readonly [RegExp, string])[] => [
   [/ECONNREFUSED/, 'nothing listens at that address'],
   [/ENOTFOUND|EAI_AGAIN/, `the ${sender} cannot find that host name`],
@@ -59,6 +54,16 @@ const networkFailures = (sender: string, noun: string): readonly (readonly [RegE
   ],
 ];
 
-/** @param said the code and the message of an error of the network or of TLS */
-export const networkText = (said: string, sender = 'server', noun = 'channel'): string | undefined =>
-  networkFailures(sender, noun).find(([pattern]) => pattern.test(said))?.[1];
+/** Explains an error of the network, of TLS or of the proxy. */
+export function networkText(
+  error: unknown,
+  secrets: readonly string[],
+  sender = 'server',
+  noun = 'channel',
+): string {
+  if (error instanceof ProxyError) return error.message;
+  const { code = '' } = error as { readonly code?: string };
+  const said = messageOf(error) || code;
+  const known = networkFailures(sender, noun).find(([pattern]) => pattern.test(`${code} ${said}`));
+  return known?.[1] ?? quoted(said, secrets);
+}

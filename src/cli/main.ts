@@ -5,6 +5,7 @@ import { writeDurablySync } from '../base/durable.ts';
 import { proveUser } from '../base/node/prove-user.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { version } from '../base/node/version.ts';
+import { waitForDistantPeers } from '../base/outgoing/distant-peers.ts';
 import { readText } from '../base/read-text.ts';
 import type { Dial } from '../base/socket.ts';
 import type { Io, OutStream } from './io.ts';
@@ -81,6 +82,7 @@ function surviveClosedPipe(verb: string | undefined): void {
 
 if (import.meta.main) {
   surviveClosedPipe(process.argv[2]);
+  waitForDistantPeers();
   const code = await main(process.argv.slice(2), processIo());
   if (code !== 0) process.exitCode = code;
 }

@@ -29,6 +29,9 @@ function versionOf(tag: string): Version | undefined {
   };
 }
 
+/** No other tag counts for the functions of this file. A registry allows 128 characters. */
+export const isVersionTag = (tag: string): boolean => tag.length <= 128 && versionOf(tag) !== undefined;
+
 const versionsOf = (tags: readonly string[]): Version[] => tags.flatMap((tag) => versionOf(tag) ?? []);
 
 function newestFirst(a: Version, b: Version): number {

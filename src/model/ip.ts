@@ -40,6 +40,14 @@ export function networkRange(text: string): string | undefined {
 
 export const isIpv6Range = (text: string): boolean => isIpv6(text) || ipaddr.IPv6.isValidCIDR(text);
 
+/** `range` is a range or one address, of either family. Other text holds no address. */
+export function isInRange(address: string, range: string): boolean {
+  const [first = '', bits] = range.split('/');
+  if (!isIp(address) || !isIp(first) || isIpv4(address) !== isIpv4(first)) return false;
+  const whole = bits === undefined ? `${first}/${isIpv4(first) ? 32 : 128}` : range;
+  return ipaddr.isValidCIDR(whole) && ipaddr.parse(address).match(ipaddr.parseCIDR(whole));
+}
+
 /** An address or a range of either family. */
 export const ipRangeSchema = z
   .string()

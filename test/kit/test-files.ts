@@ -60,6 +60,7 @@ export const fileNeeds: Readonly<Record<string, readonly string[] | 'all'>> = {
   'test/contract/install/install-role': [],
   'test/contract/install/install-services': [],
   'test/contract/launcher': [],
+  'test/contract/outgoing/': ['etcd', 'restic'],
   'test/contract/quorum/': ['etcd'],
   'test/contract/routes/acme': ['pebble', 'lego'],
   'test/contract/runtime-fake': [],

@@ -1,12 +1,11 @@
 /** Reads from a registry without the engine, with a private CA or over plain HTTP. It logs in when the registry asks. */
-import { type IncomingMessage, request as plainRequest } from 'node:http';
-import { request as tlsRequest } from 'node:https';
-import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
+import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
+import { HttpClient, readBody } from '../../base/outgoing/http.ts';
 import type { Source } from '../../model/registry.ts';
 
 const redirectsMax = 5;
-const tokenMaxChars = 1_000_000;
+const tokenMaxBytes = 1_000_000;
 const tokenSchema = z.object({ token: z.string().optional(), access_token: z.string().optional() });
 
 interface Asking {
@@ -19,32 +18,18 @@ interface Asking {
 export const basicHeader = ({ username, password }: NonNullable<Source['login']>): string =>
   `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
 
-const trustedMax = 4;
-/** By CA. To make one stops the thread for a moment, and a server may share it. */
-const trusted = new Map<string, SecureContext>();
-
-/** With the usual CAs, because layers often lie at a public service. */
-function trusting(ca: string): SecureContext {
-  const known = trusted.get(ca);
-  if (known !== undefined) return known;
-  const all = new Set([ca, ...getCACertificates('default'), ...getCACertificates('system')]);
-  const made = createSecureContext({ ca: [...all], allowPartialTrustChain: true });
-  if (trusted.size >= trustedMax) trusted.clear();
-  trusted.set(ca, made);
-  return made;
-}
-
 export class RegistryClient {
   readonly #origin: string;
   readonly #basic: string | undefined;
-  readonly #ca: string;
+  readonly #http: HttpClient;
   /** What the registry asked for last. */
   #authorization: string | undefined;
 
-  constructor({ host, login, ca = '', plainHttp }: Source) {
+  constructor({ host, login, ca, plainHttp }: Source) {
     this.#origin = `${plainHttp ? 'http' : 'https'}://${host === 'docker.io' ? 'registry-1.docker.io' : host}`;
     this.#basic = login && basicHeader(login);
-    this.#ca = ca;
+    // The usual CAs count too, because layers often lie at a public service.
+    this.#http = new HttpClient({ ca });
   }
 
   /** Resolves with an answer of any status. Throws when there is none. */
@@ -93,22 +78,14 @@ export class RegistryClient {
   }
 
   #send(url: URL, { method, headers = {}, signal }: Asking): Promise<IncomingMessage> {
-    const given = Object.entries({ ...headers, 'user-agent': 'skep' }).filter(([, value]) => value);
-    const isTls = url.protocol === 'https:';
-    // A shared agent would reuse a connection that another CA has vouched for.
-    const own = { agent: false, ...(isTls && { secureContext: trusting(this.#ca) }) };
-    const options = { method, headers: Object.fromEntries(given), signal, ...own };
-    const request = isTls ? tlsRequest : plainRequest;
-    return new Promise((resolve, reject) => void request(url, options, resolve).on('error', reject).end());
+    const given = Object.entries(headers).filter(([, value]) => value);
+    return this.#http.send(url, { method, headers: Object.fromEntries(given), signal });
   }
 }
 
 async function tokenIn(answer: IncomingMessage): Promise<string | undefined> {
-  let text = '';
-  for await (const part of answer.setEncoding('utf8')) {
-    text += part;
-    if (text.length > tokenMaxChars) return undefined;
-  }
+  const { text, isCut } = await readBody(answer, tokenMaxBytes);
+  if (isCut) return undefined;
   try {
     const said = tokenSchema.parse(JSON.parse(text));
     return said.token || said.access_token;

@@ -8,10 +8,19 @@ import { z } from 'zod';
 import type { ImageNews, NewsQuestion } from '../../api/images/image-shapes.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { retryAfterMs } from '../../base/outgoing/core/retry-after.ts';
+import { readBody } from '../../base/outgoing/http.ts';
 import { isLoopback, splitPort } from '../../model/address.ts';
 import { platformOf, platformText } from '../../model/image-content.ts';
 import { registryHostOf, repositoryOf, splitImage } from '../../model/image-name.ts';
-import { hasSeries, highestTag, latestTag, likelyVersions, majorOf } from '../../model/image-series.ts';
+import {
+  hasSeries,
+  highestTag,
+  isVersionTag,
+  latestTag,
+  likelyVersions,
+  majorOf,
+} from '../../model/image-series.ts';
 import { digestSchema, pauseMaxMs } from '../../model/image-watch.ts';
 import type { Source } from '../../model/registry.ts';
 import { connectionAdvice } from './docker-errors.ts';
@@ -23,8 +32,12 @@ import { manifestTypes } from './registry-tags.ts';
 
 const requestDeadlineMs = 15_000;
 const pageTags = 1_000;
-const pagesMax = 50;
-const pageMaxChars = 4_000_000;
+/** Quay gives 100 tags a page, and a repository with a tag for each commit may have 200,000. */
+const pagesMax = 2_000;
+/** The leader waits 2 minutes for the cell. */
+const listMaxMs = 90_000;
+const versionTagsMax = 100_000;
+const pageMaxBytes = 4_000_000;
 /** How many version tags are compared with a tag such as `latest`. */
 const versionsMax = 50;
 /** The pause after a 429 without `Retry-After`. */
@@ -51,10 +64,9 @@ class Refusal extends Error {
       { 401: ', so it needs a valid login', 429: ', so it wants fewer requests' }[statusCode] ?? '';
     super(`it answers the request for ${what} with HTTP status ${statusCode}${reason}`);
     this.status = statusCode;
-    const said = headers['retry-after'] ?? '';
-    const ms = /^\d+$/.test(said) ? Number(said) * 1_000 : Date.parse(said) - now;
+    const ms = retryAfterMs(headers['retry-after'], now);
     const usual = statusCode === 429 ? usualPauseMs : undefined;
-    this.retryAfterMs = ms >= 0 ? Math.min(ms, pauseMaxMs) : usual;
+    this.retryAfterMs = ms === undefined ? usual : Math.min(ms, pauseMaxMs);
   }
 }
 
@@ -67,8 +79,8 @@ export async function imageNews(
   const { image, sources } = question;
   let news: ImageNews = {};
   for (const source of sources.length > 0 ? sources : [{ host: registryHostOf(image) }]) {
-    const { retryAfterMs, ...next } = await askSource(tools, question, source, signal);
-    news = { ...next, retryAfterMs: Math.max(retryAfterMs ?? 0, news.retryAfterMs ?? 0) || undefined };
+    const { retryAfterMs: pauseMs, ...next } = await askSource(tools, question, source, signal);
+    news = { ...next, retryAfterMs: Math.max(pauseMs ?? 0, news.retryAfterMs ?? 0) || undefined };
     if (news.failure === undefined) break;
   }
   return news;
@@ -102,7 +114,7 @@ async function askSource(
     news.sameAs = await sameImages(repository, news.digest, question);
     if (hasSeries(tag)) return { ...news, ...(await otherVersions(repository, tag)) };
     if (!wantsMajor || majorOf(tag) !== undefined) return news;
-    for (const version of likelyVersions(tag, await repository.tags()).slice(0, versionsMax))
+    for (const version of likelyVersions(tag, await repository.versionTags()).slice(0, versionsMax))
       if ((await repository.digestOf(version)) === news.digest) return { ...news, major: majorOf(version) };
     return news;
   } catch (error) {
@@ -114,7 +126,7 @@ async function askSource(
 }
 
 async function otherVersions(repository: Repository, tag: string): Promise<ImageNews> {
-  const tags = await repository.tags();
+  const tags = await repository.versionTags();
   const later = latestTag(tag, tags);
   if (later === undefined) return { highestTag: highestTag(tag, tags) };
   return { later: { tag: later, digest: await repository.digestOf(later) } };
@@ -183,17 +195,23 @@ class Repository {
       .sort();
   }
 
-  async tags(): Promise<string[]> {
-    const pages: string[][] = [];
-    for (let query: string | undefined = `?n=${pageTags}`; query !== undefined; ) {
-      if (pages.length === pagesMax) throw new Error(`its list of tags has more than ${pagesMax} pages`);
+  async versionTags(): Promise<string[]> {
+    const { clock } = this.#tools;
+    const end = clock.monotonic() + listMaxMs;
+    const versions = new Set<string>();
+    for (let query: string | undefined = `?n=${pageTags}`, pages = 0; query !== undefined; pages++) {
+      if (pages === pagesMax || versions.size > versionTagsMax || clock.monotonic() > end)
+        throw new Error(
+          `its list of tags is too long: Skep stopped after ${pages} pages. Watch a tag that moves, such as 17`,
+        );
       query = await this.#ask('GET', `/tags/list${query}`, 'its list of tags', async (answer) => {
-        pages.push((await readAs(pageSchema, 'list of tags', answer)).tags ?? []);
+        const { tags } = await readAs(pageSchema, 'list of tags', answer);
+        for (const tag of tags ?? []) if (isVersionTag(tag)) versions.add(tag);
         // Only the query counts, so the login never goes to another host.
         return /<[^>?]*(\?[^>]*)>\s*;\s*rel="?next/.exec(String(answer.headers['link']))?.[1];
       });
     }
-    return pages.flat();
+    return [...versions];
   }
 
   #ask<T>(method: string, path: string, what: string, read: (answer: IncomingMessage) => Promise<T>) {
@@ -215,11 +233,8 @@ class Repository {
 }
 
 async function readAs<T>(schema: z.ZodType<T>, what: string, answer: IncomingMessage): Promise<T> {
-  let text = '';
-  for await (const part of answer.setEncoding('utf8')) {
-    text += part;
-    if (text.length > pageMaxChars) throw new Error(`a page of its ${what} is too long`);
-  }
+  const { text, isCut } = await readBody(answer, pageMaxBytes);
+  if (isCut) throw new Error(`a page of its ${what} is too long`);
   try {
     return schema.parse(JSON.parse(text));
   } catch {

@@ -7,6 +7,7 @@ import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Rng, randomName } from '../../base/core/rng.ts';
 import { renameDurably } from '../../base/durable.ts';
+import { proxyVariables } from '../../base/outgoing/proxy.ts';
 import { inLines, type ProgramOptions, runProgram } from '../../base/run-program.ts';
 import { isLoopback } from '../../model/address.ts';
 import { type BackupTarget, parseTarget } from '../../model/backup-target.ts';
@@ -286,7 +287,11 @@ class Restic implements OpenRepository {
       clock,
       signal,
       onStderr,
-      env: { ...resticVariables(this.#target, keys), RESTIC_PROGRESS_FPS: '0.5' },
+      env: {
+        ...proxyVariables(process.env),
+        ...resticVariables(this.#target, keys),
+        RESTIC_PROGRESS_FPS: '0.5',
+      },
       silence: { ms: silenceMs, error: silent },
     }).catch((error: unknown) => {
       if (error !== silent || last === '') throw error;

@@ -1,9 +1,12 @@
 /** Sends lines to Loki's push API as JSON. Its answer confirms them. */
-import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest, Agent as TlsAgent } from 'node:https';
-import { quoted, retryAfterMs, statusText } from '../../api/failure-text.ts';
+import type { IncomingMessage } from 'node:http';
+import { quoted, statusText } from '../../api/failure-text.ts';
 import type { SinkAddress } from '../../api/sinks/sink-url.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
+import { retryAfterMs } from '../../base/outgoing/core/retry-after.ts';
+import { HttpClient, readBody } from '../../base/outgoing/http.ts';
+import type { Trust } from '../../base/outgoing/trust.ts';
+import { withPort } from '../../model/address.ts';
 import { logKey } from '../logs/core/stored-log.ts';
 import {
   ownLine,
@@ -20,9 +23,8 @@ const requestDeadlineMs = 30_000;
 /** Loki's own limit is 256 KB. */
 const textMaxBytes = 128 * 1_024;
 /** A refusal may name each line. */
-const answerMaxChars = 1_000_000;
-/** Longer than the pause between two requests, and shorter than the time after which most proxies close. */
-const idleMs = 4_000;
+const answerMaxBytes = 1_000_000;
+const reasonMaxChars = 8_192;
 
 /** Each container has its own streams, because Loki refuses a line that is an hour behind the newest of its stream. */
 function labelsOf({ source, entry }: SinkLine, host: string) {
@@ -55,8 +57,15 @@ function refusedIn(text: string): number | undefined {
   return counts.reduce((sum, [, ignored, alike]) => sum + Number(ignored ?? alike), 0) || 1;
 }
 
+/** Loki names all labels of a stream before its reason, and Skep quotes only the start of an answer. */
+const withoutLabels = (text: string): string =>
+  text.slice(0, reasonMaxChars).replace(/\{(?:\w+=\\?"[^"]*"(?:, )?)+\}/g, (labels) => {
+    const service = /\bservice=\\?"[^"]*"/.exec(labels)?.[0];
+    return `{${service ?? ''}}`;
+  });
+
 interface Options extends SinkAddress {
-  readonly ca: string | undefined;
+  readonly trust: Trust;
   readonly tenant: string | undefined;
   /** What no message may show. */
   readonly secrets: readonly string[];
@@ -73,12 +82,11 @@ interface Rejection {
 export class LokiSender implements Sender {
   readonly isConfirmDue = true;
   readonly #options: Options;
-  readonly #agent: Agent;
+  readonly #client: HttpClient;
 
   constructor(options: Options) {
     this.#options = options;
-    const pool = { keepAlive: true, timeout: idleMs };
-    this.#agent = options.isTls ? new TlsAgent({ ...pool, ca: options.ca }) : new Agent(pool);
+    this.#client = new HttpClient(options.trust);
   }
 
   /** A request that is rejected as a whole is halved, until only the lines at fault are left. */
@@ -98,7 +106,7 @@ export class LokiSender implements Sender {
       const half = Math.ceil(part.length / 2);
       if (count === undefined && part.length > 1) parts.push(part.slice(half), part.slice(0, half));
       else {
-        const reason = quoted(rejection.text, secrets) || `status ${rejection.status}`;
+        const reason = quoted(withoutLabels(rejection.text), secrets) || `status ${rejection.status}`;
         refusal = { count: (refusal?.count ?? 0) + Math.min(count ?? 1, part.length), reason };
       }
     }
@@ -110,7 +118,7 @@ export class LokiSender implements Sender {
   }
 
   close(): void {
-    this.#agent.destroy();
+    this.#client.close();
   }
 
   /** Throws when a harmless line is rejected too. Then a setting is wrong, and the lines must wait. */
@@ -118,7 +126,8 @@ export class LokiSender implements Sender {
     const { clock, secrets } = this.#options;
     const text = `a request got the status ${status}, so Skep sends its lines in smaller parts`;
     const rejection = await this.#push([ownLine(clock.now(), text)], signal);
-    if (rejection !== undefined) throw new SinkError(statusText(rejection.status, rejection.text, secrets));
+    if (rejection !== undefined)
+      throw new SinkError(statusText(rejection.status, withoutLabels(rejection.text), secrets));
   }
 
   #push(lines: readonly SinkLine[], outer: AbortSignal): Promise<Rejection | undefined> {
@@ -127,7 +136,7 @@ export class LokiSender implements Sender {
     return withDeadline(clock, requestDeadlineMs, outer, late, async (signal) => {
       const response = await this.#post(bodyOf(lines, cellId), signal);
       const { statusCode: status = 0, headers } = response;
-      const text = await startOf(response);
+      const { text } = await readBody(response, answerMaxBytes);
       if (status === 200 && headers['content-type']?.startsWith('text/html')) {
         throw new SinkError('the receiver answers with a web page, so it is not the push API of Loki');
       }
@@ -135,7 +144,7 @@ export class LokiSender implements Sender {
       if (status >= 200 && status <= 204) return undefined;
       if ([400, 413, 422].includes(status)) return { status, text };
       throw new SinkError(
-        statusText(status, text, secrets),
+        statusText(status, withoutLabels(text), secrets),
         retryAfterMs(headers['retry-after'], clock.now()),
       );
     });
@@ -144,23 +153,13 @@ export class LokiSender implements Sender {
   #post(body: string, signal: AbortSignal): Promise<IncomingMessage> {
     const { host, port, path, isTls, login, tenant } = this.#options;
     const headers = {
-      'user-agent': 'skep',
       'content-type': 'application/json',
       ...(tenant !== undefined && { 'x-scope-orgid': tenant }),
+      ...(login && {
+        authorization: `Basic ${Buffer.from(`${login.user}:${login.password}`).toString('base64')}`,
+      }),
     };
-    const auth = login && `${login.user}:${login.password}`;
-    const options = { method: 'POST', host, port, path, auth, headers, agent: this.#agent, signal };
-    return new Promise((resolve, reject) =>
-      (isTls ? httpsRequest : httpRequest)(options, resolve).on('error', reject).end(body),
-    );
+    const url = new URL(`${isTls ? 'https' : 'http'}://${withPort(host, port)}${path}`);
+    return this.#client.send(url, { method: 'POST', headers, body, signal });
   }
-}
-
-async function startOf(response: IncomingMessage): Promise<string> {
-  let text = '';
-  for await (const chunk of response.setEncoding('utf8')) {
-    text += String(chunk);
-    if (text.length >= answerMaxChars) break;
-  }
-  return text;
 }

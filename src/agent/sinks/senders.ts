@@ -1,5 +1,5 @@
 /** Opens the sender that the URL of a sink asks for, and tests a target. */
-import { networkText, quoted } from '../../api/failure-text.ts';
+import { networkText } from '../../api/failure-text.ts';
 import type { SinkTarget, SinkTest } from '../../api/sinks/sink-protocol.ts';
 import { parseSinkUrl } from '../../api/sinks/sink-url.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
@@ -12,7 +12,7 @@ const testDeadlineMs = 10_000;
 
 export function openSender(target: SinkTarget, cellId: string, clock: Clock): Sender {
   const address = parseSinkUrl(target.url);
-  const options = { ...address, ca: target.ca, cellId, clock };
+  const options = { ...address, trust: { ca: target.ca, isOnlyCa: true }, cellId, clock };
   const { user = '', password = '' } = address.login ?? {};
   const url = new URL(target.url);
   const ownPath = url.pathname.replace(/(\/loki\/api\/v1\/push)?\/?$/, '').slice(1);
@@ -28,9 +28,7 @@ export function openSender(target: SinkTarget, cellId: string, clock: Clock): Se
     work.catch((error: unknown) => {
       signal.throwIfAborted();
       if (error instanceof SinkError) throw error;
-      const { code = '' } = error as NodeJS.ErrnoException;
-      const said = messageOf(error) || code;
-      throw new SinkError(networkText(`${code} ${said}`, 'cell', 'sink') ?? quoted(said, secrets));
+      throw new SinkError(networkText(error, secrets, 'cell', 'sink'));
     });
   return {
     send: (lines, signal) => explained(sender.send(lines, signal), signal),

@@ -3,10 +3,11 @@
  * buffer. So the sender ends each connection after a window: a receiver that then closes its side has read all of it.
  */
 import { once } from 'node:events';
-import { connect, isIP, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { SinkAddress } from '../../api/sinks/sink-url.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
+import { type Trust, tlsOptionsFor } from '../../base/outgoing/trust.ts';
 import { partsOf, type Sender, SinkError, type SinkLine, streamOf, textOf } from './sender.ts';
 
 const windowMs = 30_000;
@@ -50,7 +51,7 @@ function framesOf({ source, entry }: SinkLine, host: string): string {
 }
 
 interface Options extends Pick<SinkAddress, 'host' | 'port' | 'isTls'> {
-  readonly ca: string | undefined;
+  readonly trust: Trust;
   readonly cellId: string;
   readonly clock: Clock;
 }
@@ -113,9 +114,9 @@ export class SyslogSender implements Sender {
   }
 
   async #connect(signal: AbortSignal): Promise<Connection> {
-    const { host, port, isTls, ca, clock } = this.#options;
-    const name = isIP(host) === 0 && { servername: host };
-    const socket = isTls ? connectTls({ host, port, ca, ...name }) : connect({ host, port });
+    const { host, port, isTls, trust, clock } = this.#options;
+    // No proxy: its close would pass for the confirmation of the receiver.
+    const socket = isTls ? connectTls({ ...tlsOptionsFor(host, trust), port }) : connect({ host, port });
     const connection = { socket, openedAt: clock.monotonic(), ended: endOf(socket), bytes: 0, sentAt: 0 };
     this.#connection = connection;
     const late = () => new SinkError(`no answer within ${connectDeadlineMs / 1_000} s`);

@@ -1,23 +1,20 @@
 /**
  * HTTP as a container. A process in the container only connects and passes bytes on. The agent speaks TLS and HTTP over
- * that, so the container never sees more of a URL than its host and port.
+ * that, so the container never sees more of a URL than its host and port. The proxy of the host is not used: it would lead
+ * around the container's egress rules.
  */
 import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { isIP, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { Duplex, Readable } from 'node:stream';
-import { connect, createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
+import { connect } from 'node:tls';
 import { goDuration } from '../../api/lrps/steps-text.ts';
 import type { Clock } from '../../base/clock.ts';
+import { bareHost } from '../../base/outgoing/proxy.ts';
+import { tlsOptionsFor } from '../../base/outgoing/trust.ts';
 import type { ProcessStream } from '../runtime.ts';
 import { ConnectError, HttpError, StepError } from './core/step-error.ts';
 import type { HttpRequest, SendHttp } from './ports.ts';
 import type { Runner } from './runner.ts';
-
-let trust: SecureContext | undefined;
-
-/** The CAs of the host count too, so an admin adds a private one in the usual way. */
-const trusted = (): SecureContext =>
-  (trust ??= createSecureContext({ ca: [...getCACertificates('default'), ...getCACertificates('system')] }));
 
 function parsed(text: string): URL {
   const url = URL.parse(text);
@@ -28,8 +25,6 @@ function parsed(text: string): URL {
 
 /** The message of a library might quote the request, so only its code is used. */
 const codeOf = (error: unknown): string | undefined => (error as NodeJS.ErrnoException | undefined)?.code;
-
-const bareHost = ({ hostname }: URL): string => hostname.replace(/^\[|\]$/g, '');
 
 type Frames = AsyncIterator<{ readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array }>;
 
@@ -70,10 +65,8 @@ function socketOf(process: ProcessStream, frames: Frames, onBytes: () => void): 
 }
 
 function secured(plain: Duplex, url: URL): Promise<Duplex> {
-  const host = bareHost(url);
   return new Promise((resolve, reject) => {
-    const name = isIP(host) === 0 && { servername: host };
-    const socket = connect({ socket: plain, host, ...name, secureContext: trusted() }, () => resolve(socket));
+    const socket = connect({ socket: plain, ...tlsOptionsFor(bareHost(url)) }, () => resolve(socket));
     socket.on('error', (error: Error) => {
       const why = codeOf(error) ?? 'no reason is known';
       const text = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(why)

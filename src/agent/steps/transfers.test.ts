@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { httpProxy } from '../../../test/kit/http-proxy.ts';
 import { tarOf } from '../../../test/kit/steps/archives.ts';
 import { type FileServer, fileServer, sumOf } from '../../../test/kit/steps/file-server.ts';
 import { systemClock as clock } from '../../base/node/system-clock.ts';
@@ -29,12 +30,15 @@ afterEach(() => {
   rmSync(directory, { recursive: true });
 });
 
-/** The container `walled` reaches nothing. */
+/** The container `walled` reaches nothing. Only containers know the name `files.test`. */
 async function start(
   { containerId, signal }: Call,
   [, host = '', port]: readonly string[],
 ): Promise<ProcessStream> {
-  const socket = connect({ host, port: Number(port), signal }).on('error', () => undefined);
+  const socket = connect({ host: host.replace('files.test', '127.0.0.1'), port: Number(port), signal }).on(
+    'error',
+    () => undefined,
+  );
   async function* output(): AsyncGenerator<object, void, void> {
     if (containerId === 'walled') return yield { stream: 'stderr', data: Buffer.from('nc: timed out') };
     await once(socket, 'connect');
@@ -97,6 +101,24 @@ test('[diego 35] the cache is by application, URL and sum, and follows what the 
   await download(files.serve('/a', await archive('two')));
   expect(statuses('/a')).toEqual([200, 304, 200, 200, 200]);
   expect(unpacked.map((one) => one.slice(-3))).toEqual(['one', 'one', 'one', 'one', 'two']);
+});
+
+test("downloads, uploads and callbacks connect from the container, and not through the host's proxy", async () => {
+  const proxy = await httpProxy();
+  const { download, upload } = cell();
+  const named = (url: string) => url.replace('127.0.0.1', 'files.test');
+  await download(named(files.serve('/a', await archive('one'))));
+  await upload(named(files.serve('/up', (response) => response.end())));
+  const url = named(files.serve('/done', (response) => response.end()));
+  const callback = {
+    url,
+    method: 'POST',
+    headers: {},
+    silenceMs: 60_000,
+    signal: new AbortController().signal,
+  } as const;
+  await containerHttp({ start }, clock, 'c')(callback, async () => undefined);
+  expect([['/a', '/up', '/done'].flatMap(statuses), proxy.requests]).toEqual([[200, 200, 200], []]);
 });
 
 test('a hit needs the same permission as a download', async () => {

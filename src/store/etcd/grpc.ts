@@ -37,6 +37,8 @@ export type Connection = Client;
 const common: ChannelOptions = {
   // Counting every call would only serve a debugging service that Skep does not offer.
   'grpc.enable_channelz': 0,
+  // gRPC would take the proxy of the host, which is for peers outside the cluster.
+  'grpc.enable_http_proxy': 0,
   // Without this, gRPC waits up to two minutes before it connects again to a member that was down.
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.min_reconnect_backoff_ms': 100,

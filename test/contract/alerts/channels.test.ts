@@ -1,7 +1,8 @@
 /** What real HTTP and SMTP servers get from each kind of channel. */
 import { createHmac } from 'node:crypto';
 import { createServer } from 'node:net';
-import { describe, expect, test } from 'vitest';
+import os from 'node:os';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { messageOf } from '../../../src/base/core/errors.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { nodeSender } from '../../../src/server/alerts/channels/node/node-sender.ts';
@@ -133,6 +134,23 @@ describe('HTTP', () => {
 });
 
 describe('mail', () => {
+  test.each([
+    ['host-a', 'alerts.example.com'],
+    ['host-a.example.org', 'host-a.example.org'],
+  ])('the host %s greets as %s', async (name, greeting) => {
+    const hostname = vi.spyOn(os, 'hostname').mockReturnValue(name);
+    onTestFinished(() => hostname.mockRestore());
+    const greetings: string[] = [];
+    const { host } = await smtpReceiver({
+      onMailFrom(_address, { hostNameAppearsAs }, done) {
+        greetings.push(hostNameAppearsAs);
+        done();
+      },
+    });
+    await send({ kind: 'mail', url: `smtp://${host}`, to: ['a@b.test'], from: 'skep@alerts.example.com' });
+    expect(greetings).toEqual([greeting]);
+  });
+
   const to = ['ops@example.com', 'boss@example.org'];
   const withLogin = (host: string, scheme = 'smtp') =>
     ({ kind: 'mail', url: `${scheme}://me%40example.com:s3%23cret@${host}` }) as const;

@@ -134,7 +134,8 @@ test.each([
 
 test.each([
   [3, { later: { tag: '17.3', digest: of('a') } }],
-  [Infinity, { failure: expect.stringContaining('more than 50 pages') }],
+  [200, { later: { tag: '17.200', digest: of('a') } }],
+  [Infinity, { failure: expect.stringContaining('too long: Skep stopped after 2000 pages') }],
 ])('a list of %d pages', async (pages, news) => {
   const host = await serve(({ method, url = '' }, answer) => {
     if (method === 'HEAD') return void answer.writeHead(200, { 'docker-content-digest': of('a') }).end();
@@ -143,6 +144,22 @@ test.each([
     answer.writeHead(200, link).end(JSON.stringify({ tags: [`17.${page}`] }));
   });
   expect(await ask(`${host}/db:17.1`, [])).toMatchObject({ digest: of('a'), ...news });
+});
+
+test('200,000 tags of commits do not hide a version, and the pages share a connection', async () => {
+  const ports = new Set<number | undefined>();
+  const host = await serve(({ method, url = '', socket }, answer) => {
+    if (method === 'HEAD') return void answer.writeHead(200, { 'docker-content-digest': of('a') }).end();
+    ports.add(socket.remotePort);
+    const page = Number(/last=(\d+)/.exec(url)?.[1] ?? 0) + 1;
+    if (page > 200) return void answer.end('{"tags":["17.2"]}');
+    const tags = Array.from({ length: 1_000 }, (_, at) => `commit-${page}-${at}`);
+    answer
+      .writeHead(200, { link: `</v2/db/tags/list?last=${page}>; rel="next"` })
+      .end(JSON.stringify({ tags }));
+  });
+  expect((await ask(`${host}/db:17.1`, [])).later?.tag).toBe('17.2');
+  expect(ports.size).toBe(1);
 });
 
 test('the version of latest is found below many higher tags', async () => {

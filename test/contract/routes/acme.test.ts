@@ -1,7 +1,7 @@
 /** The keeper of certificates against pebble, with a name server of its own. Everything is on loopback. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer, get } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -18,6 +18,7 @@ import { x509Maker } from '../../../src/base/node/x509-maker.ts';
 import { dayMs } from '../../../src/model/route-certificate.ts';
 import { nodeAcme } from '../../../src/server/routes/acme/node-acme.ts';
 import { dnsProviderKey, root } from '../../../src/store/core/keys.ts';
+import { httpProxy } from '../../kit/http-proxy.ts';
 import { freePorts } from '../../kit/ports.ts';
 import { httpsFixture, soon } from '../../kit/routes/https-fixture.ts';
 import { virtualClock } from '../../kit/virtual-clock.ts';
@@ -48,7 +49,7 @@ const { key, request } = await x509Maker.request('pebble');
 const { certificate } = await x509Maker.issue(
   ca,
   request,
-  { name: 'pebble', addresses: ['127.0.0.1'], hostNames: [] },
+  { name: 'pebble', addresses: ['127.0.0.1'], hostNames: ['ca.test'] },
   validity,
 );
 
@@ -305,11 +306,42 @@ test('a wrong token, a lost one and a refusal of the CA are explained, and the t
   await issued('plain.test');
 });
 
+test('Skep and lego reach the CA through the proxy of the host', async () => {
+  const proxy = await httpProxy();
+  const named = pebble.replace('127.0.0.1', 'ca.test');
+  await skep(`https set --directory https://${named}/dir`);
+  await setProvider();
+  for (const host of ['proxied.test', '*.proxied.test']) {
+    await route(host);
+    await issued(host);
+  }
+  expect(new Set(proxy.requests)).toEqual(new Set([`CONNECT ${named}`]));
+});
+
+test('lego 5 gets its own flags, and its new name of rfc2136 is named', async () => {
+  const script = `case "$*" in
+    *--help) echo --dns.resolvers ;;
+    *rfc2136) exit 1 ;;
+    dnshelp*) echo A_TOKEN ;;
+    *) echo "$*" > ${folder}/flags; exit 1 ;;
+  esac`;
+  mkdirSync(join(folder, 'five'));
+  file('five/lego', `#!/bin/sh\n${script}\n`);
+  vi.stubEnv('PATH', join(folder, 'five'));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect((await setDns('rfc2136', 'A_TOKEN=x')).said).toContain('lego 5 calls it dnsupdate');
+  await setDns('dnsupdate --no-dns-check', 'A_TOKEN=x');
+  expect(readFileSync(join(folder, 'flags'), 'utf8')).toMatch(
+    / run .*disable-ans --dns.propagation.disable-rns/,
+  );
+});
+
 test('a server without lego says how to install it', async () => {
   await setProvider();
   vi.stubEnv('PATH', join(folder, 'empty'));
   onTestFinished(() => void vi.unstubAllEnvs());
-  const words = 'server host-a has no lego. Install it on every server: apt-get install lego';
+  const words =
+    'server host-a has no lego. On every server, put a release from github.com/go-acme/lego into /usr/local/bin';
   expect((await setProvider()).said).toContain(words);
   await route('*.none.test');
   expect(await reason('*.none.test')).toBe(words);

@@ -200,6 +200,15 @@ test.each([
   expect(calls).toHaveLength(1);
 });
 
+test("the labels in Loki's answer do not push its reason out", async () => {
+  const labels = `{application="nextcloud", container="nextcloud_web-0-${'0a1b-'.repeat(9)}", host="host-a", index="0", service="nextcloud_web", service_name="nextcloud_web", stream="stdout"}`;
+  const text = `entry for stream '${labels}' has timestamp too old: 2026-03-04T03:12:00Z`;
+  const { host } = await httpReceiver((response) => response.writeHead(400).end(text));
+  expect((await deliver({ url: `http://${host}` }, linesOf('a')))?.reason).toContain(
+    `'{service="nextcloud_web"}' has timestamp too old`,
+  );
+});
+
 test.each([400, 413])('a line for which a whole request gets %i costs no other line', async (status) => {
   const kept: string[] = [];
   const { host } = await httpReceiver((response, call) => {

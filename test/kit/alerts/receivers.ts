@@ -11,11 +11,14 @@ import { validityFrom } from '../../../src/base/certificates.ts';
 import { x509Maker } from '../../../src/base/node/x509-maker.ts';
 
 /** A private CA, and its certificate for `address`. */
-export async function privateTls(address = '127.0.0.1'): Promise<{ ca: string; key: string; cert: string }> {
+export async function privateTls(
+  address = '127.0.0.1',
+  hostNames: string[] = [],
+): Promise<{ ca: string; key: string; cert: string }> {
   const validity = validityFrom(Date.now(), 86_400_000);
   const authority = await x509Maker.authority('test CA', validity);
   const { key, request } = await x509Maker.request('receiver');
-  const subject = { name: 'receiver', addresses: [address], hostNames: [] };
+  const subject = { name: 'receiver', addresses: [address], hostNames };
   const { certificate } = await x509Maker.issue(authority, request, subject, validity);
   return { ca: authority.certificate, key, cert: certificate };
 }

@@ -8,12 +8,13 @@ import type { Host } from '../../io.ts';
 import { confirm, mayAsk, readPassword } from '../../prompt.ts';
 
 const manual = `
-Every server needs lego: apt-get install lego. 'lego dnshelp' lists the providers, and
+Every server needs lego. Put a release from github.com/go-acme/lego into /usr/local/bin:
+Debian's package is too old for many providers. 'lego dnshelp' lists the providers, and
 'lego dnshelp -c PROVIDER' their environment variables. Skep keeps the values encrypted,
 and never shows them.
 
 Examples:
-  $ skep https dns hetzner < hetzner.env     # HETZNER_API_KEY=…
+  $ skep https dns hetzner < hetzner.env     # HETZNER_API_TOKEN=…
   $ skep https dns --off`;
 
 const usage = 'skep https dns PROVIDER < FILE, with a line NAME=VALUE for each variable';
@@ -32,7 +33,7 @@ export function dnsCommand(host: Host): Command {
       'Sets the DNS provider that proves wildcards. Reads its variables from standard input, as NAME=VALUE.',
     )
     .usage('[OPTIONS] PROVIDER < FILE')
-    .argument('[provider]', 'its code in lego, such as hetzner or rfc2136')
+    .argument('[provider]', 'its code in lego, such as hetzner or cloudflare')
     .option(
       '--no-dns-check',
       'do not ask the name servers of the zone for the record, if servers cannot reach them',

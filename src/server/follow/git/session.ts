@@ -6,6 +6,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import { spanOf } from '../../../base/core/words.ts';
+import { proxyVariables } from '../../../base/outgoing/proxy.ts';
 import { type ProgramOptions, runProgram } from '../../../base/run-program.ts';
 import { gitReason, isOverLimit } from '../core/git-errors.ts';
 import type { Source } from '../git.ts';
@@ -112,9 +113,8 @@ export class Session {
       ...(basic && { 'http.extraHeader': `Authorization: Basic ${basic}` }),
       ...(ca !== undefined && { 'http.sslCAInfo': join(this.folder, 'ca.pem') }),
     });
-    const proxies = Object.entries(process.env).filter(([name]) => /^(https|no)_proxy$/i.test(name));
     this.#env = {
-      ...Object.fromEntries(proxies),
+      ...proxyVariables(process.env),
       HOME: this.folder,
       GIT_DIR: join(this.folder, 'repository'),
       GIT_CONFIG_NOSYSTEM: '1',

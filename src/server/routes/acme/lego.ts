@@ -12,6 +12,7 @@ import { type DnsProvider, legoComplaint, unknownVariable } from '../../../api/r
 import { type CertificateMaker, validityFrom } from '../../../base/certificates.ts';
 import { type Clock, withDeadline } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
+import { proxyVariables } from '../../../base/outgoing/proxy.ts';
 import { runProgram } from '../../../base/run-program.ts';
 import { dayMs } from '../../../model/route-certificate.ts';
 import type { Order } from '../https/acme.ts';
@@ -40,6 +41,11 @@ const checkMs = 15_000;
 const outputMaxChars = 65_536;
 /** lego 4 demands an address, but only names a directory after it when the account exists. */
 const account = 'skep';
+/** By lego's version. lego 5 also waits for the resolver of the host, which never gets the record with split DNS. */
+const withoutChecks = {
+  4: ['--dns.disable-cp'],
+  5: ['--dns.propagation.disable-ans', '--dns.propagation.disable-rns'],
+};
 
 /** The chain. Throws the reason when there is none. */
 export const orderWithLego = (order: LegoOrder, place: LegoPlace): Promise<string> =>
@@ -52,8 +58,13 @@ export const orderWithLego = (order: LegoOrder, place: LegoPlace): Promise<strin
 export const checkWithLego = (provider: DnsProvider, outer: LegoPlace): Promise<void> =>
   within(checkMs, outer, async (place) => {
     const help = await lego(['dnshelp', '-c', provider.name], place);
-    if (help.status !== 0)
-      throw new Error(`lego has no provider ${provider.name}. "lego dnshelp" lists them`);
+    if (help.status !== 0) {
+      const hint =
+        provider.name === 'rfc2136'
+          ? 'lego 5 calls it dnsupdate, with DNSUPDATE_ variables'
+          : '"lego dnshelp" lists them';
+      throw new Error(`lego has no provider ${provider.name}. ${hint}`);
+    }
     const unknown = unknownVariable(provider, help.output);
     if (unknown !== undefined) throw new Error(unknown);
     const { key, request } = await place.maker.request('check.invalid');
@@ -104,9 +115,10 @@ async function obtain(order: LegoOrder, place: LegoPlace): Promise<string> {
       '--cert.timeout=180',
       `--dns=${provider.name}`,
       ...place.nameServers.map((address) => `--dns.resolvers=${address}`),
-      ...(provider.waits ? [] : [isFive ? '--dns.propagation.disable-ans' : '--dns.disable-cp']),
+      ...(provider.waits ? [] : withoutChecks[isFive ? 5 : 4]),
     ];
     const env = {
+      ...proxyVariables(process.env),
       ...Object.fromEntries(provider.variables.map(({ name, value }) => [name, value])),
       // Some providers look for credentials there.
       HOME: folder,
@@ -175,7 +187,7 @@ async function lego(
     if (!(error instanceof SkepError && error.code === 'InvalidConfig')) throw error;
     throw new SkepError(
       'InvalidConfig',
-      `server ${server} has no lego. Install it on every server: apt-get install lego`,
+      `server ${server} has no lego. On every server, put a release from github.com/go-acme/lego into /usr/local/bin`,
     );
   });
   return { status, output };

@@ -7,6 +7,7 @@ import { connectionWords, type Knock } from '../../../api/routes/acme-text.ts';
 import { withDeadline } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/core/errors.ts';
 import type { Log } from '../../../base/log.ts';
+import { readBody } from '../../../base/outgoing/http.ts';
 import type { Acme } from '../https/acme.ts';
 import type { LegoPlace } from './lego.ts';
 import { askRenewalWindow } from './renewal-info.ts';
@@ -39,16 +40,13 @@ export const nodeAcme = ({ clock, log, nameServers, httpPort, ...lego }: Options
     const token = randomBytes(32).toString('base64url');
     const path = `/.well-known/acme-challenge/${token}`;
     const ask = async (signal: AbortSignal): Promise<Knock> => {
+      // No proxy: the question is what answers at this address.
       const request = { host: address, port: httpPort, path, headers: { host }, agent: false, signal };
       const response = await new Promise<IncomingMessage>((resolve, reject) =>
         get(request, resolve).on('error', reject),
       );
-      let body = '';
-      for await (const chunk of response) {
-        body += String(chunk);
-        if (body.length > 1_000) break;
-      }
-      const answer = body.trim() === `${token}.${thumbprint}` ? 'edge' : 'other';
+      const { text } = await readBody(response, 1_000);
+      const answer = text.trim() === `${token}.${thumbprint}` ? 'edge' : 'other';
       return { address, answer, detail: `status ${response.statusCode}` };
     };
     try {

@@ -1,5 +1,6 @@
 /** One order at an ACME CA, from the account to the chain. */
 
+import type { IncomingHttpHeaders } from 'node:http';
 import acme from 'acme-client';
 import { z } from 'zod';
 import { connectionWords, refusalText } from '../../../api/routes/acme-text.ts';
@@ -8,16 +9,15 @@ import type { KeyPair } from '../../../base/certificates.ts';
 import { withDeadline } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import type { Log } from '../../../base/log.ts';
+import { ProxyError } from '../../../base/outgoing/core/proxy-error.ts';
+import { retryAfterMs } from '../../../base/outgoing/core/retry-after.ts';
+import { readBody, sendRequest } from '../../../base/outgoing/http.ts';
 import type { Order } from '../https/acme.ts';
 import { runDnsCommand } from './dns-command.ts';
 import { type LegoPlace, orderWithLego } from './lego.ts';
-import { agentFor } from './trust.ts';
-
-// The package would repeat requests on timers that nothing can stop, and lose the error of a failed connection.
-acme.axios.interceptors.request.clear();
-acme.axios.interceptors.response.clear();
 
 const requestMs = 30_000;
+const answerMaxBytes = 262_144;
 const decisionMs = 180_000;
 const refusalSchema = z.object({ type: z.string(), detail: z.string().optional() });
 
@@ -27,7 +27,7 @@ interface Surroundings extends LegoPlace {
 
 interface Answer {
   readonly status: number;
-  readonly headers: Readonly<Record<string, string | undefined>>;
+  readonly headers: IncomingHttpHeaders;
   readonly data: unknown;
 }
 
@@ -49,16 +49,14 @@ class Talk {
     this.#around = around;
     const { directory, ca } = order.settings;
     this.#client = new acme.Client({ directoryUrl: directory, accountKey: order.accountKey });
-    // The package has no options for a CA, a deadline or a signal, and its errors lack the type. All requests pass here.
+    // The package has no options for a CA, a deadline or a signal, and its errors lack the type. So Skep sends its requests.
     const { http } = this.#client as unknown as {
-      http: { request: (url: string, method: string, options?: object) => Promise<Answer> };
+      http: { request: (url: string, method: string, options?: { data?: object }) => Promise<Answer> };
     };
-    const send = http.request.bind(http);
-    const limits = { httpsAgent: agentFor(ca), maxContentLength: 262_144, maxRedirects: 0 };
     const late = () => new Error(`silent for ${requestMs / 1_000} s`);
     http.request = (url, method, options) =>
       withDeadline(around.clock, requestMs, around.signal, late, (signal) =>
-        send(url, method, { ...options, ...limits, signal }),
+        askAuthority({ url, method, data: options?.data }, ca, signal),
       ).then(
         (answer) => this.#accepted(answer, url),
         (cause: unknown) => Promise.reject(new Error(contactText(new URL(url).host, cause), { cause })),
@@ -123,8 +121,7 @@ class Talk {
     const refusal = refusalSchema.safeParse(data).data;
     // After a bad nonce the package sends the request again.
     if (status < 400 || refusal?.type.endsWith(':badNonce')) return answer;
-    const after = headers['retry-after'] ?? '';
-    this.#waitMs = Number(after) * 1_000 || Date.parse(after) - this.#around.clock.now() || 0;
+    this.#waitMs = retryAfterMs(headers['retry-after'], this.#around.clock.now()) ?? 0;
     if (status < 500) this.#stage = 'order';
     throw new Error(
       refusal ? refusalText(refusal, false) : `the CA answers with status ${status}. Skep tries again`,
@@ -174,7 +171,30 @@ class Talk {
   }
 }
 
+async function askAuthority(
+  { url, method, data }: { readonly url: string; readonly method: string; readonly data: object | undefined },
+  ca: string | undefined,
+  signal: AbortSignal,
+): Promise<Answer> {
+  const headers = { 'content-type': 'application/jose+json' };
+  const request = { method, headers, body: data && JSON.stringify(data), signal };
+  const answer = await sendRequest(new URL(url), request, { ca });
+  const { text, isCut } = await readBody(answer, answerMaxBytes);
+  if (isCut) throw new Error('its answer is too long');
+  return { status: answer.statusCode ?? 0, headers: answer.headers, data: jsonOrText(text) };
+}
+
+/** A chain comes as PEM. */
+function jsonOrText(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
 function contactText(host: string, error: unknown): string {
+  if (error instanceof ProxyError) return `Skep cannot reach the CA at ${host}: ${error.message}`;
   const { code = messageOf(error) } = error as NodeJS.ErrnoException;
   if (/CERT|SIGNATURE/.test(code))
     return `Skep does not trust the CA at ${host} (${code}). If it has a private CA: skep https set --ca FILE`;

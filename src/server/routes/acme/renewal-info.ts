@@ -1,11 +1,10 @@
 /** Asks a CA when it wants a certificate to be renewed (ARI, RFC 9773). acme-client cannot. */
-import type { IncomingMessage } from 'node:http';
-import { type Agent, get } from 'node:https';
 import { z } from 'zod';
+import { retryAfterMs } from '../../../base/outgoing/core/retry-after.ts';
+import { readBody, sendRequest } from '../../../base/outgoing/http.ts';
 import type { Order, RenewalWindow } from '../https/acme.ts';
-import { agentFor } from './trust.ts';
 
-const answerMaxChars = 65_536;
+const answerMaxBytes = 65_536;
 const directorySchema = z.object({ renewalInfo: z.url({ protocol: /^https$/ }).optional() });
 const moment = z.iso.datetime({ offset: true }).transform((text) => Date.parse(text));
 const infoSchema = z.object({
@@ -20,24 +19,17 @@ export async function askRenewalWindow(
   now: number,
   signal: AbortSignal,
 ): Promise<RenewalWindow | undefined> {
-  const agent = agentFor(ca);
-  const { renewalInfo } = directorySchema.parse((await getJson(directory, agent, signal)).data);
+  const { renewalInfo } = directorySchema.parse((await getJson(directory, ca, signal)).data);
   if (renewalInfo === undefined) return undefined;
-  const { data, retryAfter } = await getJson(`${renewalInfo.replace(/\/$/, '')}/${id}`, agent, signal);
+  const { data, retryAfter } = await getJson(`${renewalInfo.replace(/\/$/, '')}/${id}`, ca, signal);
   const { suggestedWindow, explanationURL } = infoSchema.parse(data);
-  const waitMs = Number(retryAfter) * 1_000 || Date.parse(retryAfter) - now || undefined;
-  return { ...suggestedWindow, explanation: explanationURL, waitMs };
+  return { ...suggestedWindow, explanation: explanationURL, waitMs: retryAfterMs(retryAfter, now) };
 }
 
-async function getJson(url: string, agent: Agent, signal: AbortSignal) {
-  const response = await new Promise<IncomingMessage>((resolve, reject) =>
-    get(url, { agent, signal, headers: { 'user-agent': 'skep' } }, resolve).on('error', reject),
-  );
-  let body = '';
-  for await (const chunk of response.setEncoding('utf8')) {
-    body += String(chunk);
-    if (body.length > answerMaxChars) throw new Error(`the answer of ${url} is too long`);
-  }
+async function getJson(url: string, ca: string | undefined, signal: AbortSignal) {
+  const response = await sendRequest(new URL(url), { signal }, { ca });
+  const { text, isCut } = await readBody(response, answerMaxBytes);
+  if (isCut) throw new Error(`the answer of ${url} is too long`);
   if (response.statusCode !== 200) throw new Error(`${url} answers with status ${response.statusCode}`);
-  return { data: JSON.parse(body) as unknown, retryAfter: response.headers['retry-after'] ?? '' };
+  return { data: JSON.parse(text) as unknown, retryAfter: response.headers['retry-after'] };
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { alertFullOf, anAlert } from '../../../../../test/kit/alerts/messages.ts';
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
-import { retryAfterMs, statusText } from '../../../../api/failure-text.ts';
+import { statusText } from '../../../../api/failure-text.ts';
 import { gotifyBody, mailBody, ntfyBody, webhookBody } from './bodies.ts';
 import { discordBody, markdownBody, slackBody, telegramBody } from './chat-bodies.ts';
 
@@ -173,16 +173,6 @@ test.each([
 ])('the answer %j is quoted as "%s"', (body, reason) => {
   expect(statusText(404, body, ['token-1'])).toBe(`the receiver answers with status 404${reason}`);
 });
-
-test.each([
-  ['120', 120_000],
-  ['0.25', 250],
-  ['Thu, 01 Jan 1970 00:01:00 GMT', 59_000],
-  ['Thu, 01 Jan 1970 00:00:00 GMT', undefined],
-  ['-5', undefined],
-  ['soon', undefined],
-  ['9'.repeat(400), undefined],
-])('Retry-After: %s', (header, waitMs) => expect(retryAfterMs(header, 1_000)).toBe(waitMs));
 
 test('the end of a problem does not repeat what was down', () => {
   const { text } = mailBody(anAlert({ state: 'resolved', affected: ['d1 is down'] }));

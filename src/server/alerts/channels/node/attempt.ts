@@ -10,7 +10,6 @@ export interface Attempt {
   readonly login: Login | undefined;
   /** The id of the message, in characters that every header allows. */
   readonly id: string;
-  readonly trust: { readonly ca?: string[] };
   /** What no error may show. */
   readonly secrets: readonly string[];
 }

@@ -1,11 +1,9 @@
 /** The AlertSender port over the real network. It loads nodemailer for the first mail. */
 import { createHash } from 'node:crypto';
-import { getCACertificates } from 'node:tls';
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
 import { loginOf } from '../../../../api/alerts/channel-url.ts';
-import { networkText, quoted } from '../../../../api/failure-text.ts';
+import { networkText } from '../../../../api/failure-text.ts';
 import { type Clock, withDeadline } from '../../../../base/clock.ts';
-import { messageOf } from '../../../../base/core/errors.ts';
 import { type AlertSender, type AlertTarget, SendError, sendDeadlineMs } from '../sender.ts';
 import type { Attempt } from './attempt.ts';
 import { sendHttp } from './send-http.ts';
@@ -22,9 +20,7 @@ export const nodeSender = (clock: Clock): AlertSender => ({
     } catch (error) {
       outer.throwIfAborted();
       if (error instanceof SendError) throw error;
-      const { code = '' } = error as NodeJS.ErrnoException;
-      const said = messageOf(error) || code;
-      throw new SendError(networkText(`${code} ${said}`) ?? quoted(said, attempt.secrets));
+      throw new SendError(networkText(error, attempt.secrets));
     }
   },
 });
@@ -48,8 +44,6 @@ function attemptOf(target: AlertTarget, message: AlertMessage): Attempt {
     url,
     login,
     id: `msg_${hash.slice(0, 32)}`,
-    // The option `ca` alone would replace the public CAs.
-    trust: target.ca === undefined ? {} : { ca: [...getCACertificates(), target.ca] },
     secrets: [
       ...(login === undefined ? [] : [password, url.password, ...encoded]),
       ...(target.kind === 'mail' ? [] : inAddress.filter((part) => part.length > 3)),

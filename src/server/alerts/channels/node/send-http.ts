@@ -1,16 +1,16 @@
-/** Sends an alert as one HTTP request. `fetch` cannot take a private CA, and it refuses a login in the URL. */
+/** Sends an alert as one HTTP request. */
 import { createHmac } from 'node:crypto';
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
 import { chatOf, ntfyOf, ntfyToken } from '../../../../api/alerts/channel-url.ts';
-import { retryAfterMs, statusText } from '../../../../api/failure-text.ts';
+import { statusText } from '../../../../api/failure-text.ts';
 import { type Clock, within } from '../../../../base/clock.ts';
+import { retryAfterMs } from '../../../../base/outgoing/core/retry-after.ts';
+import { readBody, sendRequest } from '../../../../base/outgoing/http.ts';
 import { gotifyBody, ntfyBody, webhookBody } from '../core/bodies.ts';
 import { discordBody, markdownBody, slackBody, telegramBody } from '../core/chat-bodies.ts';
 import { SendError } from '../sender.ts';
 import type { Attempt } from './attempt.ts';
 
-const answerMaxChars = 8_192;
+const answerMaxBytes = 8_192;
 /** The status is known by then. A body that does not come must not hide it. */
 const bodyWaitMs = 2_000;
 
@@ -20,25 +20,21 @@ export async function sendHttp(attempt: Attempt, clock: Clock, signal: AbortSign
   const options = {
     method: body === undefined ? 'GET' : 'POST',
     headers: {
-      'user-agent': 'skep',
       ...authorization(attempt),
       ...(body !== undefined && {
         'content-type': 'application/json',
         ...signature(attempt, body, clock.now()),
       }),
     },
-    agent: false,
+    body,
     signal,
-    ...attempt.trust,
   };
-  const request = url.protocol === 'https:' ? httpsRequest : httpRequest;
-  const response = await new Promise<IncomingMessage>((resolve, reject) =>
-    request(url, options, resolve).on('error', reject).end(body),
-  );
+  const response = await sendRequest(url, options, { ca: attempt.target.ca });
   try {
     const { statusCode: status = 0, headers } = response;
     if (status >= 200 && status < 300) return;
-    const said = await within(clock, bodyWaitMs, () => new Error('late'), startOf(response)).catch(() => '');
+    const reading = readBody(response, answerMaxBytes).then(({ text }) => text);
+    const said = await within(clock, bodyWaitMs, () => new Error('late'), reading).catch(() => '');
     const waitMs = retryAfterMs(headers['retry-after'], clock.now());
     throw new SendError(statusText(status, said, attempt.secrets), waitMs);
   } finally {
@@ -86,13 +82,4 @@ function signature({ target: { kind, signingKey }, id }: Attempt, body: string, 
   const key = Buffer.from(signingKey.replace(/^whsec_/, ''), 'base64');
   const mac = createHmac('sha256', key).update(`${id}.${timestamp}.${body}`).digest('base64');
   return { 'webhook-id': id, 'webhook-timestamp': timestamp, 'webhook-signature': `v1,${mac}` };
-}
-
-async function startOf(response: IncomingMessage): Promise<string> {
-  let text = '';
-  for await (const chunk of response.setEncoding('utf8')) {
-    text += String(chunk);
-    if (text.length >= answerMaxChars) break;
-  }
-  return text.slice(0, answerMaxChars);
 }

@@ -1,9 +1,13 @@
 /** Sends an alert by SMTP. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import os from 'node:os';
+import { domainToASCII } from 'node:url';
 import { createTransport } from 'nodemailer';
 import { mailOf } from '../../../../api/alerts/channel-url.ts';
 import { quoted } from '../../../../api/failure-text.ts';
+import { bareHost } from '../../../../base/outgoing/proxy.ts';
+import { secureContextFor } from '../../../../base/outgoing/trust.ts';
 import { mailBody } from '../core/bodies.ts';
 import { SendError } from '../sender.ts';
 import type { Attempt } from './attempt.ts';
@@ -11,10 +15,10 @@ import type { Attempt } from './attempt.ts';
 const answerMaxBytes = 65_536;
 
 export async function sendMail(attempt: Attempt, signal: AbortSignal): Promise<void> {
-  const { target, message, url, login, trust } = attempt;
+  const { target, message, url, login } = attempt;
   const { to, from } = mailOf(url, { to: target.to, from: target.from });
   const secure = url.protocol === 'smtps:';
-  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const host = bareHost(url);
   const port = Number(url.port) || (secure ? 465 : login === undefined ? 25 : 587);
   // Otherwise plain text would do, and so will the self-signed certificate that a local relay has by default.
   const requireTLS = secure || login !== undefined || target.ca !== undefined;
@@ -28,7 +32,8 @@ export async function sendMail(attempt: Attempt, signal: AbortSignal): Promise<v
       port,
       secure,
       requireTLS,
-      tls: { ...trust, rejectUnauthorized: requireTLS },
+      name: greetingName(os.hostname(), from),
+      tls: { secureContext: secureContextFor({ ca: target.ca }), rejectUnauthorized: requireTLS },
       auth: login && { user: login.user, pass: login.password },
       maxResponseSize: answerMaxBytes,
     }).sendMail({
@@ -53,6 +58,10 @@ export async function sendMail(attempt: Attempt, signal: AbortSignal): Promise<v
     connection.destroy();
   }
 }
+
+/** The name for EHLO. Some mail servers refuse one without a dot, and the `[127.0.0.1]` that nodemailer sends instead. */
+const greetingName = (host: string, from: string): string =>
+  host.includes('.') ? host : domainToASCII(from.slice(from.lastIndexOf('@') + 1)) || host;
 
 const refused: Readonly<Record<string, string>> = {
   AUTH: 'the login',

@@ -1,0 +1,125 @@
+/** HTTP to peers outside the cluster, with the trust of trust.ts and through the host's proxy. It follows no redirect. */
+import { Agent, type IncomingMessage, type OutgoingHttpHeaders, request as plainRequest } from 'node:http';
+import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
+import type { Duplex } from 'node:stream';
+import { ProxyError } from './core/proxy-error.ts';
+import { chooseProxy } from './proxy.ts';
+import { secureContextFor, type Trust } from './trust.ts';
+
+export interface OutgoingRequest {
+  readonly method?: string | undefined;
+  readonly headers?: OutgoingHttpHeaders;
+  readonly body?: string | undefined;
+  /** The deadline of the caller. It also ends the body of the answer. */
+  readonly signal: AbortSignal;
+}
+
+/** Shorter than the time after which most servers close an unused connection. */
+const idleMs = 4_000;
+
+/** One request on a connection of its own. Resolves with an answer of any status. */
+export const sendRequest = (url: URL, request: OutgoingRequest, trust: Trust): Promise<IncomingMessage> =>
+  new HttpClient(trust, false).send(url, request);
+
+/** Keeps its connections for the next request. Clients share none, because each has its own trust. */
+export class HttpClient {
+  readonly #trust: Trust;
+  readonly #keepAlive: boolean;
+  /** By origin. */
+  readonly #agents = new Map<string, Agent>();
+
+  constructor(trust: Trust, keepAlive = true) {
+    this.#trust = trust;
+    this.#keepAlive = keepAlive;
+  }
+
+  /** Resolves with an answer of any status. */
+  async send(url: URL, { method, headers, body, signal }: OutgoingRequest): Promise<IncomingMessage> {
+    signal.throwIfAborted();
+    const proxy = chooseProxy(url, process.env);
+    const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
+    const fail = (error: Error) => reject(isFromTunnel(error) && proxy ? proxyError(proxy, error) : error);
+    let toProxy: Duplex | undefined;
+    const onProxySocket: ProxyHook = (socket) => {
+      toProxy = socket.prependListener('error', (error) => reject(proxy ? proxyError(proxy, error) : error));
+    };
+    // Node's request does not know the socket until the tunnel stands, so it cannot end it.
+    const abort = (): void => {
+      reject(signal.reason);
+      toProxy?.destroy();
+    };
+    signal.addEventListener('abort', abort);
+    try {
+      const agent = this.#agentFor(url, proxy);
+      const options = { method, headers: { 'user-agent': 'skep', ...headers }, signal, agent, onProxySocket };
+      (url.protocol === 'https:' ? tlsRequest : plainRequest)(url, options, resolve)
+        .on('error', fail)
+        .end(body);
+      const answer = await promise;
+      if (proxy === undefined || answer.statusCode !== 407) return answer;
+      throw proxyError(proxy, answer.destroy());
+    } finally {
+      signal.removeEventListener('abort', abort);
+    }
+  }
+
+  /** Ends all connections. Unused ones also end by themselves. */
+  close(): void {
+    for (const agent of this.#agents.values()) agent.destroy();
+    this.#agents.clear();
+  }
+
+  #agentFor({ origin, protocol }: URL, proxy: URL | undefined): Agent {
+    const known = this.#agents.get(origin);
+    if (known !== undefined) return known;
+    const options = {
+      ...(this.#keepAlive && { keepAlive: true, timeout: idleMs }),
+      proxyEnv: proxy && { HTTP_PROXY: proxy.href, HTTPS_PROXY: proxy.href },
+    };
+    const agent =
+      protocol === 'https:'
+        ? new TlsAgent({ ...options, secureContext: secureContextFor(this.#trust) })
+        : new Agent(options);
+    if (proxy !== undefined) reportProxySockets(agent);
+    this.#agents.set(origin, agent);
+    return agent;
+  }
+}
+
+type ProxyHook = (socket: Duplex) => void;
+
+/** Gives each new connection to the `onProxySocket` of its request. */
+function reportProxySockets(agent: Agent): void {
+  const connect = agent.createConnection.bind(agent);
+  agent.createConnection = (options, done) => {
+    // Node would take the time of an unused connection as the deadline of the tunnel.
+    const socket = connect({ ...options, timeout: 0 }, done);
+    if (socket) (options as { onProxySocket?: ProxyHook }).onProxySocket?.(socket);
+    return socket;
+  };
+}
+
+const isFromTunnel = (error: NodeJS.ErrnoException): boolean => error.code === 'ERR_PROXY_TUNNEL';
+
+function proxyError({ host }: URL, failure: object): ProxyError {
+  const { statusCode, code } = failure as { readonly statusCode?: number; readonly code?: string };
+  if (statusCode === 407)
+    return new ProxyError(`the proxy ${host} wants a valid login. Write it into the proxy's URL`);
+  const what = statusCode ? `refuses the connection with status ${statusCode}` : `does not answer (${code})`;
+  return new ProxyError(`the proxy ${host} ${what}. To connect without it, add the host to NO_PROXY`);
+}
+
+/** Reads at most `maxBytes` of an answer. `isCut`: it had more, and its connection is closed. */
+export async function readBody(
+  answer: IncomingMessage,
+  maxBytes: number,
+): Promise<{ readonly text: string; readonly isCut: boolean }> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of answer as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > maxBytes) break;
+  }
+  return { text: Buffer.concat(chunks).toString('utf8', 0, maxBytes), isCut: bytes > maxBytes };
+}
