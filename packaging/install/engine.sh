@@ -90,12 +90,12 @@ DOCKER_SETTINGS=/etc/docker/daemon.json
 DOCKER_DATA=/var/lib/docker
 LIVE_RESTORE='{ "live-restore": true }'
 
-# Only for a Docker that this script installs on a host that never had one. Earlier data may be that of a Swarm, and
-# there Docker does not start with this setting.
+# Only for a Docker that this script installs on a host that never had one. Every Docker leaves the directory
+# swarm. If it was in a Swarm, Docker would not start with this setting.
 keep_containers_running() {
-  if [ -e "$DOCKER_SETTINGS" ] || [ -e "$DOCKER_DATA" ]; then return 0; fi
+  if [ -e "$DOCKER_SETTINGS" ] || [ -e "$DOCKER_DATA/swarm" ]; then return 0; fi
   echo "$LIVE_RESTORE" >"$WORK/daemon.json"
-  mkdir -p -m 755 "${DOCKER_SETTINGS%/*}"
+  install -d -m 755 "${DOCKER_SETTINGS%/*}"
   made docker-settings "$DOCKER_SETTINGS"
   write_file "$WORK/daemon.json" "$DOCKER_SETTINGS" 644
   note "containers survive a restart of Docker (live-restore in $DOCKER_SETTINGS); remove that before you use Swarm"

@@ -44,8 +44,9 @@ export function contextRenewal(io: RenewalIo, { name, context }: NamedContext): 
   /** Uses the certificate in the file if another command has renewed it meanwhile. */
   function adopt(): boolean {
     const other = stored();
-    if (other === undefined || other.user !== current.user || other.certificate === current.certificate)
-      return false;
+    if (other === undefined || other.certificate === current.certificate) return false;
+    // `skep host add` has replaced it, so nothing is left to renew.
+    if (other.user !== current.user) return true;
     current = other;
     source = tlsOf(other);
     return !byAge();

@@ -7,7 +7,7 @@ import type { MeshHost } from '../../model/mesh.ts';
 import { endpointOf, nextAddress } from '../../model/mesh-range.ts';
 import type { AgentConfig } from '../core/agent-config.ts';
 import { PkiDirectory } from '../pki-files.ts';
-import { otherServers } from '../serving-file.ts';
+import { otherServers, readServers, writeServers } from '../serving-file.ts';
 import { interfaceText, type MeshPlace, peersText, rulesText } from './core/texts.ts';
 import { hostRoutes, meshDevice } from './device.ts';
 import { MeshFiles } from './files.ts';
@@ -60,6 +60,8 @@ export function joinedMesh({ name, dataDir }: AgentConfig, list: MeshList | unde
   if (list === undefined || own === undefined)
     throw new SkepError('Unavailable', `the server's list of the mesh lacks ${name}`);
   new MeshFiles(dataDir).enter(own, list);
+  // A host that joins again has noted an outer address. With both, it would open two links to one server.
+  if (readServers(dataDir).length > 0) writeServers(dataDir, serversIn(list, name));
 }
 
 /** The settings of a host that has its place. It reaches the servers through the tunnel, whatever `join` names. */

@@ -58,7 +58,8 @@ test.each([
 test.each([
   ['a host that never had Docker gets live-restore', ':', '', '{ "live-restore": true }'],
   ['settings of the user stay', 'mkdir etc; echo mine >etc/daemon.json', '', 'mine'],
-  ['a host with earlier data, maybe of a Swarm, gets none', 'mkdir data', '', 'none'],
+  ['a host with earlier data, maybe of a Swarm, gets none', 'mkdir -p data/swarm', '', 'none'],
+  ['an empty disk for its data does not count', 'mkdir data', '', '{ "live-restore": true }'],
   ['a Docker of the user gets none', 'have() { [ "$1" = dockerd ]; }', '', 'none'],
   ['the removal of Docker removes it', ':', 'remove_docker_settings', 'none'],
   ['the removal keeps an edited file', ':', 'echo mine >etc/daemon.json; remove_docker_settings', 'mine'],

@@ -74,6 +74,8 @@ async function addLockedOut(notes: Notes): Promise<void> {
   await type(notes, 'skep host add root@h2 --yes');
   await hasData(notes, 'after skep host add');
   notes.holds('its container has run on', before !== '' && before === (await containers()));
+  const log = await rig.must('h2', 'journalctl -u skep -o cat');
+  notes.holds('it has one link to its server', !log.includes('a newer link of this cell'));
   const again = await type(notes, 'skep host add root@h2 --yes');
   notes.holds('a second run changes nothing', again.includes('nothing: it is in the cluster'), again);
   await type(notes, 'skep status');
