@@ -2,6 +2,7 @@
  * The connection for messages between cells, servers and clients. The real one is base/node/ws-socket.ts; tests use a
  * pair in memory.
  */
+import type { Duplex } from 'node:stream';
 import type { TlsSource } from './certificates.ts';
 
 export interface SocketEnd {
@@ -39,6 +40,8 @@ export type Dial = (
     /** Headers of the request that opens the socket. */
     readonly headers?: Readonly<Record<string, string>> | undefined;
     readonly tls?: TlsSource | undefined;
+    /** With `tls`: a connection to use in place of a new one. */
+    readonly through?: Duplex | undefined;
   },
 ) => Promise<Socket>;
 

@@ -8,6 +8,7 @@ import { checkedRequestId } from '../api/request-id.ts';
 import type { TlsSource } from '../base/certificates.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { type Client, createClient } from '../client/client.ts';
+import type { Tunnel } from '../client/options.ts';
 import type { ContextRenewal } from './context-renewal.ts';
 import { chosenContext, contextVariable, tlsOf } from './contexts.ts';
 import type { NamedContext } from './core/context.ts';
@@ -15,7 +16,8 @@ import { escapeData, escapeLines } from './core/escape.ts';
 import { exitCodeOfSignal } from './core/exit-codes.ts';
 import { formatDuration, type Paint, painter, usesColour } from './core/format.ts';
 import { type Column, renderTable } from './core/table.ts';
-import { type Format, formatOf, type GlobalFlags } from './flags.ts';
+import { type Format, formatOf, type GlobalFlags, mayAsk } from './flags.ts';
+import type { SshTunnel } from './hosts/ssh-tunnel.ts';
 import type { Host, Io } from './io.ts';
 
 export const defaultSocket = '/run/skep/skep.sock';
@@ -83,10 +85,12 @@ export async function runCli(
       "  hint: the server is busy or cut off; 'skep status' says which. If there are others, ask one with --server HOST:PORT\n",
     );
   };
-  const address: Address =
+  const found: Address =
     options.offline === true ? { socketPath: defaultSocket } : await addressOf(flags, io);
-  const context = 'tls' in address ? await chosenContext(flags, io) : undefined;
-  const renewal = context && (await renewalOf(context, io));
+  const context = 'tls' in found ? await chosenContext(flags, io) : undefined;
+  const tunnel = context && (await tunnelFor(context, { io, flags }));
+  const address: Address = tunnel === undefined ? found : { ...found, tunnel };
+  const renewal = context && (await renewalOf(context, io, tunnel));
   const cli: Cli = {
     io,
     project: host.project,
@@ -120,8 +124,19 @@ export async function runCli(
     if (endedBy === undefined) throw error;
     host.setExit(endedBy);
   } finally {
+    tunnel?.close();
     for (const stop of release) stop();
   }
+}
+
+/** Loaded only for a context that goes through ssh. */
+async function tunnelFor(
+  { context }: NamedContext,
+  cli: Pick<Cli, 'io' | 'flags'>,
+): Promise<SshTunnel | undefined> {
+  if (context.ssh === undefined) return undefined;
+  const { tunnelOf } = await import('./hosts/ssh-tunnel.ts');
+  return tunnelOf(cli.io, context, { mayAsk: () => mayAsk(cli) });
 }
 
 /** All requests of one command have the same id. */
@@ -133,7 +148,11 @@ function requestIdOf(io: Io): string {
 const lastDaysMs = 14 * 86_400_000;
 
 /** Loaded only for a command with a certificate, so that a command on the local socket starts fast. */
-async function renewalOf(context: NamedContext, io: Io): Promise<ContextRenewal | undefined> {
+async function renewalOf(
+  context: NamedContext,
+  io: Io,
+  tunnel: Tunnel | undefined,
+): Promise<ContextRenewal | undefined> {
   if (context.name === contextVariable) {
     // Nothing could store a new certificate, so somebody must.
     const days = Math.ceil(((context.context.endsAt ?? Infinity) - io.clock.now()) / 86_400_000);
@@ -148,13 +167,13 @@ async function renewalOf(context: NamedContext, io: Io): Promise<ContextRenewal 
   if (renewAt === undefined && leftMs > 0 && leftMs < lastDaysMs && io.stderr.isTTY === true)
     io.stderr.write(`skep: your access with the context ${context.name} ends in ${formatDuration(leftMs)}\n`);
   const { contextRenewal } = await import('./context-renewal.ts');
-  return contextRenewal(io, context);
+  return contextRenewal(io, context, tunnel);
 }
 
 export type Address =
   | { readonly baseUrl: string }
   | { readonly socketPath: string }
-  | { readonly servers: readonly string[]; readonly tls: TlsSource };
+  | { readonly servers: readonly string[]; readonly tls: TlsSource; readonly tunnel?: Tunnel | undefined };
 
 type AddressFlags = Pick<GlobalFlags, 'server' | 'context'>;
 
@@ -198,7 +217,7 @@ export async function addressOf(
  */
 export function anotherServer(first: Address, apiAddress: string): Address {
   if ('socketPath' in first) return first;
-  return 'servers' in first ? { servers: [apiAddress], tls: first.tls } : { baseUrl: `http://${apiAddress}` };
+  return 'servers' in first ? { ...first, servers: [apiAddress] } : { baseUrl: `http://${apiAddress}` };
 }
 
 export function hostAndPort(given: string, source: string): string {

@@ -7,6 +7,7 @@
 import type { TlsSource } from '../base/certificates.ts';
 import { messageOf } from '../base/core/errors.ts';
 import { type Client, createClient } from '../client/client.ts';
+import type { Tunnel } from '../client/options.ts';
 import { tlsOf } from './contexts.ts';
 import type { NamedContext } from './core/context.ts';
 import { type Context, contextText, parseContext, withServers } from './core/context.ts';
@@ -31,7 +32,11 @@ export type RenewalIo = Pick<Io, 'clock' | 'contexts' | 'dial' | 'makeRequest' |
 /** A command waits for the renewal at most this long. */
 const deadlineMs = 5_000;
 
-export function contextRenewal(io: RenewalIo, { name, context }: NamedContext): ContextRenewal {
+export function contextRenewal(
+  io: RenewalIo,
+  { name, context }: NamedContext,
+  tunnel?: Tunnel,
+): ContextRenewal {
   let current: Context = context;
   let source = tlsOf(context);
   let running: Promise<void> | undefined;
@@ -55,14 +60,17 @@ export function contextRenewal(io: RenewalIo, { name, context }: NamedContext): 
   async function renew(signal: AbortSignal): Promise<void> {
     try {
       if (adopt()) return;
-      const client = createClient({ servers: current.servers, tls, dial: io.dial, clock: io.clock });
+      const client = createClient({ servers: current.servers, tls, tunnel, dial: io.dial, clock: io.clock });
       const before = current;
       current = await renewed(io, client, before, signal);
       source = tlsOf(current);
       // Leaves the file alone if somebody has removed or replaced the context meanwhile.
       const kept = stored();
       if (kept?.certificate === before.certificate)
-        io.contexts.write(name, contextText({ ...current, servers: kept.servers, learned: kept.learned }));
+        io.contexts.write(
+          name,
+          contextText({ ...current, servers: kept.servers, learned: kept.learned, ssh: kept.ssh }),
+        );
     } catch (error) {
       if (signal.aborted) return;
       refused = true;

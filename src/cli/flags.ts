@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander';
 import type { ColourMode } from './core/format.ts';
 import { parseDurationMs, parseOneOf } from './core/quantity.ts';
+import type { Io } from './io.ts';
 
 const defaultTimeoutMs = 5 * 60_000;
 
@@ -80,3 +81,6 @@ export function choiceOption(flags: string, description: string, choices: readon
 export function formatOf(flags: GlobalFlags, more: readonly Format[] = []): Format {
   return parseOneOf('-o', flags.output ?? 'table', [...formats, ...more]);
 }
+
+export const mayAsk = ({ io, flags }: { readonly io: Io; readonly flags: GlobalFlags }): boolean =>
+  flags.input && (io.env['SKEP_NO_INPUT'] ?? '') === '' && io.stdin.isTTY === true;

@@ -11,6 +11,7 @@ import { planLines } from './cells/plan-prose.ts';
 import { type Cli, isData, printData } from './cli.ts';
 import { escapeText } from './core/escape.ts';
 import { whileAnswering } from './feeds.ts';
+import { mayAsk } from './flags.ts';
 
 /** A plan for 250,000 instances takes a while. */
 const planDeadlineMs = 60_000;
@@ -57,8 +58,7 @@ export async function confirmName(cli: Cli, name: string, { flag }: { flag: stri
   throw new SkepError('Cancelled', `${JSON.stringify(answer)} is not ${name}: nothing was changed`);
 }
 
-export const mayAsk = ({ io, flags }: Cli): boolean =>
-  flags.input && (io.env['SKEP_NO_INPUT'] ?? '') === '' && io.stdin.isTTY === true;
+export { mayAsk };
 
 const nobodyAnswers = (question: string, field: string, hint: string): SkepError =>
   new SkepError('InvalidRequest', `${question} There is no terminal, so nobody can answer.`, { field, hint });

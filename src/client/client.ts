@@ -106,9 +106,14 @@ export function createClient(options: ClientOptions): Client {
     return ticket === undefined ? send() : ticket.use(signal, send);
   };
   const open = async (path: string, query: object, signal: AbortSignal): Promise<Socket> => {
-    const { socketBase, tls } = await endpoints.reachable(signal);
+    const { socketBase, address, tls, tunnel } = await endpoints.reachable(signal);
     return await withHeaders(signal, (headers) =>
-      options.dial(`${socketBase}${path}${queryString(query)}`, { signal, headers, tls }),
+      options.dial(`${socketBase}${path}${queryString(query)}`, {
+        signal,
+        headers,
+        tls,
+        through: tunnel?.connect(address),
+      }),
     );
   };
 
@@ -116,10 +121,11 @@ export function createClient(options: ClientOptions): Client {
     get address() {
       return endpoints.current.address;
     },
-    call(name, input, { signal, deadlineMs = patienceOf(name) }) {
+    async call(name, input, { signal, deadlineMs = patienceOf(name) }) {
+      if (options.tunnel !== undefined) await options.tunnel.ready(signal);
       const late = (): SkepError =>
         withRequestId(noAnswer(endpoints.current, deadlineMs), paths[name].method, requestId);
-      return withDeadline(options.clock, deadlineMs, signal, late, async (inner) => {
+      return await withDeadline(options.clock, deadlineMs, signal, late, async (inner) => {
         const line = requestLine(paths[name], input);
         const ask = async (endpoint: Endpoint, until: AbortSignal) => ({
           address: endpoint.address,

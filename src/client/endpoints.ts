@@ -8,16 +8,22 @@ import { type Endpoint, requestJson } from './request.ts';
 import { requestLine } from './urls.ts';
 
 /** Throws `InvalidRequest` for an invalid address. */
-export function endpointsOf({ socketPath, baseUrl, servers, tls }: ClientOptions): readonly Endpoint[] {
+export function endpointsOf({
+  socketPath,
+  baseUrl,
+  servers,
+  tls,
+  tunnel,
+}: ClientOptions): readonly Endpoint[] {
   if (socketPath !== undefined) {
     return [{ address: socketPath, connection: { socketPath }, socketBase: `ws+unix://${socketPath}:` }];
   }
   const scheme = tls === undefined ? 'http' : 'https';
   const urls = servers === undefined ? [baseUrl ?? ''] : servers.map((server) => `${scheme}://${server}`);
-  return urls.map((url) => endpointOf(url, tls));
+  return urls.map((url) => endpointOf(url, tls, tunnel));
 }
 
-function endpointOf(text: string, tls: ClientOptions['tls']): Endpoint {
+function endpointOf(text: string, tls: ClientOptions['tls'], tunnel: ClientOptions['tunnel']): Endpoint {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || (url.protocol !== 'http:' && (url.protocol !== 'https:' || tls === undefined))) {
     throw new SkepError('InvalidRequest', `"${text}" is not the address of a server`, {
@@ -28,7 +34,7 @@ function endpointOf(text: string, tls: ClientOptions['tls']): Endpoint {
   const port = url.port === '' ? (isSecure ? 443 : 80) : Number(url.port);
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
   const socketBase = `${isSecure ? 'wss' : 'ws'}://${url.host}`;
-  return { address: url.host, connection: { host, port }, socketBase, ...(isSecure ? { tls } : {}) };
+  return { address: url.host, connection: { host, port }, socketBase, ...(isSecure ? { tls, tunnel } : {}) };
 }
 
 /** A server that does not tell its version within this time is skipped, if there is another one. */
@@ -72,16 +78,20 @@ export class Endpoints {
     const until = AbortSignal.any([signal, over.signal]);
     try {
       const answer = ask(first, until);
-      const isAnswered = await Promise.race([
-        answer.then(
-          () => true,
-          (error: unknown) => !isSilence(error),
-        ),
+      const answered = answer.then(
+        () => true,
+        (error: unknown) => !isSilence(error),
+      );
+      const isPrompt = await Promise.race([
+        answered,
         pause(this.#clock, doubtAfterMs, until).then(() => false),
       ]);
-      if (isAnswered) this.#believedUntil = this.#clock.monotonic() + believedMs;
-      const chosen = isAnswered ? first : await this.reachable(signal);
-      return await (chosen === first ? answer : ask(chosen, signal));
+      const tested = isPrompt ? first : this.reachable(until);
+      // On a slow line the answer comes before the end of the test.
+      const chosen = await Promise.race([tested, answered.then((yes) => (yes ? first : tested))]);
+      if (chosen !== first || !(await answered)) return await ask(chosen, signal);
+      this.#believedUntil = this.#clock.monotonic() + believedMs;
+      return await answer;
     } finally {
       over.abort(new SkepError('Cancelled', 'the read is over'));
     }
@@ -93,7 +103,16 @@ export class Endpoints {
    * with all reasons when no server answers.
    */
   async reachable(signal: AbortSignal): Promise<Endpoint> {
+    const { tunnel } = this.current;
+    await tunnel?.ready(signal);
     if (this.#isBelieved) return this.current;
+    return await this.#firstThatAnswers(signal).catch(async (error: unknown) => {
+      if (!isSilence(error) || (await tunnel?.turn(signal)) !== true) throw error;
+      return await this.#firstThatAnswers(signal);
+    });
+  }
+
+  async #firstThatAnswers(signal: AbortSignal): Promise<Endpoint> {
     const reasons: string[] = [];
     for (let tries = 0; tries < this.#all.length; tries++) {
       const at = this.#at;
@@ -107,7 +126,7 @@ export class Endpoints {
       if (this.#at === at) this.#at = (at + 1) % this.#all.length;
     }
     throw new SkepError('Unavailable', `no server of the cluster can be reached: ${reasons.join('; ')}`, {
-      hint: 'check the network and the agents there. If the servers have other addresses now: skep ctx set --address HOST',
+      hint: 'check the network and the agents there. If the servers have other addresses now: skep ctx set --address HOST. If only ssh reaches them: skep ctx set --ssh USER@HOST',
     });
   }
 

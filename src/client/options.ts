@@ -1,4 +1,5 @@
 /** What a client needs: the address, the certificate, and access to the outside. */
+import type { Duplex } from 'node:stream';
 import type { TlsSource } from '../base/certificates.ts';
 import type { Clock } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -51,6 +52,16 @@ export class Ticket {
   }
 }
 
+/** A way to the servers through another host. TLS runs inside it, from end to end. */
+export interface Tunnel {
+  /** Logs in, unless it has. That may take long and ask the user, so no deadline of a request covers it. */
+  ready(signal: AbortSignal): Promise<void>;
+  /** A connection to `host:port`. It emits its failure as an error. */
+  connect(address: string): Duplex;
+  /** No server answers, so it changes to another host. False: there is none. */
+  turn(signal: AbortSignal): Promise<boolean>;
+}
+
 export interface ClientOptions {
   /** Give one of these three. `servers`: `host:port` of each. */
   readonly socketPath?: string | undefined;
@@ -58,6 +69,8 @@ export interface ClientOptions {
   readonly servers?: readonly string[] | undefined;
   /** The client's certificate and the CAs that it trusts. Without it only plain HTTP is possible. */
   readonly tls?: TlsSource | undefined;
+  /** With `tls`. Absent: it connects directly. */
+  readonly tunnel?: Tunnel | undefined;
   /** Opens WebSockets. */
   readonly dial: Dial;
   readonly clock: Clock;

@@ -8,6 +8,7 @@ import { requestIdHeader, serversHeader, staleHeader, ticketHeader, trustHeader 
 import type { TlsSource } from '../base/certificates.ts';
 import { connectionError } from '../base/connection-error.ts';
 import { errorFromBody, SkepError } from '../base/core/errors.ts';
+import type { Tunnel } from './options.ts';
 import type { RequestLine } from './urls.ts';
 
 export interface Endpoint {
@@ -17,6 +18,7 @@ export interface Endpoint {
   /** The beginning of WebSocket addresses. */
   readonly socketBase: string;
   readonly tls?: TlsSource | undefined;
+  readonly tunnel?: Tunnel | undefined;
 }
 
 /** Who asks, and in which request. */
@@ -98,7 +100,9 @@ function parse(text: string): unknown {
 
 /** Begins requests. HTTP and TLS are loaded only now, so that commands on the local socket start faster. */
 export async function starter({
+  address,
   tls,
+  tunnel,
   connection,
 }: Endpoint): Promise<(options: RequestOptions) => ClientRequest> {
   if (tls === undefined)
@@ -107,7 +111,13 @@ export async function starter({
     import('node:https'),
     import('../base/certificates.ts'),
   ]);
-  return (options) => request({ ...connection, ...tlsConnection(tls), ...options });
+  return (options) =>
+    request({
+      ...connection,
+      ...tlsConnection(tls),
+      ...options,
+      ...(tunnel && { socket: tunnel.connect(address) }),
+    });
 }
 
 interface Question {

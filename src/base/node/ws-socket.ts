@@ -266,8 +266,13 @@ function parseTarget(url: string): Target {
 const noMask = (mask: Buffer): void => void mask.fill(0);
 
 /** Opens a WebSocket, as `Dial` in base/socket.ts says. Gives up after 15 s. */
-export const wsDial: Dial = async (url, { signal, headers = {}, tls }) =>
-  await dialWith(url, signal, headers, tls && tlsConnection(tls));
+export const wsDial: Dial = async (url, { signal, headers = {}, tls, through }) => {
+  const secure = tls && { ...tlsConnection(tls), ...(through && { socket: through }) };
+  return await dialWith(url, signal, headers, secure).catch((error: unknown) => {
+    through?.destroy();
+    throw error;
+  });
+};
 
 /** Like `wsDial`, with Node's own options for TLS. */
 export const dialWith = (

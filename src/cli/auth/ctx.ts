@@ -11,6 +11,7 @@ import {
 } from '../core/context.ts';
 import { formatDuration } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
+import { checkDestination } from '../hosts/core/ssh-words.ts';
 import type { Host } from '../io.ts';
 import { loadContext } from '../load-context.ts';
 
@@ -26,6 +27,7 @@ Examples:
   $ skep ctx add alice.json --name prod
   $ skep ctx use prod
   $ skep ctx set prod --address 203.0.113.7
+  $ skep ctx set prod --ssh alice@host-a --ssh alice@host-b
   $ skep --context lab ps`;
 
 export function ctxCommand(host: Host): Command {
@@ -116,11 +118,16 @@ function addCommand(host: Host): Command {
   return withGlobals(command);
 }
 
+interface SetFlags {
+  readonly address?: readonly string[] | false;
+  readonly ssh?: string[] | false;
+}
+
 function setCommand(host: Host): Command {
   const command = new Command('set')
-    .summary('set the addresses of a context')
+    .summary('set how a context reaches the servers')
     .description(
-      'Sets addresses at which this machine reaches the servers. They replace those that you have set before. The context keeps them, and also learns the servers from the cluster.',
+      'Sets addresses at which this machine reaches the servers. They replace those that you have set before. The context keeps them, and also learns the servers from the cluster. With --ssh it reaches them through your own ssh, with the same certificate.',
     )
     .argument('[name]', 'name of the context (default: the one in use)')
     .option(
@@ -132,18 +139,28 @@ function setCommand(host: Host): Command {
       ],
     )
     .option('--no-address', 'remove the addresses that you have set')
-    .action((given: string | undefined, { address }: { address?: readonly string[] | false }) =>
+    .option(
+      '--ssh <login>',
+      'go through this host with your ssh: USER@HOST, or a name from ~/.ssh/config; repeat it for more',
+      (text, before: readonly string[] | false | undefined) => [...(before || []), checkDestination(text)],
+    )
+    .option('--no-ssh', 'connect directly')
+    .action((given: string | undefined, { address, ssh }: SetFlags) =>
       offline(host, command, (cli) => {
         const { name, context } = loadContext(cli.io.contexts, nameOrCurrent(cli, given));
-        const next = withOwnServers(context, address || []);
-        if (address === undefined || next.servers.length === 0) {
+        const next = {
+          ...(address === undefined ? context : withOwnServers(context, address || [])),
+          ssh: (ssh ?? context.ssh) || undefined,
+        };
+        if ((address ?? ssh) === undefined || next.servers.length === 0) {
           throw new SkepError('InvalidRequest', `the context ${name} needs an address`, {
             field: '--address',
             hint: `for example: skep ctx set ${name} --address 10.0.0.11`,
           });
         }
         cli.io.contexts.write(name, contextText(next));
-        cli.note(`The context ${name} now tries ${next.servers.join(', ')}.`);
+        const through = next.ssh === undefined ? '' : `, through ssh ${next.ssh.join(' or ')}`;
+        cli.note(`The context ${name} now tries ${next.servers.join(', ')}${through}.`);
       }),
     );
   return withGlobals(command);

@@ -7,6 +7,7 @@ import { listNames } from '../../client/names.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import { applicationHere } from '../applications/here.ts';
 import { addressOf } from '../cli.ts';
+import { chosenContext } from '../contexts.ts';
 import type { GlobalFlags } from '../flags.ts';
 import type { Row } from '../help/page.ts';
 import type { Host } from '../io.ts';
@@ -26,8 +27,13 @@ export async function liveNames(
   const { io } = host;
   if (wanted.length === 0) return [];
   if (wanted.includes('ctx')) return io.contexts.list().map((name) => [name, '']);
+  const address = await addressOf(place, io);
+  const context = 'tls' in address ? (await chosenContext(place, io))?.context : undefined;
   const client = createClient({
-    ...(await addressOf(place, io)),
+    ...address,
+    // Firewalls count logins, and a key press must not make one.
+    tunnel:
+      context?.ssh && (await import('../hosts/ssh-tunnel.ts')).tunnelOf(io, context, { neverLogsIn: true }),
     dial: io.dial,
     clock: io.clock,
     prove: io.prove,

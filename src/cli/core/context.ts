@@ -21,6 +21,8 @@ export const contextSchema = z.object({
   servers: z.array(z.string().min(1)).min(1),
   /** Those of `servers` that the cluster has named, and may take back. The others are the user's own, and stay. */
   learned: z.array(z.string()).optional(),
+  /** Logins for the user's `ssh`. The client reaches the servers through the first that works. Absent: directly. */
+  ssh: z.array(z.string().min(1)).min(1).optional(),
   ca: pem,
   /** The trust epoch (model/auth.ts) when the certificate was made; absent: 0. */
   trust: z.number().int().optional(),

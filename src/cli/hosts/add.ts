@@ -198,7 +198,7 @@ async function finish(
       : undefined;
   if (local?.clusterId === status.clusterId) return true;
   const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, contextName));
-  const why = await whyUnusable(cli, saved);
+  const why = await whyUnusable(cli, saved, server, status);
   if (why === undefined) return true;
   cli.warn(
     `skep: the cluster runs, but the context ${saved.name} does not work from here: ${escapeText(why)}`,

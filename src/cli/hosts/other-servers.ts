@@ -3,14 +3,32 @@ import type { Status } from '../../api/status/status-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { createClient } from '../../client/client.ts';
 import type { Cli } from '../cli.ts';
+import { type Context, contextText } from '../core/context.ts';
+import { mayAsk } from '../flags.ts';
 import { loadContext } from '../load-context.ts';
 import { doorOf, doorsOf } from './core/facts.ts';
+import { loginsOf } from './logins.ts';
+import { tunnelOf } from './ssh-tunnel.ts';
 
 /** The addresses without those of the host. If it was among them, those of the other servers take its place. */
 function without(addresses: readonly string[], servers: Status['servers'], own: readonly string[]): string[] {
   if (!addresses.some((address) => own.includes(address))) return [...addresses];
   const all = [...addresses, ...doorsOf(servers)];
   return [...new Set(all)].filter((address) => !own.includes(address));
+}
+
+/** The context whose ssh does not go through the host. The logins of the other servers take its place. */
+function withoutLogin({ io }: Cli, context: Context, servers: Status['servers'], host: string): Context {
+  if (context.ssh === undefined) return context;
+  const known = loginsOf(io, context.clusterId);
+  const isOther = (login: string): boolean => login !== known.get(host) && login.replace(/.*@/, '') !== host;
+  if (context.ssh.every(isOther)) return context;
+  const ofServers = servers.flatMap(({ server }) => known.get(server) ?? []);
+  const ssh = [...new Set([...context.ssh, ...ofServers])].filter(isOther);
+  if (ssh.length > 0) return { ...context, ssh };
+  throw new SkepError('InvalidRequest', `this context reaches the cluster only through ${host}`, {
+    hint: 'first name a login on another host: skep ctx set --ssh USER@HOST',
+  });
 }
 
 /** The addresses at which this command reaches the host. */
@@ -36,20 +54,22 @@ export async function viaOthers(cli: Cli, status: Status, host: string): Promise
     );
   }
   const servers = without(address.servers, status.servers, addressesOf(cli, status, host));
-  if (servers.join() === address.servers.join()) return cli;
-  const client = createClient({ servers, tls: address.tls, dial: io.dial, clock: io.clock });
+  const context = cli.context && withoutLogin(cli, cli.context.context, status.servers, host);
+  const isSameWay = context === undefined || context === cli.context?.context;
+  if (servers.join() === address.servers.join() && isSameWay) return cli;
+  const tunnel = isSameWay ? address.tunnel : tunnelOf(io, context, { mayAsk: () => mayAsk(cli) });
+  const client = createClient({ servers, tls: address.tls, tunnel, dial: io.dial, clock: io.clock });
   await client.call('version', {}, { signal });
   return { ...cli, client };
 }
 
-export function dropFromContext(
-  { context, io }: Cli,
-  servers: Status['servers'],
-  own: readonly string[],
-): void {
+export function dropFromContext(cli: Cli, servers: Status['servers'], own: readonly string[]): void {
+  const { context, io } = cli;
   if (context === undefined || io.contexts.read(context.name) === undefined) return;
   const kept = loadContext(io.contexts, context.name).context;
   const next = without(kept.servers, servers, own);
-  if (next.length === 0 || next.join() === kept.servers.join()) return;
-  io.contexts.write(context.name, `${JSON.stringify({ ...kept, servers: next }, null, 2)}\n`);
+  const host = servers.find(({ apiAddress }) => own.includes(apiAddress))?.server ?? '';
+  const changed = { ...withoutLogin(cli, kept, servers, host), servers: next };
+  if (next.length > 0 && contextText(changed) !== contextText(kept))
+    io.contexts.write(context.name, contextText(changed));
 }

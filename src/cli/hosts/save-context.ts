@@ -5,10 +5,13 @@ import { createClient } from '../../client/client.ts';
 import type { Cli } from '../cli.ts';
 import { tlsOf } from '../contexts.ts';
 import { type Context, contextText, type NamedContext, parseContext } from '../core/context.ts';
+import { mayAsk } from '../flags.ts';
 import { loadContext } from '../load-context.ts';
 import { type ClusterStatus, doorsOf } from './core/facts.ts';
 import { userScript } from './core/scripts.ts';
+import { loginsOf } from './logins.ts';
 import type { Remote } from './ssh.ts';
+import { tunnelOf } from './ssh-tunnel.ts';
 
 const tryDeadlineMs = 15_000;
 
@@ -92,21 +95,44 @@ async function addUser({ io }: Cli, server: Remote): Promise<string> {
     : await server.must(userScript(`${name}-${io.newRequestId().slice(0, 4)}`));
 }
 
-/** Undefined: the context works. */
-export async function whyUnusable(cli: Cli, { context }: NamedContext): Promise<string | undefined> {
-  const error = await failureOf(cli, context);
-  return error === undefined ? undefined : messageOf(error);
+/** Where the servers cannot be reached directly, it makes the context go through ssh. Undefined: the context works. */
+export async function whyUnusable(
+  cli: Cli,
+  { name, context }: NamedContext,
+  server: Remote,
+  status: ClusterStatus,
+): Promise<string | undefined> {
+  const known = loginsOf(cli.io, status.clusterId);
+  const ofServers = status.servers.flatMap((one) => known.get(one.server) ?? []);
+  const logins = ofServers.length > 0 ? ofServers : [server.destination];
+  const store = (next: Context): void => cli.io.contexts.write(name, contextText(next));
+  const first = await failureOf(cli, context);
+  if (first === undefined) {
+    if (context.ssh !== undefined) store({ ...context, ssh: [...new Set([...context.ssh, ...ofServers])] });
+    return undefined;
+  }
+  // Behind 1:1 NAT, a host may not reach its own outer address.
+  const inner = status.servers.flatMap(({ apiAddress }) => apiAddress || []);
+  const overSsh = { ...context, servers: [...new Set([...inner, ...context.servers])], ssh: logins };
+  const second = await failureOf(cli, overSsh);
+  if (second !== undefined) return `${messageOf(first)}. Over ssh: ${messageOf(second)}`;
+  store(overSsh);
+  cli.note(`This machine does not reach port 7400, so the context ${name} goes through your ssh.`);
+  return undefined;
 }
 
-async function failureOf({ io, signal }: Cli, context: Context): Promise<unknown> {
-  const client = createClient({
-    servers: context.servers,
-    tls: tlsOf(context),
-    dial: io.dial,
-    clock: io.clock,
-  });
-  return await client.call('status', {}, { signal, deadlineMs: tryDeadlineMs }).then(
-    () => undefined,
-    (error: unknown) => error,
-  );
+async function failureOf(cli: Cli, context: Context): Promise<unknown> {
+  const { io, signal } = cli;
+  const tunnel = tunnelOf(io, context, { mayAsk: () => mayAsk(cli) });
+  const { servers } = context;
+  const client = createClient({ servers, tls: tlsOf(context), tunnel, dial: io.dial, clock: io.clock });
+  try {
+    await client.call('status', {}, { signal, deadlineMs: tryDeadlineMs });
+    return undefined;
+  } catch (error) {
+    signal.throwIfAborted();
+    return error;
+  } finally {
+    tunnel?.close();
+  }
 }

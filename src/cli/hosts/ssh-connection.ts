@@ -10,10 +10,8 @@ import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
 import { beginMark, sshFailure, sshOptions } from './core/ssh-words.ts';
-import { exitOf, isShared, textOf } from './ssh-process.ts';
+import { exitOf, isShared, loginDeadlineMs, textOf, typingDeadlineMs } from './ssh-process.ts';
 
-const loginDeadlineMs = 120_000;
-const typingDeadlineMs = 10 * 60_000;
 const batch = ['-o', 'BatchMode=yes'];
 
 export interface Connection {

@@ -8,6 +8,8 @@ import { statusOfSsh } from './core/ssh-words.ts';
 
 /** Of each stream, the end is kept. */
 export const keptChars = 4 * 1_024 ** 2;
+export const loginDeadlineMs = 120_000;
+export const typingDeadlineMs = 10 * 60_000;
 const checkDeadlineMs = 10_000;
 
 /** The exit status, once all output is read. */

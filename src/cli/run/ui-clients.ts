@@ -5,6 +5,7 @@
 
 import type { Timer } from '../../base/clock.ts';
 import { type Client, createClient } from '../../client/client.ts';
+import type { Tunnel } from '../../client/options.ts';
 import type { Address } from '../cli.ts';
 import { type ContextRenewal, contextRenewal } from '../context-renewal.ts';
 import type { NamedContext } from '../core/context.ts';
@@ -34,7 +35,7 @@ export class UiClients {
   client(address: Address, named: NamedContext | undefined): Client {
     const { dial, clock, prove } = this.#io;
     if (named === undefined || !('tls' in address)) return createClient({ ...address, dial, clock, prove });
-    const renewal = this.#renewalOf(named);
+    const renewal = this.#renewalOf(named, address.tunnel);
     const onTrust = (epoch: number): void => renewal.noticed(epoch);
     return createClient({
       ...address,
@@ -54,11 +55,11 @@ export class UiClients {
     this.#notes.clear();
   }
 
-  #renewalOf(named: NamedContext): ContextRenewal {
+  #renewalOf(named: NamedContext, tunnel: Tunnel | undefined): ContextRenewal {
     const known = this.#renewals.get(named.name);
     if (known !== undefined) return known;
     const stderr = { write: (text: string) => this.#notes.set(named.name, text).size > 0 } as UiIo['stderr'];
-    const renewal = contextRenewal({ ...this.#io, stderr }, named);
+    const renewal = contextRenewal({ ...this.#io, stderr }, named, tunnel);
     this.#renewals.set(named.name, renewal);
     return renewal;
   }

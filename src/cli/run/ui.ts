@@ -22,6 +22,7 @@ import type { Terminal } from '../../tui/terminal.ts';
 import type { Cli } from '../cli.ts';
 import { tlsOf } from '../contexts.ts';
 import { escapeText } from '../core/escape.ts';
+import { type SshTunnel, tunnelOf } from '../hosts/ssh-tunnel.ts';
 import { loadContext } from '../load-context.ts';
 import { serverPass } from '../server-pass.ts';
 import { holdWarnings } from './held-warnings.ts';
@@ -46,6 +47,7 @@ export async function runUi(options: UiOptions): Promise<number> {
   const { io } = cli;
   refuseLimited(cli.context);
   const kept = await files.load();
+  await logInFirst(cli);
   const terminal = openOperatorTerminal({ clock: io.clock, env: io.env });
   const { theme = 'dark', times = 'age', wide = false, ...more } = kept.settings;
   const settings: Settings = {
@@ -71,11 +73,12 @@ export async function runUi(options: UiOptions): Promise<number> {
     roles: 'socketPath' in cli.address ? undefined : rolesOf(named),
     env: clusterEnv(cli),
   };
+  const tunnels = new Map<string, SshTunnel | undefined>();
   const warnings = holdWarnings();
   const running = runTui({
     terminal,
     ...place,
-    contexts: otherContexts(cli, clients, place),
+    contexts: otherContexts(cli, clients, place, tunnels),
     clock: io.clock,
     rng,
     home: pages.list({ kind: 'lrps' }),
@@ -105,12 +108,23 @@ export async function runUi(options: UiOptions): Promise<number> {
   });
   return await running.finally(() => {
     clients.close();
+    for (const tunnel of tunnels.values()) tunnel?.close();
     for (const warning of warnings.release()) io.stderr.write(`skep: ${escapeText(warning)}\n`);
   });
 }
 
+/** ssh may ask only now, before the UI has the screen. The UI shows a failure, as it does for a server that is down. */
+async function logInFirst({ address, signal }: Cli): Promise<void> {
+  if ('tls' in address) await address.tunnel?.ready(signal).catch(() => signal.throwIfAborted());
+}
+
 /** The contexts of this operator, and the cluster where the UI started. */
-function otherContexts(cli: Cli, clients: UiClients, began: ClusterPlace): TuiOptions['contexts'] {
+function otherContexts(
+  cli: Cli,
+  clients: UiClients,
+  began: ClusterPlace,
+  tunnels: Map<string, SshTunnel | undefined>,
+): TuiOptions['contexts'] {
   const { contexts } = cli.io;
   return {
     names: [...new Set([began.context, ...contexts.list()])],
@@ -119,13 +133,15 @@ function otherContexts(cli: Cli, clients: UiClients, began: ClusterPlace): TuiOp
       const named = loadContext(contexts, name);
       refuseLimited(named);
       const tls = tlsOf(named.context);
+      const tunnel = tunnels.get(name) ?? tunnelOf(cli.io, named.context);
+      tunnels.set(name, tunnel);
       return {
         context: name,
         isUnnamed: false,
         roles: rolesOf(named),
         env: { SKEP_CONTEXT: name, SKEP_SERVER: '' },
-        first: clients.client({ servers: named.context.servers, tls }, named),
-        connect: (apiAddress) => clients.client({ servers: [apiAddress], tls }, named),
+        first: clients.client({ servers: named.context.servers, tls, tunnel }, named),
+        connect: (apiAddress) => clients.client({ servers: [apiAddress], tls, tunnel }, named),
       };
     },
   };

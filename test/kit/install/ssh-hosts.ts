@@ -17,6 +17,8 @@ import { join } from 'node:path';
 
 export interface SshHostOptions {
   readonly address?: string;
+  /** It reaches this machine's loopback, and has no network of its own. */
+  readonly hasOurNetwork?: boolean;
   /** Lines for sshd's config. They win over the usual ones. */
   readonly sshd?: readonly string[];
   /** Lines for this host in the user's config. They win too. */
@@ -51,7 +53,17 @@ export function sshHosts(): SshHosts {
   return {
     folder,
     env: { PATH: `${at('bin')}:${process.env['PATH']}`, HOME: folder, XDG_CONFIG_HOME: at('.config') },
-    add(name, { address = `10.9.0.${++count}`, sshd = [], ssh = [], knownKey = 'right', before = '' } = {}) {
+    add(
+      name,
+      {
+        address = `10.9.0.${++count}`,
+        sshd = [],
+        ssh = [],
+        knownKey = 'right',
+        before = '',
+        hasOurNetwork = false,
+      } = {},
+    ) {
       const root = at(`${name}.root`);
       mkdirSync(root);
       const server = [
@@ -63,10 +75,13 @@ export function sshHosts(): SshHosts {
         `SetEnv SKEP_INSTALL_ROOT=${root} HOME=${root}`,
       ];
       writeFileSync(at(`${name}.sshd`), `${server.join('\n')}\n`);
-      const start = [
-        `set -e; root=${root}; hostname ${name}; mount -t tmpfs -o mode=755 tmpfs /run; mkdir /run/sshd`,
+      const network = [
         `ip link add eth0 type veth peer name far; ip addr add ${address}/24 dev eth0; ip link set eth0 up`,
         'ip link set lo up; ip link set far up',
+      ];
+      const start = [
+        `set -e; root=${root}; hostname ${name}; mount -t tmpfs -o mode=755 tmpfs /run; mkdir /run/sshd`,
+        ...(hasOurNetwork ? [] : network),
         `printf . >>${at(`${name}.connections`)}`,
         before,
         `exec /usr/sbin/sshd -i -E /dev/null -f ${at(`${name}.sshd`)}`,
@@ -75,7 +90,7 @@ export function sshHosts(): SshHosts {
       const client = [
         `Host ${name}`,
         ...ssh,
-        `ProxyCommand unshare --net --mount --uts sh ${at(`${name}.sh`)}`,
+        `ProxyCommand unshare ${hasOurNetwork ? '' : '--net '}--mount --uts sh ${at(`${name}.sh`)}`,
         `User root\nIdentityFile ${at('user')}\nIdentitiesOnly yes\nUserKnownHostsFile ${at('known_hosts')}`,
       ];
       appendFileSync(at('config'), `${client.join('\n')}\n`);

@@ -73,7 +73,7 @@ export const isAskedAgain = (said: string): boolean => said.split(promptMark).le
 const refuse = (kind: FailureKind, message: string, hint: string): SshError =>
   new SshError(kind, 'Unauthenticated', message, hint);
 
-const lastLine = (said: string): string => said.trim().split(/\r?\n/).at(-1) ?? '';
+export const lastLine = (said: string): string => said.trim().split(/\r?\n/).at(-1) ?? '';
 
 export interface FailedScript {
   readonly code: number;

@@ -1,0 +1,141 @@
+/**
+ * A host through which a context reaches the servers. Its connection outlives the command for a minute, so the next
+ * commands need no login. The socket is in a directory that only this user can enter.
+ */
+import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, lstatSync, mkdirSync, rmSync, statSync, utimesSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Io } from '../io.ts';
+import { beginMark, sshFailure } from './core/ssh-words.ts';
+import {
+  type LoginOptions,
+  loginWords,
+  noWayThrough,
+  relayCommand,
+  sharingWords,
+} from './core/tunnel-words.ts';
+import { exitOf, isShared, loginDeadlineMs, textOf, typingDeadlineMs } from './ssh-process.ts';
+import type { SshStream } from './ssh-stream.ts';
+
+export type GatewayIo = Pick<Io, 'env' | 'clock'>;
+
+/** The user's own connection may end at any time, and nothing tells us. */
+const ownBelievedMs = 5_000;
+
+/** Whoever can reach a socket there can use its login. */
+function privateFolder({ env }: GatewayIo): string {
+  const uid = process.getuid?.();
+  const folder = join(env['TMPDIR'] || '/tmp', `skep-ssh-${uid}`);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const found = lstatSync(folder);
+  if (found.isDirectory() && found.uid === uid && (found.mode & 0o077) === 0) return folder;
+  throw new SkepError('InvalidConfig', `${folder} is for your connections of ssh, but others can use it`, {
+    hint: 'remove it, or set TMPDIR to a directory of your own',
+  });
+}
+
+export class Gateway {
+  readonly login: string;
+  readonly #io: GatewayIo;
+  readonly #socket: string;
+  /** It exists while this connection is known to refuse TCP forwarding. */
+  readonly #relayMark: string;
+  #held: Socket | undefined;
+  #ownUntil = 0;
+
+  constructor(io: GatewayIo, clusterId: string, login: string) {
+    this.#io = io;
+    this.login = login;
+    // The path of a socket has room for about 100 bytes.
+    const name = createHash('sha256').update(`${clusterId} ${login}`).digest('hex').slice(0, 12);
+    this.#socket = join(privateFolder(io), name);
+    this.#relayMark = `${this.#socket}.relay`;
+  }
+
+  get isOpen(): boolean {
+    return this.#held !== undefined || this.#io.clock.monotonic() < this.#ownUntil;
+  }
+
+  /** When a server last answered through it; 0: it has no connection. */
+  get usedAt(): number {
+    return statSync(this.#socket, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  }
+
+  /** Takes the connection of an earlier command, if it is open. It does not end while a client is at its socket. */
+  attach(): Promise<boolean> {
+    return new Promise((resolve) => {
+      const socket = connect(this.#socket).resume();
+      socket.on('error', () => undefined);
+      socket.once('connect', () => {
+        this.release();
+        this.#held = socket.unref();
+        resolve(true);
+      });
+      socket.once('close', () => {
+        if (this.#held === socket) this.#held = undefined;
+        resolve(false);
+      });
+    });
+  }
+
+  /** Takes a connection that the user's config shares, if it is open. */
+  async attachOwn(signal: AbortSignal): Promise<boolean> {
+    if (!(await isShared(this.#io, this.login, [], signal))) return false;
+    this.#ownUntil = this.#io.clock.monotonic() + ownBelievedMs;
+    return true;
+  }
+
+  /** @throws SshError; Timeout */
+  async logIn(options: Omit<LoginOptions, 'socket'>, outer: AbortSignal): Promise<void> {
+    const { env, clock } = this.#io;
+    const { mayAsk } = options;
+    rmSync(this.#relayMark, { recursive: true, force: true });
+    const words = loginWords(this.login, { ...options, socket: this.#socket });
+    const late = (): Error => new SkepError('Timeout', 'the login does not end');
+    const deadlineMs = mayAsk ? typingDeadlineMs : loginDeadlineMs;
+    const said = await withDeadline(clock, deadlineMs, outer, late, async (signal) => {
+      const child = spawn('ssh', words, {
+        env,
+        signal,
+        detached: !mayAsk,
+        stdio: ['ignore', 'ignore', 'pipe'],
+      });
+      const stderr = textOf(child.stderr);
+      await exitOf(child).finally(() => child.stderr.destroy());
+      return stderr();
+    });
+    // Its status says nothing: a login that may only forward runs no command.
+    if (!(await this.attach())) throw sshFailure(this.login, said, false);
+  }
+
+  /** Resolves when the server has answered. @throws Unavailable */
+  async carry(stream: SshStream, address: string): Promise<void> {
+    const relay = relayCommand(address);
+    const { env } = this.#io;
+    const shared = sharingWords(this.#held && this.#socket);
+    const mayForward = !existsSync(this.#relayMark);
+    if (mayForward && (await stream.attempt(env, [...shared, '-W', address, '--', this.login])) === undefined)
+      return this.#noteAnswer(false);
+    const said = await stream.attempt(env, [...shared, '--', this.login, relay], `${beginMark}\n`);
+    if (said !== undefined) throw noWayThrough(this.login, address, said);
+    this.#noteAnswer(true);
+  }
+
+  #noteAnswer(isRelayed: boolean): void {
+    try {
+      if (isRelayed) mkdirSync(this.#relayMark, { recursive: true });
+      utimesSync(this.#socket, new Date(), new Date());
+    } catch {
+      // These notes only make the next command faster.
+    }
+  }
+
+  release(): void {
+    this.#held?.destroy();
+    this.#held = undefined;
+  }
+}
