@@ -96,3 +96,13 @@ test('a server that dies later is left by the call after the one that noticed', 
   await expect(client.call('version', {}, { signal })).rejects.toMatchObject({ code: 'Unavailable' });
   expect(await client.call('version', {}, { signal })).toMatchObject({ server: 'host-a' });
 });
+
+test('a read that is only slow does not wait for the test of its server', async () => {
+  const client = clientOf(hungAddress(), good.tcpClient.address);
+  const answer = client.call('version', {}, { signal });
+  await connections(1);
+  await clock.advance(300);
+  await connections(2);
+  held[0]?.end('HTTP/1.1 200 OK\r\n\r\n{"server":"slow"}');
+  expect(await answer).toEqual({ server: 'slow' });
+});

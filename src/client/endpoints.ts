@@ -41,6 +41,8 @@ function endpointOf(text: string, tls: ClientOptions['tls'], tunnel: ClientOptio
 const tryDeadlineMs = 2_000;
 /** A server that answered is not tested again for so long. */
 const believedMs = 5_000;
+/** After so many silent servers, the host that a tunnel goes through is more likely at fault. */
+const silentBeforeTurn = 2;
 /** A read that takes longer makes the client test its server. */
 const doubtAfterMs = 300;
 
@@ -106,15 +108,9 @@ export class Endpoints {
     const { tunnel } = this.current;
     await tunnel?.ready(signal);
     if (this.#isBelieved) return this.current;
-    return await this.#firstThatAnswers(signal).catch(async (error: unknown) => {
-      if (!isSilence(error) || (await tunnel?.turn(signal)) !== true) throw error;
-      return await this.#firstThatAnswers(signal);
-    });
-  }
-
-  async #firstThatAnswers(signal: AbortSignal): Promise<Endpoint> {
     const reasons: string[] = [];
-    for (let tries = 0; tries < this.#all.length; tries++) {
+    let due = this.#all.length;
+    while (reasons.length < due) {
       const at = this.#at;
       const reason = await this.#silence(this.current, signal);
       if (reason === undefined) {
@@ -124,10 +120,15 @@ export class Endpoints {
       reasons.push(reason);
       // Another call may have chosen the next server already.
       if (this.#at === at) this.#at = (at + 1) % this.#all.length;
+      if (reasons.length === silentBeforeTurn && (await tunnel?.turn(signal))) due += silentBeforeTurn;
     }
-    throw new SkepError('Unavailable', `no server of the cluster can be reached: ${reasons.join('; ')}`, {
-      hint: 'check the network and the agents there. If the servers have other addresses now: skep ctx set --address HOST. If only ssh reaches them: skep ctx set --ssh USER@HOST',
-    });
+    throw new SkepError(
+      'Unavailable',
+      `no server of the cluster can be reached: ${[...new Set(reasons)].join('; ')}`,
+      {
+        hint: 'check the network and the agents there. If the servers have other addresses now: skep ctx set --address HOST. If only ssh reaches them: skep ctx set --ssh USER@HOST',
+      },
+    );
   }
 
   /** Throws the error again. A server that gave no answer is tested before its next use. */

@@ -58,7 +58,7 @@ export interface Tunnel {
   ready(signal: AbortSignal): Promise<void>;
   /** A connection to `host:port`. It emits its failure as an error. */
   connect(address: string): Duplex;
-  /** No server answers, so it changes to another host. False: there is none. */
+  /** Changes to another host. False: there is none. */
   turn(signal: AbortSignal): Promise<boolean>;
 }
 
