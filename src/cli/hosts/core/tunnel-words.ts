@@ -20,7 +20,11 @@ export const loginWords = (login: string, { socket, mayAsk, connectSeconds }: Lo
   ...options(`ConnectTimeout=${connectSeconds}`, 'ServerAliveInterval=5', 'ServerAliveCountMax=4'),
   ...options('ControlMaster=auto', `ControlPersist=${persistSeconds}`, ...(mayAsk ? [] : ['BatchMode=yes'])),
   ...sshOptions,
-  ...['-S', socket, '--', login, 'true'],
+  '-S',
+  socket,
+  '--',
+  login,
+  'true',
 ];
 
 /** The ssh of a jump host is silent when the connection is to persist. It may have wanted a password too. */
