@@ -1,51 +1,26 @@
-/** Runs restic on one repository. */
-import { lookup } from 'node:dns/promises';
-import { readdir, readFile, realpath } from 'node:fs/promises';
-import { networkInterfaces } from 'node:os';
+/** The repository of a volume, with restic. */
+import { readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { type Rng, randomName } from '../../base/core/rng.ts';
 import { renameDurably } from '../../base/durable.ts';
-import { proxyVariables } from '../../base/outgoing/proxy.ts';
-import { inLines, type ProgramOptions, runProgram } from '../../base/run-program.ts';
-import { isLoopback } from '../../model/address.ts';
-import { type BackupTarget, parseTarget } from '../../model/backup-target.ts';
-import type { BackupKeys, Repository, Retention } from '../../model/volume-backup.ts';
-import type { SecretDirectory } from '../secrets/directory.ts';
+import { inLines, runProgram } from '../../base/run-program.ts';
+import type { Retention } from '../../model/volume-backup.ts';
 import type { OpenRepository, Pass, PassOptions, Repositories } from '../volumes/backups/ports.ts';
 import { Contents, restoredFormat } from '../volumes/core/backup-contents.ts';
 import {
   backupTag,
   bytesTag,
-  isOnNetworkDisk,
+  expiredIn,
   keepFlags,
-  lastingFailure,
   passLine,
-  resticFailure,
-  resticVariables,
   snapshotsIn,
-  sshAlias,
-  sshConfig,
   tagsOf,
   unfinishedTag,
   volumeTag,
 } from '../volumes/core/restic-text.ts';
+import { type Restic, type ResticOptions, removeLeftKeys, withRestic } from './restic-program.ts';
 
-export interface ResticOptions {
-  /** Targets that are directories must lie below one of these. */
-  readonly backupFolders: readonly string[];
-  readonly cacheFolder: string;
-  /** In memory, and for nothing else. ssh reads its key only from a file. */
-  readonly keyFolder: SecretDirectory;
-  readonly clock: Clock;
-  readonly rng: Rng;
-  /** For tests. */
-  readonly program?: string | undefined;
-  readonly silenceMs?: number | undefined;
-}
-
-const defaultSilenceMs = 5 * 60_000;
 /** restic ends with this when it could not read some files. */
 const incomplete = 3;
 /**
@@ -59,125 +34,36 @@ const digHoles = [
 ];
 
 export function resticRepositories(options: ResticOptions): Repositories {
-  const { keyFolder, rng } = options;
-  // An agent that was killed has left these.
-  for (const owner of keyFolder.owners()) keyFolder.remove(owner);
+  removeLeftKeys(options);
   return {
-    async open(repository, signal, use) {
-      const typed = parseTarget(repository.target);
-      if (typed === undefined) throw new SkepError('InvalidRequest', `${repository.target} is no target`);
-      const target = typed.kind === 'folder' ? await allowedFolder(options, typed.path, signal) : typed;
-      const owner = randomName(rng);
-      try {
-        const flags = target.kind === 'sftp' ? sshFlags(keyFolder, owner, target, repository.keys) : [];
-        const sshStderr = (): string => `${keyFolder.read(owner, 'log') ?? ''}`;
-        return await use(new Restic(options, repository, target, { flags, sshStderr }, signal));
-      } finally {
-        keyFolder.remove(owner);
-      }
-    },
+    open: (repository, signal, use) =>
+      withRestic(options, repository, signal, (restic) =>
+        use(new VolumeRepository(restic, options.clock, signal)),
+      ),
   };
 }
 
-/** A program looks at the directory, because a network disk that hangs would take a thread of the agent for ever. */
-async function ask({ clock }: ResticOptions, [program = '', ...args]: string[], signal: AbortSignal) {
-  let output = '';
-  const onOutput = (chunk: Buffer): void => {
-    output += chunk.toString();
-  };
-  const silence = { ms: 60_000, error: new SkepError('Timeout', 'the disk of the backups does not answer') };
-  await runProgram(program, args, { clock, signal, onOutput, silence });
-  return output;
-}
-
-async function allowedFolder(
-  options: ResticOptions,
-  typed: string,
-  signal: AbortSignal,
-): Promise<BackupTarget> {
-  const { backupFolders } = options;
-  const resolved = await ask(options, ['realpath', '-mz', '--', typed, ...backupFolders], signal);
-  const [path = '', ...allowed] = resolved.split('\0').slice(0, -1);
-  if (allowed.some((folder) => path.startsWith(`${folder.replace(/\/$/, '')}/`)))
-    return { kind: 'folder', path };
-  const where =
-    backupFolders.length === 0 ? 'to no directory' : `only to directories below ${backupFolders.join(', ')}`;
-  throw new SkepError('InvalidRequest', `the cell writes backups ${where}, and not to ${path || typed}`, {
-    field: 'target',
-    hint: 'an admin adds a directory to cell.backupFolders in /etc/skep/agent.yaml, and restarts the agent',
-  });
-}
-
-function sshFlags(
-  folder: SecretDirectory,
-  owner: string,
-  target: Extract<BackupTarget, { kind: 'sftp' }>,
-  { ssh }: BackupKeys,
-): string[] {
-  if (ssh === undefined)
-    throw new SkepError('InvalidRequest', 'a target on SFTP needs an SSH key and a host key');
-  const write = (name: string, text: string): string => {
-    folder.write(owner, name, Buffer.from(text));
-    return folder.pathOf(owner, name);
-  };
-  // ssh cannot read a key that Windows has saved.
-  const key = write('key', `${ssh.key.replaceAll('\r', '').trimEnd()}\n`);
-  const knownHosts = write('known_hosts', ssh.hostKeys.map((one) => `${sshAlias} ${one}\n`).join(''));
-  const config = write('config', sshConfig(target, { key, knownHosts }));
-  // restic often ends before it has passed on why ssh has failed.
-  return [`--option=sftp.command=ssh -F '${config}' -E '${write('log', '')}' ${sshAlias} -s sftp`];
-}
-
-type Running = Partial<Pick<ProgramOptions, 'cwd' | 'onOutput' | 'signal'>> & { readonly alsoGood?: number };
-
-class Restic implements OpenRepository {
-  readonly #options: ResticOptions;
-  readonly #repository: Repository;
-  readonly #target: BackupTarget;
-  readonly #flags: readonly string[];
-  readonly #sshStderr: () => string;
+class VolumeRepository implements OpenRepository {
+  readonly #restic: Restic;
+  readonly #clock: Clock;
   readonly #signal: AbortSignal;
 
-  constructor(
-    options: ResticOptions,
-    repository: Repository,
-    target: BackupTarget,
-    { flags, sshStderr }: { readonly flags: string[]; readonly sshStderr: () => string },
-    signal: AbortSignal,
-  ) {
-    this.#options = options;
-    this.#repository = repository;
-    this.#target = target;
-    this.#flags = [...flags, `--cache-dir=${options.cacheFolder}`, '--cleanup-cache'];
-    this.#sshStderr = sshStderr;
+  constructor(restic: Restic, clock: Clock, signal: AbortSignal) {
+    this.#restic = restic;
+    this.#clock = clock;
     this.#signal = signal;
   }
 
-  async isLocal(): Promise<boolean> {
-    const target = this.#target;
-    if (target.kind === 'folder')
-      return !isOnNetworkDisk(await readFile('/proc/self/mountinfo', 'utf8'), target.path);
-    const own = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
-    const found = await lookup(target.host, { all: true }).catch(() => []);
-    return found.some(({ address }) => isLoopback(address) || own.includes(address));
+  isLocal(): Promise<boolean> {
+    return this.#restic.isLocal();
   }
 
   async snapshots() {
-    const output = await this.#output(['snapshots', '--json', '--no-lock']);
-    // A note about the cache may come first.
-    return snapshotsIn(/^(\[|null).*/m.exec(output)?.[0] ?? '');
+    return snapshotsIn(await this.#restic.list(['snapshots', '--no-lock']));
   }
 
-  async create(): Promise<void> {
-    if (this.#target.kind === 'folder') {
-      const find = ['find', this.#target.path, '-mindepth', '1', '-type', 'f', '-print', '-quit'];
-      if ((await ask(this.#options, find, this.#signal)) !== '')
-        throw new SkepError(
-          'InvalidRequest',
-          `${this.#repository.target} holds other files: choose a new directory`,
-        );
-    }
-    await this.#run(['init']);
+  create(): Promise<void> {
+    return this.#restic.create();
   }
 
   async pass(path: string, { notes, parent, of, onProgress, signal }: PassOptions): Promise<Pass> {
@@ -203,7 +89,7 @@ class Restic implements OpenRepository {
       if (line?.snapshot_id === undefined) return;
       pass = { id: line.snapshot_id, bytes: line.total_bytes_processed, addedBytes: line.data_added };
     });
-    await this.#run(args, {
+    await this.#restic.run(args, {
       cwd: dirname(folder),
       onOutput,
       signal,
@@ -215,88 +101,53 @@ class Restic implements OpenRepository {
   }
 
   finish({ id, bytes }: Pass): Promise<void> {
-    return this.#run(['tag', `--add=${backupTag},${bytesTag(bytes)}`, `--remove=${unfinishedTag}`, id]);
+    return this.#restic.run([
+      'tag',
+      `--add=${backupTag},${bytesTag(bytes)}`,
+      `--remove=${unfinishedTag}`,
+      id,
+    ]);
   }
 
-  async thin(volume: string, keep: Retention, unfinished: readonly string[]): Promise<void> {
-    if (unfinished.length > 0) await this.#run(['forget', ...unfinished]);
-    await this.#run(['forget', '--group-by=', `--tag=${backupTag},${volumeTag(volume)}`, ...keepFlags(keep)]);
+  async thin(
+    volume: string,
+    keep: Retention,
+    unfinished: readonly string[],
+    spared: readonly string[],
+  ): Promise<void> {
+    const rule = ['--group-by=', `--tag=${backupTag},${volumeTag(volume)}`, ...keepFlags(keep)];
+    const expired = expiredIn(await this.#restic.list(['forget', '--dry-run', ...rule]));
+    const ids = [...unfinished, ...expired.filter((id) => !spared.includes(id))];
+    if (ids.length > 0) await this.#restic.run(['forget', ...ids]);
   }
 
   async verify(percent: number): Promise<void> {
-    await this.#run(['prune']);
-    await this.#run(['check', `--read-data-subset=${percent}%`]);
+    await this.#restic.run(['prune']);
+    await this.#restic.run(['check', `--read-data-subset=${percent}%`]);
   }
 
   /** It takes no lock, so neither the lock of a dead host nor a target that is read-only holds it up. */
   async restore(id: string, folder: string): Promise<void> {
     const [held, restored] = [new Contents(), new Contents()];
-    await this.#run(['ls', '--json', '--no-lock', id], { onOutput: inLines((line) => held.addListed(line)) });
+    await this.#restic.run(['ls', '--json', '--no-lock', id], {
+      onOutput: inLines((line) => held.addListed(line)),
+    });
     held.requireOneDirectory(id);
-    const sparse = (await this.#output(['restore', '--help'])).includes('--sparse') ? ['--sparse'] : [];
+    const sparse = (await this.#restic.output(['restore', '--help'])).includes('--sparse')
+      ? ['--sparse']
+      : [];
     // Inside the directory, no name in the backup can hit what lies beside it.
-    await this.#run(['restore', '--no-lock', '--verify', ...sparse, `--target=${folder}`, id]);
+    await this.#restic.run(['restore', '--no-lock', '--verify', ...sparse, `--target=${folder}`, id]);
     const [top] = await readdir(folder, { withFileTypes: true });
     if (top?.isDirectory() !== true)
       throw new SkepError('ResourceConflict', `restic wrote no directory for backup ${id}`);
     await renameDurably(join(folder, top.name), `${folder}.restored`);
     await renameDurably(`${folder}.restored`, folder);
     const onOutput = inLines((entry) => restored.addRestored(entry), '\0');
-    const call = { clock: this.#options.clock, signal: this.#signal, onOutput };
+    const call = { clock: this.#clock, signal: this.#signal, onOutput };
     if (sparse.length === 0)
       await runProgram('find', [folder, ...digHoles], { ...call, onOutput: undefined });
     await runProgram('find', [folder, '-printf', restoredFormat], call);
     held.requireSame(id, restored);
-  }
-
-  async #output(args: readonly string[]): Promise<string> {
-    const chunks: Buffer[] = [];
-    await this.#run(args, { onOutput: (chunk) => void chunks.push(chunk) });
-    return Buffer.concat(chunks).toString();
-  }
-
-  /** `unlock` removes only the locks of processes that are gone, or that were not renewed for 30 minutes. */
-  async #run(args: readonly string[], running: Running = {}): Promise<void> {
-    try {
-      await this.#once(args, running);
-    } catch (error) {
-      if (!(error instanceof SkepError) || error.code !== 'Busy') throw error;
-      await this.#once(['unlock'], running);
-      await this.#once(args, running);
-    }
-  }
-
-  async #once(
-    args: readonly string[],
-    { alsoGood, signal = this.#signal, ...running }: Running,
-  ): Promise<void> {
-    const { clock, program = 'restic', silenceMs = defaultSilenceMs } = this.#options;
-    const { target, keys } = this.#repository;
-    const silent = new SkepError(
-      'Timeout',
-      `${target} has taken and sent nothing for ${silenceMs / 1_000} s`,
-    );
-    let last = '';
-    const onStderr = inLines((line) => {
-      if (line.includes('returned error')) last = line;
-      const failure = lastingFailure(target, line, this.#sshStderr);
-      if (failure !== undefined) throw failure;
-    });
-    const { status, stderr } = await runProgram(program, [...this.#flags, ...args], {
-      ...running,
-      clock,
-      signal,
-      onStderr,
-      env: {
-        ...proxyVariables(process.env),
-        ...resticVariables(this.#target, keys),
-        RESTIC_PROGRESS_FPS: '0.5',
-      },
-      silence: { ms: silenceMs, error: silent },
-    }).catch((error: unknown) => {
-      if (error !== silent || last === '') throw error;
-      throw new SkepError('Timeout', `${silent.message}. restic said last: ${last.slice(0, 500)}`);
-    });
-    if (status !== 0 && status !== alsoGood) throw resticFailure(target, stderr, this.#sshStderr());
   }
 }

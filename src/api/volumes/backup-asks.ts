@@ -50,6 +50,8 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     repository,
     keep: retentionSchema,
     verifyPercent: z.number().optional(),
+    /** These stay, because a backup of the cluster names them. */
+    spared: z.array(backupIdSchema).optional(),
   }),
   /** Fills the set, and leaves it incomplete. So the cell deletes it by itself if the job never resumes. */
   z.object({ action: z.literal('fetchBackup'), set, repository, backupId: backupIdSchema, joined }),

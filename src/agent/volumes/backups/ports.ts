@@ -29,8 +29,13 @@ export interface OpenRepository {
   pass(folder: string, options: PassOptions): Promise<Pass>;
   /** Makes a backup of it. Its id changes. */
   finish(pass: Pass): Promise<void>;
-  /** Removes these snapshots, and the backups of the volume that the rule does not keep. */
-  thin(volume: string, keep: Retention, unfinished: readonly string[]): Promise<void>;
+  /** Removes these snapshots, and the backups of the volume that neither the rule keeps nor `spared` names. */
+  thin(
+    volume: string,
+    keep: Retention,
+    unfinished: readonly string[],
+    spared: readonly string[],
+  ): Promise<void>;
   /** Deletes data that no snapshot needs. Then it checks the structure, and reads a part of the data. */
   verify(percent: number): Promise<void>;
   /** Fills an empty directory, and reads it again. Throws unless it then holds what the backup does. */

@@ -147,6 +147,7 @@ async function tidy(work: Work, repository: OpenRepository, ask: AskOf<'tidyBack
     text,
     ask.keep,
     unfinished.map(({ id }) => id),
+    ask.spared ?? [],
   );
   if (ask.verifyPercent === undefined) return;
   work.tell('verifies the repository');

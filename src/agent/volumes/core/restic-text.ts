@@ -1,6 +1,7 @@
 /** What restic is told, and what its answers mean. */
 import { z } from 'zod';
 import { SkepError } from '../../../base/core/errors.ts';
+import type { Tagged } from '../../../model/backup-manifest.ts';
 import type { BackupTarget } from '../../../model/backup-target.ts';
 import type { Backup, BackupKeys, Retention, Writer } from '../../../model/volume-backup.ts';
 import { readOnlyPlaces } from './volume-doctor.ts';
@@ -44,10 +45,23 @@ const listSchema = z.array(
   z.object({ id: z.string(), time: z.string(), tags: z.array(z.string()).nullish() }),
 );
 
+export const taggedIn = (json: string): Tagged[] =>
+  listSchema
+    .parse(JSON.parse(json) ?? [])
+    .map(({ id, time, tags }) => ({ id: id.slice(0, 8), at: Date.parse(time), tags: tags ?? [] }));
+
+const groupsSchema = z.array(z.object({ remove: listSchema.nullish() }));
+
+/** The ids that `restic forget --dry-run --json` would remove. It prints nothing when no snapshot has the tags. */
+export const expiredIn = (json: string): string[] =>
+  groupsSchema
+    .parse(JSON.parse(json || 'null') ?? [])
+    .flatMap(({ remove }) => (remove ?? []).map(({ id }) => id.slice(0, 8)));
+
 /** Those that Skep made, the newest first. */
 export function snapshotsIn(json: string): Snapshot[] {
-  const all = listSchema.parse(JSON.parse(json) ?? []).flatMap(({ id, time, tags }): Snapshot[] => {
-    if (!tags?.includes(backupTag) && !tags?.includes(unfinishedTag)) return [];
+  const all = taggedIn(json).flatMap(({ id, at, tags }): Snapshot[] => {
+    if (!tags.includes(backupTag) && !tags.includes(unfinishedTag)) return [];
     const values = (name: string): string[] =>
       tags.flatMap((one) => (one.startsWith(`${name}=`) ? [one.slice(name.length + 1)] : []));
     const writers = values('lrp').map((text) => {
@@ -56,8 +70,8 @@ export function snapshotsIn(json: string): Snapshot[] {
     });
     return [
       {
-        id: id.slice(0, 8),
-        at: Date.parse(time),
+        id,
+        at,
         isBackup: tags.includes(backupTag),
         volume: values('volume')[0] ?? '',
         source: values('source')[0] ?? '',
@@ -154,6 +168,7 @@ const failures = [
     'ResourceNotFound',
     'holds no repository. Is its disk mounted?',
   ],
+  [/no space left|quota exceeded/i, 'InsufficientResources', 'is full'],
   [/read-only file system/, 'InvalidRequest', `is read-only. ${readOnlyPlaces}`],
 ] as const;
 

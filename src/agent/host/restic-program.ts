@@ -1,0 +1,218 @@
+/** Runs restic on one repository: with its keys, and with a deadline for a target that is silent. */
+import { lookup } from 'node:dns/promises';
+import { readFile } from 'node:fs/promises';
+import { networkInterfaces } from 'node:os';
+import type { Clock } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Rng, randomName } from '../../base/core/rng.ts';
+import { proxyVariables } from '../../base/outgoing/proxy.ts';
+import { inLines, type ProgramOptions, runProgram } from '../../base/run-program.ts';
+import { isLoopback } from '../../model/address.ts';
+import { type BackupTarget, parseTarget } from '../../model/backup-target.ts';
+import type { BackupKeys, Repository } from '../../model/volume-backup.ts';
+import type { SecretDirectory } from '../secrets/directory.ts';
+import {
+  isOnNetworkDisk,
+  lastingFailure,
+  resticFailure,
+  resticVariables,
+  sshAlias,
+  sshConfig,
+} from '../volumes/core/restic-text.ts';
+
+export interface ResticOptions {
+  /** Targets that are directories must lie below one of these. */
+  readonly backupFolders: readonly string[];
+  readonly cacheFolder: string;
+  /** In memory, and for nothing else. ssh reads its key only from a file. */
+  readonly keyFolder: SecretDirectory;
+  readonly clock: Clock;
+  readonly rng: Rng;
+  /** For tests. */
+  readonly program?: string | undefined;
+  readonly silenceMs?: number | undefined;
+}
+
+const defaultSilenceMs = 5 * 60_000;
+
+/** An agent that was killed has left these. */
+export function removeLeftKeys({ keyFolder }: ResticOptions): void {
+  for (const owner of keyFolder.owners()) keyFolder.remove(owner);
+}
+
+export async function withRestic<T>(
+  options: ResticOptions,
+  repository: Repository,
+  signal: AbortSignal,
+  use: (restic: Restic) => Promise<T>,
+): Promise<T> {
+  const { keyFolder, rng } = options;
+  const typed = parseTarget(repository.target);
+  if (typed === undefined) throw new SkepError('InvalidRequest', `${repository.target} is no target`);
+  const target = typed.kind === 'folder' ? await allowedFolder(options, typed.path, signal) : typed;
+  const owner = randomName(rng);
+  try {
+    const flags = target.kind === 'sftp' ? sshFlags(keyFolder, owner, target, repository.keys) : [];
+    const sshStderr = (): string => `${keyFolder.read(owner, 'log') ?? ''}`;
+    return await use(new Restic(options, repository, target, { flags, sshStderr }, signal));
+  } finally {
+    keyFolder.remove(owner);
+  }
+}
+
+/** A program looks at the directory, because a network disk that hangs would take a thread of the agent for ever. */
+async function ask({ clock }: ResticOptions, [program = '', ...args]: string[], signal: AbortSignal) {
+  let output = '';
+  const onOutput = (chunk: Buffer): void => {
+    output += chunk.toString();
+  };
+  const silence = { ms: 60_000, error: new SkepError('Timeout', 'the disk of the backups does not answer') };
+  await runProgram(program, args, { clock, signal, onOutput, silence });
+  return output;
+}
+
+async function allowedFolder(
+  options: ResticOptions,
+  typed: string,
+  signal: AbortSignal,
+): Promise<BackupTarget> {
+  const { backupFolders } = options;
+  const resolved = await ask(options, ['realpath', '-mz', '--', typed, ...backupFolders], signal);
+  const [path = '', ...allowed] = resolved.split('\0').slice(0, -1);
+  if (allowed.some((folder) => path.startsWith(`${folder.replace(/\/$/, '')}/`)))
+    return { kind: 'folder', path };
+  const where =
+    backupFolders.length === 0 ? 'to no directory' : `only to directories below ${backupFolders.join(', ')}`;
+  throw new SkepError('InvalidRequest', `the cell writes backups ${where}, and not to ${path || typed}`, {
+    field: 'target',
+    hint: 'an admin adds a directory to cell.backupFolders in /etc/skep/agent.yaml, and restarts the agent',
+  });
+}
+
+function sshFlags(
+  folder: SecretDirectory,
+  owner: string,
+  target: Extract<BackupTarget, { kind: 'sftp' }>,
+  { ssh }: BackupKeys,
+): string[] {
+  if (ssh === undefined)
+    throw new SkepError('InvalidRequest', 'a target on SFTP needs an SSH key and a host key');
+  const write = (name: string, text: string): string => {
+    folder.write(owner, name, Buffer.from(text));
+    return folder.pathOf(owner, name);
+  };
+  // ssh cannot read a key that Windows has saved.
+  const key = write('key', `${ssh.key.replaceAll('\r', '').trimEnd()}\n`);
+  const knownHosts = write('known_hosts', ssh.hostKeys.map((one) => `${sshAlias} ${one}\n`).join(''));
+  const config = write('config', sshConfig(target, { key, knownHosts }));
+  // restic often ends before it has passed on why ssh has failed.
+  return [`--option=sftp.command=ssh -F '${config}' -E '${write('log', '')}' ${sshAlias} -s sftp`];
+}
+
+type Running = Partial<Pick<ProgramOptions, 'cwd' | 'input' | 'onOutput' | 'signal'>> & {
+  readonly alsoGood?: number;
+};
+
+export class Restic {
+  readonly #options: ResticOptions;
+  readonly #repository: Repository;
+  readonly #target: BackupTarget;
+  readonly #flags: readonly string[];
+  readonly #sshStderr: () => string;
+  readonly #signal: AbortSignal;
+
+  constructor(
+    options: ResticOptions,
+    repository: Repository,
+    target: BackupTarget,
+    { flags, sshStderr }: { readonly flags: string[]; readonly sshStderr: () => string },
+    signal: AbortSignal,
+  ) {
+    this.#options = options;
+    this.#repository = repository;
+    this.#target = target;
+    this.#flags = [...flags, `--cache-dir=${options.cacheFolder}`, '--cleanup-cache'];
+    this.#sshStderr = sshStderr;
+    this.#signal = signal;
+  }
+
+  async isLocal(): Promise<boolean> {
+    const target = this.#target;
+    if (target.kind === 'folder')
+      return !isOnNetworkDisk(await readFile('/proc/self/mountinfo', 'utf8'), target.path);
+    const own = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+    const found = await lookup(target.host, { all: true }).catch(() => []);
+    return found.some(({ address }) => isLoopback(address) || own.includes(address));
+  }
+
+  async create(): Promise<void> {
+    if (this.#target.kind === 'folder') {
+      const find = ['find', this.#target.path, '-mindepth', '1', '-type', 'f', '-print', '-quit'];
+      if ((await ask(this.#options, find, this.#signal)) !== '')
+        throw new SkepError(
+          'InvalidRequest',
+          `${this.#repository.target} holds other files: choose a new directory`,
+        );
+    }
+    await this.run(['init']);
+  }
+
+  /** The answer of a command with `--json` that is a list. */
+  async list(args: readonly string[]): Promise<string> {
+    // A note about the cache may come first.
+    return /^(\[|null).*/m.exec(await this.output([...args, '--json']))?.[0] ?? '';
+  }
+
+  async output(args: readonly string[]): Promise<string> {
+    const chunks: Buffer[] = [];
+    await this.run(args, { onOutput: (chunk) => void chunks.push(chunk) });
+    return Buffer.concat(chunks).toString();
+  }
+
+  /** `unlock` removes only the locks of processes that are gone, or that were not renewed for 30 minutes. */
+  async run(args: readonly string[], running: Running = {}): Promise<void> {
+    try {
+      await this.#once(args, running);
+    } catch (error) {
+      if (!(error instanceof SkepError) || error.code !== 'Busy') throw error;
+      await this.#once(['unlock'], { ...running, input: undefined });
+      // The first try has read a part of the input.
+      if (running.input !== undefined) throw error;
+      await this.#once(args, running);
+    }
+  }
+
+  async #once(
+    args: readonly string[],
+    { alsoGood, signal = this.#signal, ...running }: Running,
+  ): Promise<void> {
+    const { clock, program = 'restic', silenceMs = defaultSilenceMs } = this.#options;
+    const { target, keys } = this.#repository;
+    const silent = new SkepError(
+      'Timeout',
+      `${target} has taken and sent nothing for ${silenceMs / 1_000} s`,
+    );
+    let last = '';
+    const onStderr = inLines((line) => {
+      if (line.includes('returned error')) last = line;
+      const failure = lastingFailure(target, line, this.#sshStderr);
+      if (failure !== undefined) throw failure;
+    });
+    const { status, stderr } = await runProgram(program, [...this.#flags, ...args], {
+      ...running,
+      clock,
+      signal,
+      onStderr,
+      env: {
+        ...proxyVariables(process.env),
+        ...resticVariables(this.#target, keys),
+        RESTIC_PROGRESS_FPS: '0.5',
+      },
+      silence: { ms: silenceMs, error: silent },
+    }).catch((error: unknown) => {
+      if (error !== silent || last === '') throw error;
+      throw new SkepError('Timeout', `${silent.message}. restic said last: ${last.slice(0, 500)}`);
+    });
+    if (status !== 0 && status !== alsoGood) throw resticFailure(target, stderr, this.#sshStderr());
+  }
+}

@@ -1,0 +1,55 @@
+/** The port to a restic repository whose snapshots hold a few files: `TARGET/store` and `TARGET/images`. */
+import { type Owner, ownerIn, ownerTags, type Tagged } from '../model/backup-manifest.ts';
+import type { Repository, Retention } from '../model/volume-backup.ts';
+import { SkepError } from './core/errors.ts';
+
+/** A call throws `ResourceNotFound` when there is no repository, and `ResourceExists` when the password is wrong. */
+export interface FileRepository {
+  /** Whether the target is on this host. */
+  isLocal(): Promise<boolean>;
+  create(): Promise<void>;
+  /** Like `read`, it takes no lock and writes nothing. */
+  snapshots(): Promise<Tagged[]>;
+  read(id: string, file: string, onChunk: (chunk: Buffer) => Promise<void> | void): Promise<void>;
+  /** Makes one snapshot of the files, which touch no disk. Returns its id. */
+  write(files: Readonly<Record<string, Uint8Array>>, tags: readonly string[]): Promise<string>;
+  /** The same for one large file. The snapshot gets its tags only when it has the whole input. */
+  writeStream(file: string, input: AsyncIterable<Uint8Array>, tags: readonly string[]): Promise<void>;
+  /** The snapshots with this tag that the rule does not keep. */
+  expired(tag: string, keep: Retention): Promise<string[]>;
+  forget(ids: readonly string[]): Promise<void>;
+  /** Deletes data that no snapshot needs. */
+  prune(): Promise<void>;
+  /** Throws unless all data that the snapshots need is there. It reads a part of that data. */
+  check(percent: number): Promise<void>;
+  /** A secret that is the same for all passwords of the repository, and that only they reveal. */
+  seed(): Promise<string>;
+  addPassword(password: string): Promise<void>;
+  /** The ids of its keys, without the one that has opened it. */
+  otherKeys(): Promise<string[]>;
+  removeKey(id: string): Promise<void>;
+}
+
+export interface FileRepositories {
+  /** Throws when the settings of the host do not allow the target. */
+  open<T>(repository: Repository, signal: AbortSignal, use: (open: FileRepository) => Promise<T>): Promise<T>;
+}
+
+export async function readBytes(repository: FileRepository, id: string, file: string): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  await repository.read(id, file, (chunk) => void chunks.push(chunk));
+  return Buffer.concat(chunks);
+}
+
+export const readText = async (repository: FileRepository, id: string, file: string): Promise<string> =>
+  (await readBytes(repository, id, file)).toString();
+
+/** Makes this the owner of the target. Whoever owned it before then writes and removes nothing. */
+export async function claimTarget(store: FileRepository, who: Omit<Owner, 'generation'>): Promise<void> {
+  const before = ownerIn(await store.snapshots());
+  if (before?.id === who.id) return;
+  const owner = { ...who, generation: (before?.generation ?? 0) + 1 };
+  await store.write({ 'owner.json': Buffer.from(`${JSON.stringify(owner)}\n`) }, ownerTags(owner));
+  if (ownerIn(await store.snapshots())?.id !== who.id)
+    throw new SkepError('ResourceConflict', 'another cluster has taken the target at the same time');
+}
