@@ -15,6 +15,7 @@ import { alertRoutes } from './alerts/alert-routes.ts';
 import { applicationRoutes } from './applications/application-routes.ts';
 import { authRoutes } from './auth/auth-routes.ts';
 import { serverRoutes } from './auth/server-routes.ts';
+import { clusterBackupRoutes, passphraseSchema } from './backups/cluster-backup-routes.ts';
 import {
   cellReasonSchema,
   drainRequestSchema,
@@ -297,7 +298,11 @@ export const routes = {
   /** Lets a passphrase open the secrets in new backups. `skep backup passphrase` computes `lock`. `null` removes it. */
   setBackupPassphrase: {
     ...paths.setBackupPassphrase,
-    body: z.strictObject({ lock: passphraseLockSchema.nullable() }),
+    body: z.strictObject({
+      lock: passphraseLockSchema.nullable(),
+      /** Needed while the cluster has a target, which it opens too. No server stores it. */
+      passphrase: passphraseSchema.optional(),
+    }),
     response: z.object({}),
   },
   /** Deletes a backup of the server that answers. */
@@ -316,6 +321,7 @@ export const routes = {
   ...undoRoutes,
   ...edgeRoutes,
   ...backupRoutes,
+  ...clusterBackupRoutes,
   ...scheduleRoutes,
   ...secretRoutes,
   ...applicationRoutes,

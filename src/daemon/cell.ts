@@ -23,6 +23,7 @@ import { procMeter, procWitness } from '../agent/host/proc-meter.ts';
 import { ptyShell } from '../agent/host/pty-shell.ts';
 import { isUnderSystemd, releaseInstaller } from '../agent/host/release-installer.ts';
 import { resticRepositories } from '../agent/host/restic.ts';
+import { resticFileRepositories } from '../agent/host/restic-files.ts';
 import { rsyncCopier } from '../agent/host/rsync-copier.ts';
 import { runFile } from '../agent/host/run-file.ts';
 import { secretDirectory } from '../agent/host/secret-directory.ts';
@@ -30,6 +31,7 @@ import { stepHost } from '../agent/host/step-host.ts';
 import { volumeDirectories } from '../agent/host/volume-directories.ts';
 import { volumeFiles } from '../agent/host/volume-files.ts';
 import type { Installer } from '../agent/host.ts';
+import type { ImageEngine } from '../agent/images/ports.ts';
 import type { Runtime } from '../agent/runtime.ts';
 import { networkProber } from '../agent/workloads/prober.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -38,6 +40,7 @@ import { wsDial } from '../base/node/ws-socket.ts';
 import type { Dial } from '../base/socket.ts';
 import { withPort } from '../model/address.ts';
 import { startPlaces } from '../router/places.ts';
+import { resticOptions } from './backups.ts';
 import type { AgentContext } from './context.ts';
 import type { Reloadable } from './core/reload.ts';
 import type { HostCertificates } from './host-certificates.ts';
@@ -85,12 +88,13 @@ export async function runCell(
   const network = hostRouter(context, places, certificate, signal);
   // All parts of the cell share this object, so a reload changes it in place.
   const live = { ...cellConfig(context), ...settings.now() };
+  const images = imageParts(config.dataDir, engineOptions);
   const cell: Cell = startCell({
     config: live,
     runtime: meteredRuntime({ runtime: engine, metrics, clock }),
     host: { ...hostFacts({ clock }), devices: hostDevices(() => live.devices) },
     lacks: context.lacks,
-    ...imageParts(config.dataDir, engineOptions),
+    ...images,
     runFile: runFile(config.dataDir, log),
     logFiles: { directory: join(config.dataDir, 'logs'), settings: () => live },
     dial: cellDial(certificates),
@@ -99,7 +103,7 @@ export async function runCell(
     spoolDirectory: join(config.dataDir, 'spool'),
     secretFolder: secretDirectory(config, () => cell.status().engine.remappedTo),
     ...mountParts(context, live),
-    backupTools: backupTools(context),
+    backupTools: backupTools(context, images.imageCopies.engine),
     stepHost: stepsOf(config.dataDir, engine, engineOptions),
     meter: procMeter({ clock }),
     metricFiles: metricFiles(config.dataDir),
@@ -182,14 +186,12 @@ function mountParts({ config, clock, log }: AgentContext, live: Reloadable) {
   };
 }
 
-function backupTools({ config, clock, rng }: AgentContext) {
-  const cacheFolder = join(config.dataDir, 'restic-cache');
-  // Another data directory gives another place in memory, which the secrets of containers do not share.
-  const keyFolder = secretDirectory({ socket: config.socket, dataDir: cacheFolder });
-  const { backupFolders } = config.cell;
+function backupTools(context: AgentContext, engine: ImageEngine) {
+  const options = resticOptions(context, 'restic-cache');
   return {
-    repositories: resticRepositories({ backupFolders, cacheFolder, keyFolder, clock, rng }),
-    files: volumeFiles(clock),
+    repositories: resticRepositories(options),
+    files: volumeFiles(context.clock),
+    images: { engine, repositories: resticFileRepositories(options) },
   };
 }
 

@@ -16,6 +16,7 @@ import { tcpProblem } from '../base/node/tcp-probe.ts';
 import { certificateFacts, certificatesIn } from '../base/node/x509-facts.ts';
 import { withPort } from '../model/address.ts';
 import type { Router } from '../router/ports.ts';
+import { lossChecks } from '../server/backups/core/problems.ts';
 import type { Backups } from '../store/backup-keeper.ts';
 import type { EtcdMetrics } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
@@ -155,6 +156,7 @@ async function examine(options: ServerDoctorOptions, signal: AbortSignal): Promi
   const checks = [
     ...etcd,
     ...backups,
+    ...lossChecks(options.replica.state, clock.now()),
     ...keys,
     ...ownCertificates(config),
     ...trust,

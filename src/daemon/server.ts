@@ -4,6 +4,7 @@
  * as soon as the cluster's id is known, and says what is missing.
  */
 
+import { resticFileRepositories } from '../agent/host/restic-files.ts';
 import { secretDirectory } from '../agent/host/secret-directory.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { tcpProblem } from '../base/node/tcp-probe.ts';
@@ -44,7 +45,7 @@ import type { LeaderTerm } from '../store/election.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import type { Replica } from '../store/replica.ts';
 import { alertCopyFile } from './alert-copy.ts';
-import { startBackups } from './backups.ts';
+import { resticOptions, startBackups } from './backups.ts';
 import { renewServer, settleTrust } from './certificates.ts';
 import { agreeClusterId, announceServer, persist } from './cluster-records.ts';
 import type { AgentContext } from './context.ts';
@@ -188,7 +189,7 @@ class Server implements RunningServer {
     return nodeAcme({ ...this.#context, ...lego, nameServers: acme.nameServers, httpPort: 80 });
   }
 
-  #outsideForHandlers(): Pick<ApiContext, 'addressesOf' | 'checkProvider' | 'git'> {
+  #outsideForHandlers(): Pick<ApiContext, 'addressesOf' | 'checkProvider' | 'git' | 'repositories'> {
     const { config, clock } = this.#context;
     const reader = async () => (await import('../cli/git/reader/program.ts')).readerProgram;
     const folder = `${config.dataDir}/git`;
@@ -199,7 +200,13 @@ class Server implements RunningServer {
       reader,
     });
     const acme = this.#acme();
-    return { addressesOf: (host) => acme.addresses(host), checkProvider: acme.checkProvider, git };
+    const repositories = resticFileRepositories(resticOptions(this.#context, 'restic-store-cache'));
+    return {
+      addressesOf: (host) => acme.addresses(host),
+      checkProvider: acme.checkProvider,
+      git,
+      repositories,
+    };
   }
 
   #runLeaderLoops(api: ApiContext): void {

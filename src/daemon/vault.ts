@@ -5,7 +5,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Check, check } from '../api/status/doctor-shapes.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
-import { idOfKey, keyIdIn, openValue, randomKey, sealValue, wrapKey } from '../base/node/sealing.ts';
+import {
+  idOfKey,
+  keyIdIn,
+  lockInBackground,
+  openValue,
+  randomKey,
+  sealValue,
+  wrapKey,
+} from '../base/node/sealing.ts';
 import { trustSchema } from '../model/auth.ts';
 import { keyringSchema, noKeys, type PassphraseLock, type Recipient } from '../model/keyring.ts';
 import { putJson, read } from '../server/auth/records.ts';
@@ -73,6 +81,8 @@ export class ServerVault implements Vault, BackupLock {
       hint: 'set it again, or see where the key is: skep doctor',
     });
   }
+
+  readonly lockFor = lockInBackground;
 
   async setPassphrase(passphrase: PassphraseLock | undefined, line: Put, call: CallOptions): Promise<void> {
     try {

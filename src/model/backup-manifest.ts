@@ -145,6 +145,9 @@ export const repositoryOfVolume = (
 ): Repository =>
   'path' in repository ? repositoryAt(target, repository.path, login, repository.password) : repository;
 
+/** The gap should not be there. */
+export const isFailure = ({ kind }: Gap): boolean => kind === 'volume' || kind === 'image';
+
 /** A snapshot, as restic lists it. */
 export interface Tagged {
   readonly id: string;
@@ -156,6 +159,7 @@ export const tagValue = ({ tags }: Tagged, name: string): string | undefined =>
   tags.find((tag) => tag.startsWith(`${name}=`))?.slice(name.length + 1);
 
 export const clusterTag = 'skep-cluster';
+export const imageTag = 'skep-image';
 const ownerTag = 'skep-owner';
 
 /** The backups in `TARGET/store`, the newest first. */

@@ -159,6 +159,17 @@ export const capabilities = {
     format: 4,
     fields: { alertChannel: ['kind=telegram', 'kind=gotify'] },
   },
+  // As the leader, an older server would back nothing up. An older cell would remove backups that a manifest names.
+  clusterBackups: {
+    servers: 'cluster-backups',
+    cells: 'cluster-backups',
+    what: 'backups of the whole cluster',
+    format: 4,
+    fields: {
+      volume: ['noBackup', 'backup.ofCluster', 'backup.forCluster', 'backup.inRun', 'job.run'],
+      event: ['type=backup.changed', 'type=backup.ended'],
+    },
+  },
   // An older server refuses their certificates, and would let a name that they have pushed mean another image.
   // The certificate decides the rights, so an older release that drops these fields widens none.
   applicationUsers: {

@@ -18,8 +18,13 @@ const runSchema = z.object({
   by: z.string().optional(),
   /** `true`: the check follows, also if it is not due. */
   mustCheck: z.boolean().optional(),
-  /** `volumes` waits for their jobs. `store` writes the images and the manifest. `tidy` removes old backups, and checks. */
-  step: z.enum(['volumes', 'store', 'tidy']),
+  /** It repeats a run that began then and has left something out. So it skips the volumes that have a backup since. */
+  repeats: z.number().optional(),
+  /**
+   * `open` checks the owner. `volumes` waits for their jobs. `store` writes the images, the store and the manifest. `tidy`
+   * removes old backups, and checks the new one.
+   */
+  step: z.enum(['open', 'volumes', 'store', 'tidy']),
 });
 export type BackupRun = Readonly<z.infer<typeof runSchema>>;
 
@@ -29,18 +34,24 @@ export const clusterBackupSchema = clusterBackupSettingsSchema.extend({
   since: z.number(),
   /** This cluster writes only while the target names this id as its owner. */
   owner: z.string(),
+  /** The same for one target under any address. */
+  repository: z.string(),
   /** Set when the target named another owner: since when it does. */
   foreignSince: z.number().optional(),
   /** The host of this cluster that the target is on. */
   localTo: z.string().optional(),
   run: runSchema.optional(),
-  /** How the last run ended. */
-  ended: z.object({ id: z.string(), at: z.number(), failure: z.string().optional() }).optional(),
-  /** The newest backup. `gaps`: the volumes and images whose backups have failed. */
+  /** How the last run ended. `since`: when it began, or the run that it has repeated. */
+  ended: z
+    .object({ id: z.string(), since: z.number(), at: z.number(), failure: z.string().optional() })
+    .optional(),
+  /** The newest backup. `gaps` has the first few of what it lacks, and failures come first. */
   last: z
     .object({
       id: z.string(),
       at: z.number(),
+      /** It holds every write before this time. */
+      oldestAt: z.number(),
       volumes: z.number().int(),
       images: z.number().int(),
       bytes: z.number(),

@@ -97,6 +97,8 @@ export const eventTypes = [
   'backup.saved',
   'backup.failed',
   'backup.restored',
+  'backup.changed',
+  'backup.ended',
   'record.corrupt',
   'events.dropped',
   'auth.join',

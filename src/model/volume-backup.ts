@@ -75,6 +75,12 @@ export const volumeBackupSchema = backupSettingsSchema.extend({
   verifiedAt: z.number().optional(),
   /** The cell that found the target on its own host. It may no longer be the home. */
   localTo: cellIdSchema.optional(),
+  /** Set when `target` lies in the target of the cluster: the `repository` of that one. Then it has no keys of its own. */
+  ofCluster: z.string().optional(),
+  /** The backup that the next backup of the cluster names. Those of volumes that are mounted together are of one moment. */
+  forCluster: backupSchema.optional(),
+  /** The last backup of the cluster that has tried to back it up. */
+  inRun: z.object({ id: z.string(), failure: z.string().optional() }).optional(),
 });
 export type VolumeBackup = Readonly<z.infer<typeof volumeBackupSchema>>;
 

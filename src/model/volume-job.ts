@@ -36,7 +36,8 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     /** Set when the new home counts: since when the service is away, and how many instances ran until then. */
     switched: z.object({ awaySince: z.number(), instances: z.number().int() }).optional(),
   }),
-  z.object({ kind: z.literal('backup'), ...jobShape }),
+  /** `run`: the backup of the cluster that it is a part of. */
+  z.object({ kind: z.literal('backup'), ...jobShape, run: z.string().optional() }),
   z.object({
     kind: z.literal('restore'),
     ...jobShape,

@@ -126,6 +126,8 @@ export const volumeSchema = z.object({
     )
     .optional(),
   backup: volumeBackupSchema.optional(),
+  /** `true`: the backups of the cluster leave it out. */
+  noBackup: z.boolean().optional(),
   /** When drills of its backups begin by themselves. `since`: when somebody set that. */
   drill: z.object({ schedule: z.string(), timeZone: z.string(), since: z.number() }).optional(),
   /** `rehearsal` has the report. Absent: the drill could not begin. */

@@ -16,6 +16,7 @@ import type { CertificateMaker } from '../base/certificates.ts';
 import type { Clock } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
+import type { FileRepositories } from '../base/file-repository.ts';
 import type { Log } from '../base/log.ts';
 import type { Socket } from '../base/socket.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
@@ -180,6 +181,8 @@ export interface ApiContext {
   readonly alertSender?: AlertSender | undefined;
   /** The backups of this server. Absent: the routes answer `Unavailable`. */
   readonly backups?: Backups | undefined;
+  /** Runs restic on this server. Absent: it backs the cluster up to no target. */
+  readonly repositories?: FileRepositories | undefined;
   readonly backupLock?: BackupLock | undefined;
   /** Checks the host and the store of this server. */
   readonly doctor?: ((call: { readonly signal: AbortSignal }) => Promise<Doctor>) | undefined;

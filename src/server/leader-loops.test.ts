@@ -14,10 +14,12 @@ import { desiredLrpSpecSchema } from '../model/desired-lrp.ts';
 import type { CellId } from '../model/ids.ts';
 import { scheduleSpecSchema } from '../model/schedule.ts';
 import type { Volume } from '../model/volume.ts';
+import { backupDefaults } from '../model/volume-backup.ts';
 import { createPlanner } from '../scheduler/planner.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import {
+  clusterBackupKey,
   desiredKey,
   leaderKey,
   presenceKey,
@@ -101,6 +103,11 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
   follow: (context, call) => {
     const body = routes.setFollow.body.parse({ url: 'https://git.test/shop' });
     return operations.setFollow(context, { params: { name: 'shop' }, body }, call);
+  },
+  // It has missed its time, and its run fails, because the login of the target is gone.
+  'cluster-backups': (context, call) => {
+    const facts = { target: '/backups', since: 0, owner: 'o', repository: 'r' };
+    return seed(context, call, clusterBackupKey, { v: 1, ...backupDefaults, ...facts });
   },
   // It gets its record.
   'image-watch': (context, call) => {

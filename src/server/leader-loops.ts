@@ -3,6 +3,7 @@
 import { alerter } from './alerts/loop.ts';
 import { applier } from './applications/applier.ts';
 import { autoscaler } from './autoscale/loop.ts';
+import { clusterBackups } from './backups/loop.ts';
 import { callbackSender } from './callbacks/loop.ts';
 import { follower } from './follow/loop.ts';
 import { imageWatcher } from './images/watch/loop.ts';
@@ -29,4 +30,5 @@ export const leaderLoops: readonly LeaderLoop<Issuing>[] = [
   imageWatcher,
   callbackSender,
   follower,
+  clusterBackups,
 ];

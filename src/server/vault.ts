@@ -17,6 +17,8 @@ export interface Vault {
 }
 
 export interface BackupLock {
+  /** @param salt that of a lock with which to compare. Absent: a new one */
+  lockFor(passphrase: string, salt?: string): Promise<PassphraseLock>;
   /**
    * Wraps all keys, and later ones too, for this passphrase instead of the one before. Undefined: for none.
    * @param line of the event log, written in the same transaction

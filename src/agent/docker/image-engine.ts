@@ -2,13 +2,13 @@
 import type { ImageCopies } from '../../api/images/image-copies.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ImageContent } from '../../model/image-content.ts';
-import { fullImageName } from '../../model/image-name.ts';
+import { fullImageName, isExact } from '../../model/image-name.ts';
 import { copyName } from '../images/core/copy-name.ts';
 import type { BaseImage, ImageEngine, ImageNames } from '../images/ports.ts';
 import type { DockerRuntimeOptions } from './docker-runtime.ts';
 import { connectEngine, type Engine, findEngine } from './engine.ts';
 import { askInfo, hasContainerdStore, syncImages } from './engine-info.ts';
-import { loadImage, tagImage } from './image-loading.ts';
+import { loadImage, packImage, tagImage } from './image-loading.ts';
 import { readWhole } from './image-reading.ts';
 import { findImage, idOf } from './image-store.ts';
 
@@ -21,6 +21,15 @@ export function imageEngine({ dockerHost, clock, log }: DockerRuntimeOptions, fo
   return {
     copies: (images, signal) => copiesOf(engine, images, signal),
     save: (image, signal) => readWhole(engine, { image, folder, signal }),
+    async pack(image, names, use, signal) {
+      const archive = await readWhole(engine, { image, folder, signal });
+      try {
+        const tags = names.flatMap((name) => (isExact(name) ? (copyName(name) ?? []) : name));
+        await packImage(archive, [...new Set(tags.map(fullImageName))], use);
+      } finally {
+        await archive.close();
+      }
+    },
     baseOf: (content, signal) => baseOf(engine, content, signal),
     async name({ id }, names, signal) {
       const found = (await findImage(engine, id, signal)) ?? (await findImage(engine, names.copyOf, signal));

@@ -6,7 +6,7 @@ import { pack } from 'tar-stream';
 import { freeing } from '../../base/buffers.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { engineDeadlineMs } from '../../base/image-wire.ts';
-import type { ImageContent } from '../../model/image-content.ts';
+import { distinctLayers, type ImageArchive, type ImageContent, piecesOf } from '../../model/image-content.ts';
 import { splitImage } from '../../model/image-name.ts';
 import type { LayerData } from '../images/ports.ts';
 import type { Engine } from './engine.ts';
@@ -30,14 +30,46 @@ export async function loadImage(
   const leftOut = Layers.filter((path) => !layers.some(({ digest }) => pathOf(digest) === path));
   if (leftOut.length > 0 && hasContainerdStore(await askInfo(engine, signal)))
     return await tagImage(engine, await loadOnBlobs(engine, content, layers, signal), tags, signal);
-  const Config = `${content.id.slice(7)}.json`;
   const files = {
     // Podman wants a file for each layer, but reads it only if it lacks the layer. Then the hash is wrong.
     ...Object.fromEntries(leftOut.map((path) => [path, ''])),
-    [Config]: content.config,
-    'manifest.json': JSON.stringify([{ Config, RepoTags: tags, Layers }]),
+    ...describingFiles(content, tags),
   };
   await load(engine, layers, files, signal);
+}
+
+function describingFiles({ id, config, layers }: ImageContent, tags: readonly string[]): Files {
+  const [Config, Layers] = [`${id.slice(7)}.json`, layers.map(({ digest }) => pathOf(digest))];
+  return { [Config]: config, 'manifest.json': JSON.stringify([{ Config, RepoTags: tags, Layers }]) };
+}
+
+/** Gives `use` a tar with the whole image, which every engine loads. */
+export async function packImage(
+  archive: ImageArchive,
+  tags: readonly string[],
+  use: (content: ImageContent, tar: AsyncIterable<Uint8Array>) => Promise<void>,
+): Promise<void> {
+  const { images } = archive;
+  const content = images.find(({ platform }) => platform === `linux/${process.arch}`) ?? images[0];
+  if (content === undefined) throw new SkepError('Internal', 'the container engine has saved no image');
+  const layers = distinctLayers(content.layers).map((layer) => ({
+    ...layer,
+    async *read() {
+      for (const piece of piecesOf([{ ...layer, from: 0 }])) yield await archive.read(piece);
+    },
+  }));
+  const tar = pack();
+  // The reader gets the error too, but may not have begun.
+  tar.on('error', () => undefined);
+  const writing = writeArchive(tar, layers, describingFiles(content, tags)).catch((error: Error) =>
+    tar.destroy(error),
+  );
+  try {
+    await use(content, tar);
+  } finally {
+    tar.destroy();
+    await writing;
+  }
 }
 
 export async function tagImage(

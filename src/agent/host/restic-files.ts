@@ -37,7 +37,8 @@ function fileRepository(restic: Restic, options: ResticOptions): FileRepository 
       ),
     forget: async (ids) => (ids.length === 0 ? undefined : await restic.run(['forget', ...ids])),
     prune: () => restic.run(['prune']),
-    check: (percent) => restic.run(['check', ...(percent > 0 ? [`--read-data-subset=${percent}%`] : [])]),
+    check: (percent) =>
+      restic.run(['check', '--no-lock', ...(percent > 0 ? [`--read-data-subset=${percent}%`] : [])]),
     async seed() {
       const key = /"encrypt": *"([^"]{16,})"/.exec(
         await restic.output(['cat', '--no-lock', 'masterkey']),

@@ -25,6 +25,13 @@ export interface LayerData extends Layer {
 export interface ImageEngine {
   copies(images: readonly string[], signal: AbortSignal): Promise<ImageCopies>;
   save(image: string, signal: AbortSignal): Promise<ImageArchive>;
+  /** Gives `use` the image as a tar for `docker load`, with the tags by which a cell finds it under these names. */
+  pack(
+    image: string,
+    names: readonly string[],
+    use: (content: ImageContent, tar: AsyncIterable<Uint8Array>) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void>;
   baseOf(content: ImageContent, signal: AbortSignal): Promise<BaseImage | undefined>;
   /** If the engine has the image, this names it and returns the engine's id. */
   name(content: ImageContent, names: ImageNames, signal: AbortSignal): Promise<string | undefined>;

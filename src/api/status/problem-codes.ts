@@ -288,6 +288,21 @@ const kinds = {
     means:
       'their context or CI line expires within 14 days. Only alerts and the notes of `skep status` have it',
   },
+  'backup.foreign': {
+    error: '',
+    means: 'another cluster owns the target of `skep backup to`, so this one makes no backups',
+  },
+  'backup.failed': { error: '', means: 'the last backup of the cluster failed' },
+  'backup.damaged': { error: '', means: 'the weekly check has found that a restore would miss something' },
+  'backup.incomplete': {
+    warning: '',
+    means: 'the newest backup of the cluster lacks a volume or an image, or has only an earlier state of it',
+  },
+  'backup.late': {
+    warning: '',
+    means: 'the backup of the cluster is an hour late, or six hours if it has begun',
+  },
+  'backup.local': { warning: '', means: 'the backups of the cluster lie on one of its own hosts' },
   'store.backup': {
     subject: 'server',
     warning: 'servers cannot back up the store',

@@ -126,6 +126,8 @@ export const statusSchema = z.object({
   quorum: quorumViewSchema.optional(),
   /** Which losses the cluster would survive. Absent for some seconds after the server started. */
   survives: survivesSchema.optional(),
+  /** What a loss of all hosts would cost now, for people. Absent: the cluster runs nothing. */
+  totalLoss: z.string().optional(),
   /** Absent: the server is older. */
   verdict: headlineSchema.optional(),
   /** Changes in progress now, the oldest first. Absent: the server is older. */

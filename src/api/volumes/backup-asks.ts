@@ -23,25 +23,37 @@ const repository = repositorySchema;
 /** Directories below the data in which an image has a `VOLUME`. The cell answers which of them the set `lacks`. */
 const joined = z.array(z.string()).optional();
 
+const partSchema = z.object({
+  volume,
+  repository,
+  mayCreate: z.boolean(),
+  writers: z.array(writerSchema),
+  commands: z
+    .object({
+      instanceGuid: z.string(),
+      sidecar: z.string().optional(),
+      before: z.string().optional(),
+      after: z.string().optional(),
+    })
+    .optional(),
+});
+/** One volume of a backup. */
+export type BackupPart = z.infer<typeof partSchema>;
+
 export const backupAskSchema = z.discriminatedUnion('action', [
   /** Answers `listingSchema`. */
   z.object({ action: z.literal('listBackups'), repository }),
   /** Answers `madeSchema`. */
+  z.object({ action: z.literal('backUp'), ...partSchema.shape, pauseLimitMs: z.number() }),
+  /** The same for several volumes in one pause. Answers a list of `madeSchema`. */
+  z.object({ action: z.literal('backUpTogether'), parts: z.array(partSchema), pauseLimitMs: z.number() }),
+  /** Writes an image of the engine into `TARGET/images`. `names` get into the tar. */
   z.object({
-    action: z.literal('backUp'),
-    volume,
+    action: z.literal('backUpImage'),
     repository,
-    mayCreate: z.boolean(),
-    pauseLimitMs: z.number(),
-    writers: z.array(writerSchema),
-    commands: z
-      .object({
-        instanceGuid: z.string(),
-        sidecar: z.string().optional(),
-        before: z.string().optional(),
-        after: z.string().optional(),
-      })
-      .optional(),
+    image: z.string(),
+    id: z.string(),
+    names: z.array(z.string()),
   }),
   /** Applies the rule of retention. With `verifyPercent` it frees space and verifies the repository. */
   z.object({

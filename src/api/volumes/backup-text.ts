@@ -19,26 +19,28 @@ export const hasFailedBackup = (volume: Volume): boolean => failureOf(volume) !=
 /** For a column: the age of the last backup. */
 export function backupCell(volume: Volume, now: number): string {
   const { backup } = volume;
-  if (backup === undefined) return '';
+  if (backup === undefined) return volume.noBackup === true ? 'off' : '';
   const age = backup.last === undefined ? 'none' : roughSpan(now - backup.last.at);
   return hasFailedBackup(volume) ? `${age}, failed` : age;
 }
 
-const keepText = (keep: Retention): string =>
+export const keepText = (keep: Retention): string =>
   Object.entries(keep)
     .flatMap(([unit, count]) => (count ? [`${unit}=${count}`] : []))
     .join(',');
 
-export function backupLine({ backup, drill, lastDrill }: Volume, now: number): string {
-  if (backup === undefined) return '';
-  const { last, verifiedAt, target, schedule, timeZone, keep, before, after } = backup;
+export function backupLine({ backup, noBackup, drill, lastDrill }: Volume, now: number): string {
+  if (backup === undefined) return noBackup === true ? 'off' : '';
+  const { last, verifiedAt, target, schedule, timeZone, keep, before, after, ofCluster } = backup;
   return [
     last === undefined
       ? `none yet in ${target}`
       : `${last.id}, ${roughSpan(now - last.at)} old, in ${target}`,
     ...(verifiedAt === undefined ? [] : [`verified ${roughSpan(now - verifiedAt)} ago`]),
-    schedule === 'never' ? 'no schedule' : `${schedule} (${timeZone})`,
-    `keeps ${keepText(keep)}`,
+    ...(ofCluster === undefined ? [] : ['with each backup of the cluster']),
+    ...(ofCluster !== undefined && schedule === 'never'
+      ? []
+      : [schedule === 'never' ? 'no schedule' : `${schedule} (${timeZone})`, `keeps ${keepText(keep)}`]),
     ...(before ? [`before: ${before}`] : []),
     ...(after ? [`after: ${after}`] : []),
     ...(drill ? [`drills ${drill.schedule} (${drill.timeZone})`] : []),
@@ -52,7 +54,9 @@ export function backupLine({ backup, drill, lastDrill }: Volume, now: number): s
 export function targetWarning(volume: Volume, homeAddress: string | undefined): string | undefined {
   const { backup, home } = volume;
   const target = backup && parseTarget(backup.target);
-  if (backup === undefined || target === undefined || home === undefined) return undefined;
+  // The cluster has one problem for all volumes in its target.
+  if (backup === undefined || backup.ofCluster !== undefined || target === undefined || home === undefined)
+    return undefined;
   if (backup.localTo === home || (target.kind !== 'folder' && target.host === homeAddress))
     return `its backups lie on its own host ${home}: if that host is lost, they are lost too`;
   if (target.kind === 'folder' && backup.localTo !== undefined)

@@ -114,7 +114,10 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
     driver && 'Its files stay where the driver keeps them.',
     copy && `It also deletes the copy on ${copy.cellId} from ${spanOf(now - copy.at)} ago.`,
     copy && isLost && `To continue with that copy instead: skep volume takeover ${text}`,
-    volume.backup && `Its backups stay in ${volume.backup.target}, but Skep forgets their password.`,
+    volume.backup &&
+      (volume.backup.ofCluster === undefined
+        ? `Its backups stay in ${volume.backup.target}, but Skep forgets their password.`
+        : `Its backups stay in ${volume.backup.target}. Only the backups of the cluster until now have their password.`),
     volume.backup?.last &&
       isLost &&
       `To continue with a backup instead: skep volume restore ${text} --cell CELL`,

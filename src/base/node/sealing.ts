@@ -9,6 +9,7 @@ import {
   hkdfSync,
   type KeyObject,
   randomBytes,
+  scrypt,
   scryptSync,
 } from 'node:crypto';
 import type { PassphraseLock } from '../../model/keyring.ts';
@@ -88,13 +89,23 @@ export function unwrapKey(wrapped: string, privateKey: string): string | undefin
   }
 }
 
-/** The private key of a passphrase. It takes 128 MiB and some tenths of a second, so that guessing is slow. */
+/** It takes 128 MiB and some tenths of a second, so that guessing is slow. */
+const cost = { N: 2 ** 17, maxmem: 2 ** 28 };
+const newSalt = (): string => randomBytes(16).toString('base64url');
+
+/** The private key of a passphrase. */
 export const keyOfPassphrase = (passphrase: string, salt: string): string =>
-  scryptSync(passphrase.normalize('NFC'), bytesOf(salt), 32, { N: 2 ** 17, maxmem: 2 ** 28 }).toString(
-    'base64url',
-  );
+  scryptSync(passphrase.normalize('NFC'), bytesOf(salt), 32, cost).toString('base64url');
 
 export function lockOf(passphrase: string): PassphraseLock {
-  const salt = randomBytes(16).toString('base64url');
+  const salt = newSalt();
   return { salt, publicKey: publicKeyOf(keyOfPassphrase(passphrase, salt)) };
 }
+
+/** The same for a server, whose thread must not wait. */
+export const lockInBackground = (passphrase: string, salt = newSalt()): Promise<PassphraseLock> =>
+  new Promise((resolve, reject) =>
+    scrypt(passphrase.normalize('NFC'), bytesOf(salt), 32, cost, (error, key) =>
+      error ? reject(error) : resolve({ salt, publicKey: publicKeyOf(key.toString('base64url')) }),
+    ),
+  );

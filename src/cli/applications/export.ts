@@ -71,8 +71,9 @@ async function write(cli: Cli, name: string): Promise<undefined> {
 async function withBackups({ client, signal }: Cli, spec: ApplicationSpec): Promise<ApplicationSpec> {
   const { rows } = await client.call('listVolumes', { query: { domain: spec.name } }, { signal });
   const volumes = spec.volumes.map((volume) => {
-    const backup = rows.find(({ name }) => name === volume.name)?.backup;
-    return { ...volume, backup: backupSettingsSchema.safeParse(backup).data };
+    const { backup, noBackup } = rows.find(({ name }) => name === volume.name) ?? {};
+    const own = backup?.ofCluster === undefined ? backupSettingsSchema.safeParse(backup).data : undefined;
+    return { ...volume, backup: noBackup === true ? 'off' : own };
   });
   return { ...spec, volumes };
 }

@@ -129,6 +129,9 @@ export function statusLines(status: Status, now: number, paint: Paint): string[]
     ...(status.survives === undefined
       ? []
       : [`Survives   ${escapeText(survivesText(status.survives, status.servers))}`]),
+    ...(status.totalLoss === undefined
+      ? []
+      : [`Backup     a loss of all hosts would cost ${escapeText(status.totalLoss)}`]),
     ...quorumLines(status, now),
     ...rebalanceLines(status, now),
     ...restartLines(status, now),

@@ -9,7 +9,7 @@ export const verbs: readonly Verb[] = [
   ...clusterVerbs,
   {
     name: 'backup',
-    summary: 'save and restore the state of the cluster; for data: volume backup',
+    summary: 'back up the whole cluster, or save and restore its store',
     group: care,
     commands: ['save', 'ls', 'verify', 'restore', 'rm', 'passphrase'],
     reads: ['ls', 'verify'],

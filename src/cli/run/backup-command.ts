@@ -16,6 +16,7 @@ import {
 import { namesText } from '../../daemon/core/sealed-values.ts';
 import { restore } from '../../daemon/restore.ts';
 import { verifyBackup, writeBackupFile } from '../../store/backup-file.ts';
+import { nowCommand, offCommand, showCommand } from '../backups/commands.ts';
 import { type Cli, printData, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
@@ -26,6 +27,7 @@ import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 import { type PassphraseFlags, passphraseCommand, readPassphrase } from './backup-passphrase.ts';
 import { backupTexts } from './backup-texts.ts';
+import { toCommand } from './backup-to.ts';
 import { printRestoration } from './print-restoration.ts';
 
 /** Enough for 250,000 instances on a busy machine. */
@@ -36,9 +38,13 @@ const noPassphrase =
 
 export function backupCommand(host: Host): Command {
   return new Command('backup')
-    .summary('save, verify and restore the state of the cluster')
-    .description('Saves, verifies and restores the state of the cluster.')
+    .summary('back up the whole cluster, or save and restore its store')
+    .description('Backs up the whole cluster, or saves, verifies and restores its store.')
     .usage('COMMAND [OPTIONS]')
+    .addCommand(toCommand(host))
+    .addCommand(nowCommand(host))
+    .addCommand(showCommand(host))
+    .addCommand(offCommand(host))
     .addCommand(saveCommand(host))
     .addCommand(listCommand(host))
     .addCommand(verifyCommand(host))
@@ -50,8 +56,8 @@ export function backupCommand(host: Host): Command {
 
 function saveCommand(host: Host): Command {
   const command = new Command('save')
-    .summary('make a backup now')
-    .description('Makes a backup now, and reads it again to check it.')
+    .summary('save the store in a file')
+    .description('Makes a backup of the store now, and reads it again to check it.')
     .argument('[file]', 'where to write it; without FILE, the server keeps it with its own backups')
     .addHelpText('after', backupTexts.save)
     .action((file: string | undefined) =>

@@ -1,8 +1,12 @@
 /** `skep backup passphrase`, and how the commands about backups read a passphrase. */
 import { Command, Option } from 'commander';
+import { passphraseMinChars } from '../../api/backups/cluster-backup-routes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { lockOf } from '../../base/node/sealing.ts';
+import { backUpNow } from '../backups/commands.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm, mayAsk, readPassword } from '../prompt.ts';
@@ -12,8 +16,7 @@ export interface PassphraseFlags {
   readonly passphraseFile?: string;
 }
 
-/** Whoever has a backup can guess without a limit. */
-const passphraseMinChars = 12;
+const keyDeadlineMs = 5 * 60_000;
 
 export function passphraseCommand(host: Host): Command {
   const command = new Command('passphrase')
@@ -28,13 +31,49 @@ export function passphraseCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-async function set(cli: Cli, flags: PassphraseFlags): Promise<undefined> {
-  const passphrase = await readPassphrase(cli, flags, 'New passphrase');
-  if (passphrase === undefined) {
-    throw new SkepError('InvalidRequest', 'there is no terminal to ask for the passphrase', {
-      hint: 'add --passphrase-file FILE',
-    });
+async function set(cli: Cli, flags: PassphraseFlags): Promise<number | undefined> {
+  const { client } = cli;
+  const passphrase = await newPassphrase(cli, flags);
+  const target = await targetIfAny(cli);
+  // Only restic on a server needs the passphrase itself.
+  const body = { lock: lockOf(passphrase), ...(target !== undefined && { passphrase }) };
+  await whileAnswering(cli, 'Setting the passphrase', ({ signal }) =>
+    client.call('setBackupPassphrase', { body }, { signal, deadlineMs: keyDeadlineMs }),
+  );
+  cli.note('The passphrase is set. Skep does not store it, so keep it outside the cluster.');
+  if (target === undefined) {
+    cli.note('It opens only new backups. Make one now: skep backup save FILE');
+    return undefined;
   }
+  cli.note(
+    escapeText(
+      `From now on it opens ${target}. The secrets in earlier backups still need the old one, so keep that too.`,
+    ),
+  );
+  return await backUpNow(cli, {});
+}
+
+/** An older server does not know the route. */
+async function targetIfAny({ client, signal }: Cli): Promise<string | undefined> {
+  const view = await client.call('getClusterBackup', {}, { signal }).catch(() => undefined);
+  return view?.backup?.target;
+}
+
+/** One that the operator has chosen earlier. */
+export async function knownPassphrase(
+  cli: Cli,
+  flags: PassphraseFlags,
+  question = 'Passphrase of the backups',
+): Promise<string> {
+  const passphrase = await readPassphrase(cli, flags, question);
+  if (passphrase !== undefined) return passphrase;
+  throw new SkepError('InvalidRequest', 'there is no terminal to ask for the passphrase', {
+    hint: 'add --passphrase-file FILE',
+  });
+}
+
+export async function newPassphrase(cli: Cli, flags: PassphraseFlags): Promise<string> {
+  const passphrase = await knownPassphrase(cli, flags, 'New passphrase');
   if (passphrase.length < passphraseMinChars) {
     throw new SkepError('InvalidRequest', `the passphrase needs at least ${passphraseMinChars} characters`, {
       hint: 'use five or more random words',
@@ -42,13 +81,7 @@ async function set(cli: Cli, flags: PassphraseFlags): Promise<undefined> {
   }
   if (flags.passphraseFile === undefined && passphrase !== (await readPassphrase(cli, flags, 'Once more')))
     throw new SkepError('InvalidRequest', 'the two passphrases differ: nothing was changed');
-  await cli.client.call(
-    'setBackupPassphrase',
-    { body: { lock: lockOf(passphrase) } },
-    { signal: cli.signal },
-  );
-  cli.note('The passphrase is set. Skep does not store it, so keep it outside the cluster.');
-  cli.note('It opens only new backups. Make one now: skep backup save FILE');
+  return passphrase;
 }
 
 async function remove(cli: Cli): Promise<undefined> {

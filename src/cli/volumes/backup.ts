@@ -45,11 +45,13 @@ interface BackupFlags extends KeyFlags {
   readonly pauseLimit?: number | undefined;
   readonly verify?: boolean;
   readonly off?: boolean;
+  readonly on?: boolean;
   readonly drill?: boolean;
   readonly detach?: boolean;
 }
 
 const manual = `
+'skep backup to' backs up all volumes. This command is for one of them.
 Without options it backs the volume up now. Options change only what they name, and
 --to also makes a backup at once. The containers are paused for the last pass.
 ${targetHelp}
@@ -85,7 +87,8 @@ export function volumeBackupCommand(host: Host): Command {
     .option('--pause-limit <time>', 'fail rather than pause for longer (default: 15s)', parsePauseLimit)
     .option('--verify', 'back up, then read the whole repository')
     .option('--drill', 'run its services on a copy from the newest backup; with --schedule: when to do that')
-    .option('--off', 'make no more backups, and forget the target and its password')
+    .option('--off', 'make no more backups, and forget its own target with the password')
+    .option('--on', "take it into the backups of 'skep backup to' again")
     .option('-d, --detach', 'do not wait for the backup')
     .addHelpText('after', manual)
     .action((text: string, flags: BackupFlags) => runCli(host, command, (cli) => backup(cli, text, flags)));
@@ -98,12 +101,14 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
   const { to, schedule, timeZone, keep, before, after, pauseLimit, passwordStdin, sshKey, hostKey } = flags;
   const isGiven = (...all: unknown[]): boolean => all.some((one) => one !== undefined);
   const hasOthers = isGiven(to, keep, before, after, flags.in, pauseLimit, passwordStdin, sshKey, hostKey);
-  if (flags.drill) return await drill(cli, text, flags, hasOthers || isGiven(flags.off, flags.verify));
+  if (flags.drill)
+    return await drill(cli, text, flags, hasOthers || isGiven(flags.off, flags.on, flags.verify));
   const isSetting = hasOthers || isGiven(schedule, timeZone);
-  if (flags.off && (isSetting || flags.verify))
-    throw new SkepError('InvalidRequest', '--off takes no other option');
+  if ((flags.off || flags.on) && (isSetting || flags.verify || (flags.off && flags.on)))
+    throw new SkepError('InvalidRequest', `${flags.off ? '--off' : '--on'} takes no other option`);
   const volume = await findVolume(cli, text);
   if (flags.off) return await turnOff(cli, volume);
+  if (flags.on) return await cover(cli, volume, true);
   const set = isSetting ? await setUp(cli, volume, flags) : undefined;
   for (const one of (set ? await findVolume(cli, text) : volume).problems)
     if (one.isPartial === true) cli.warn(escapeText(`Warning: ${one.text}; ${one.hint}`));
@@ -123,13 +128,29 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
   return undefined;
 }
 
-async function turnOff(cli: Cli, { domain, name, text, backup }: VolumeView): Promise<undefined> {
-  if (backup !== undefined) {
-    const kept = `The backups stay in ${escapeText(backup.target)}, but only your own copy of the password opens them.`;
-    await confirm(cli, `Make no more backups of ${text}, and forget the password? ${kept}`);
+async function turnOff(cli: Cli, volume: VolumeView): Promise<undefined> {
+  const { domain, name, text, backup } = volume;
+  if (backup === undefined || backup.ofCluster !== undefined) {
+    if (backup !== undefined) await confirm(cli, `Leave ${text} out of the backups of the cluster?`);
+    return await cover(cli, volume, false);
   }
+  const kept = `The backups stay in ${escapeText(backup.target)}, but only your own copy of the password opens them.`;
+  await confirm(cli, `Make no more backups of ${text}, and forget the password? ${kept}`);
   await cli.client.call('removeVolumeBackup', { params: { domain, name } }, { signal: cli.signal });
   cli.note(`Skep makes no more backups of ${text}.`);
+}
+
+export async function cover(
+  cli: Cli,
+  { domain, name, text }: VolumeView,
+  isCovered: boolean,
+): Promise<undefined> {
+  await cli.client.call(
+    'coverVolume',
+    { params: { domain, name }, body: { isCovered } },
+    { signal: cli.signal },
+  );
+  cli.note(`The backups of the cluster ${isCovered ? `hold ${text}` : `leave ${text} out`} from now on.`);
 }
 
 export async function setUp(

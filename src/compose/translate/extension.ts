@@ -144,13 +144,24 @@ export type ServiceExtension = z.infer<typeof serviceExtensionSchema>;
 
 const backupSchema = z.strictObject(backupSettingsSchema.shape).partial().required({ target: true });
 export type BackupExtension = z.infer<typeof backupSchema>;
+/** `off` and `on` say whether the backups of the cluster hold the volume. */
+export type BackupWish = BackupExtension | 'off' | 'on';
 
-export const volumeExtensionSchema = z.strictObject({
+const volumeExtensionSchema = z.strictObject({
   /** `true`: each instance has a volume of its own. `false`: all share one. */
   each: z.boolean().optional(),
   standby: applicationShape.volumes.unwrap().element.shape.standby,
   backup: backupSchema.optional(),
 });
+
+const coverSchema = volumeExtensionSchema.extend({ backup: z.enum(['off', 'on']) });
+
+/** Each form of `backup` has its own schema, so that a finding names the wrong field. */
+export function volumeExtensionOf(volume: { readonly [key: `x-${string}`]: unknown }, spot: Spot) {
+  const extension = volume['x-skep'];
+  const isWord = isObject(extension) && typeof extension['backup'] === 'string';
+  return extensionOf(isWord ? coverSchema : volumeExtensionSchema, volume, spot);
+}
 
 export const contentExtensionSchema = z.strictObject({
   /** `true`: it belongs to this application, and the cluster has its content. */

@@ -7,7 +7,7 @@ import { fillTemplates } from '../../model/templates.ts';
 import type { Volume } from '../read/project.ts';
 import { type Directory, directoryName, type Earlier, markedName, usualName } from './directory-names.ts';
 import { deviceOf, localPathOf } from './disk.ts';
-import { type BackupExtension, extensionOf, volumeExtensionSchema } from './extension.ts';
+import { type BackupWish, volumeExtensionOf } from './extension.ts';
 import type { Job, Member } from './job.ts';
 import type { Spot } from './spot.ts';
 
@@ -27,7 +27,7 @@ export class Volumes {
   /** The directories that become volumes. None lies inside another. */
   readonly #directories: readonly Directory[];
   readonly #earlier: Earlier;
-  readonly backups: { readonly volume: string; readonly settings: BackupExtension }[] = [];
+  readonly backups: { readonly volume: string; readonly settings: BackupWish }[] = [];
 
   constructor(job: Job, earlier: Earlier) {
     this.#job = job;
@@ -51,7 +51,7 @@ export class Volumes {
   }
 
   #declare(volume: Volume, spot: Spot): Declared {
-    const { each, backup, ...settings } = extensionOf(volumeExtensionSchema, volume, spot);
+    const { each, backup, ...settings } = volumeExtensionOf(volume, spot);
     const { driver = 'local', driver_opts: options = {}, external } = volume;
     const { type = '', o = '' } = options;
     if (driver === 'local' && type === 'tmpfs') return { tmpfs: o };
@@ -69,9 +69,9 @@ export class Volumes {
       { name, adopt, external, driver: isLocal ? undefined : { name: driver, options }, ...settings },
       spot,
     );
-    if (backup !== undefined && !isLocal)
+    if (backup !== undefined && backup !== 'off' && !isLocal)
       spot.at('x-skep', 'backup').refuse('Skep backs up no volume that has a driver.');
-    else if (backup !== undefined) this.backups.push({ volume: name, settings: backup });
+    else if (backup !== undefined && isLocal) this.backups.push({ volume: name, settings: backup });
     return { name, each: each ?? (isNumbered || undefined), isLocal };
   }
 

@@ -11,6 +11,7 @@ import { revokeHandlers } from '../auth/revoke.ts';
 import { rotationHandlers } from '../auth/rotation.ts';
 import { tokenHandlers } from '../auth/tokens.ts';
 import { userHandlers } from '../auth/users.ts';
+import { clusterBackupHandlers } from '../backups/handlers.ts';
 import { brainHandlers } from '../cells/brain.ts';
 import { cellHandlers } from '../cells/cells.ts';
 import { drainHandlers } from '../cells/drain.ts';
@@ -39,7 +40,6 @@ import { httpsHandlers } from '../routes/https/handlers.ts';
 import { traceHandlers } from '../routes/trace.ts';
 import { scheduleHandlers } from '../schedules/handlers.ts';
 import { secretHandlers } from '../secrets/handlers.ts';
-import { keyringHandlers } from '../secrets/keyring.ts';
 import { serviceHandlers } from '../services/handlers.ts';
 import { sinkHandlers } from '../sinks/handlers.ts';
 import { debugHandlers } from '../status/debug-state.ts';
@@ -100,7 +100,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...traceHandlers,
   ...scheduleHandlers,
   ...secretHandlers,
-  ...keyringHandlers,
+  ...clusterBackupHandlers,
   ...serviceHandlers,
   ...debugHandlers,
   ...questionHandlers,

@@ -4,21 +4,11 @@ import { hasNewestKey, type Keyring, keyringSchema, noKeys } from '../../model/k
 import type { CallOptions } from '../../store/bbs.ts';
 import { keyringKey } from '../../store/core/keys.ts';
 import { read } from '../auth/records.ts';
-import type { ApiContext, Handler } from '../context.ts';
-import { putEvent } from '../write.ts';
+import type { ApiContext } from '../context.ts';
 
 export async function readKeyring({ bbs }: Pick<ApiContext, 'bbs'>, call: CallOptions): Promise<Keyring> {
   return read(keyringSchema, (await bbs.read([keyringKey], call)).records[0]) ?? noKeys;
 }
-
-const setBackupPassphrase: Handler<'setBackupPassphrase'> = async (context, { body: { lock } }, call) => {
-  const { backupLock, server } = context;
-  if (backupLock === undefined) throw new SkepError('Unavailable', `server ${server} keeps no secrets`);
-  const message = `the passphrase of new backups was ${lock === null ? 'removed' : 'set'}`;
-  const line = putEvent(context, call, { type: 'auth.rotation', subject: 'backups', message });
-  await backupLock.setPassphrase(lock ?? undefined, line, call);
-  return {};
-};
 
 /** A removed server deletes its keys, so another one must have them first. */
 export async function refuseLastHolder(
@@ -35,5 +25,3 @@ export async function refuseLastHolder(
     hint: '`skep doctor` says why the others lack it. With --force the secrets are lost',
   });
 }
-
-export const keyringHandlers = { setBackupPassphrase };

@@ -5,6 +5,7 @@ import type { FoundProblem } from '../../api/status/problem.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { alertProblems } from '../alerts/problems.ts';
+import { clusterBackupProblems } from '../backups/core/problems.ts';
 import { diskProblems, hostProblems } from '../cells/core/host-problems.ts';
 import { drainProblems, lostCellProblems, reachProblems, zoneProblems } from '../cells/problems.ts';
 import type { ApiContext } from '../context.ts';
@@ -83,6 +84,7 @@ function allProblems(
     ...alertProblems(state),
     ...sinkProblems(sinksSeen({ dispatcher }, state), now),
     ...storeBackupProblems(state),
+    ...clusterBackupProblems(state, now),
     ...(monitor?.problems(state, now) ?? []),
   ];
 }

@@ -10,6 +10,7 @@ import type { Headline, Problem, Status } from '../../api/status/status-shapes.t
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { awayCells, statusNotes, unheardRunning } from '../away-cells.ts';
+import { hasSomethingToLose, lossOf } from '../backups/core/problems.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { failedLately } from '../lrps/problems.ts';
 import { isLeaderless, serverHealth } from '../quorum/server-health.ts';
@@ -60,6 +61,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
     ...(state.applications.size > 0 && { applications: state.applications.size }),
     corrupt: [...state.corrupt].slice(0, corruptMax).map(([key, reason]) => ({ key, reason })),
     ...(survives === undefined ? {} : { survives }),
+    ...(hasSomethingToLose(state) && { totalLoss: lossOf(state, now).text }),
     ...(rebalance === undefined ? {} : { rebalance }),
     ...(state.quorum === undefined ? {} : { quorum: quorumView(state.quorum.value) }),
     verdict: verdictOf(real, problems, survives, now),

@@ -48,7 +48,7 @@ export const volumeJobs = (kinds: JobKinds): LeaderLoop =>
     debounceMs: 50,
     maxDelayMs: 500,
     isNeeded: ({ volumes }) => volumes.all.size > 0,
-    wakesOn: ({ volumes, cells }) => volumes.size > 0 || cells.size > 0,
+    wakesOn: ({ volumes, cells, clusterBackup }) => volumes.size > 0 || cells.size > 0 || clusterBackup,
     begin(context, term) {
       const driver = new Driver(context, kinds, term);
       return () => driver.pass();

@@ -27,7 +27,8 @@ const renameVolume: Handler<'renameVolume'> = async (context, { params: from, bo
     application && (await readRevision(context, application, application.history[0].number, signal));
   const isInFile = entryOf(file?.volumes ?? [], from.name) !== undefined;
   // The vault binds a value to its key, so the password is encrypted again.
-  const repository = seen.backup && (await storedRepository(context, 'backup', from, signal));
+  const hasKeys = seen.backup !== undefined && seen.backup.ofCluster === undefined;
+  const repository = hasKeys && (await storedRepository(context, 'backup', from, signal));
   const sealed =
     repository && (await sealedPut(context, backupKeysKey('backup', to), JSON.stringify(repository), signal));
   const keys = [volumeKey(from), volumeKey(to), { unique: 'backup-targets' }];

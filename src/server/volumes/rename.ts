@@ -65,7 +65,7 @@ export function refuseTarget(taken: Volume | undefined, volume: Volume): void {
       hint: `choose another name, or give that volume one first: skep volume rename ${text} NAME`,
     });
   refuseBusy(taken);
-  if (taken.backup !== undefined)
+  if (taken.backup !== undefined && taken.backup.ofCluster === undefined)
     throw conflict(
       `volume ${text} holds nothing, but Skep would forget the password of its backups in ${taken.backup.target}`,
       `first: skep volume backup ${text} --off`,

@@ -131,6 +131,9 @@ export const dnsProviderKey = sealedKey('dns', 'provider');
 /** The target, password and keys of a volume's backups, or of another repository during a restore from it. */
 export const backupKeysKey = (kind: 'backup' | 'restore', { domain, name }: VolumeId): string =>
   sealedKey(kind, `${domain}:${name}`);
+export const clusterBackupKey = keyOf('clusterBackup', {});
+/** The login and the passwords of its target. No volume has this key, because theirs hold a ":". */
+export const clusterBackupKeysKey = sealedKey('backup', 'target');
 
 /** Has no content. copy-check.ts writes it so that a change arrives. `parseKey` does not know it. */
 export const markKey = `${root}mark`;

@@ -7,6 +7,7 @@ import { applicationSchema, revisionSchema } from '../../model/application-recor
 import { revocationSchema, trustSchema } from '../../model/auth.ts';
 import { cellPresenceSchema, domainSchema, leaderSchema, serverSchema } from '../../model/cell.ts';
 import { type BrainSettings, brainSettingsSchema, cellSpecSchema } from '../../model/cell-spec.ts';
+import { clusterBackupSchema } from '../../model/cluster-backup.ts';
 import { definitionSchema } from '../../model/definition.ts';
 import { type DesiredLrp, desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { clusterEventSchema } from '../../model/event.ts';
@@ -190,6 +191,14 @@ export const recordKinds = {
   },
   follow: { path: 'follow/:name', schema: followSchema, since: 3, state: 'follows', touches: 'follows' },
   sink: { path: 'sink/:name', schema: sinkSchema, since: 3, state: 'sinks', touches: 'sinks' },
+  /** Where and when the whole cluster is backed up. Absent: nowhere. */
+  clusterBackup: {
+    path: 'backup/target',
+    schema: clusterBackupSchema,
+    since: 4,
+    state: 'clusterBackup',
+    touches: 'clusterBackup',
+  },
   meshHost: { path: 'mesh/:name', schema: meshHostSchema, since: 3, state: 'meshHosts', touches: 'mesh' },
   leader: { path: 'brain/leader', schema: leaderSchema, state: 'leader', touches: 'leader' },
   server: { path: 'server/:server', schema: serverSchema, state: 'servers', touches: 'servers' },

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { type ResticOptions } from '../../../src/agent/host/restic.ts';
+import type { ResticOptions } from '../../../src/agent/host/restic-program.ts';
 import { type AskOf, type Listing, type Made } from '../../../src/api/volumes/backup-asks.ts';
 import type { BackupKeys } from '../../../src/model/volume-backup.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';

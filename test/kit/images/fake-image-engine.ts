@@ -10,6 +10,7 @@ import { fullImageName } from '../../../src/model/image-name.ts';
 import { digestOf, type MadeImage, oldLayout, tarOf } from './image-files.ts';
 
 export class FakeImageEngine implements ImageEngine {
+  readonly pack = () => Promise.reject(new Error('this engine writes no tar'));
   /** By full name. */
   readonly held = new Map<string, MadeImage>();
   /** As the containerd store does on a pulled base. */

@@ -331,6 +331,10 @@ export class Planter {
       },
     };
     // A directory needs no keys, so this may be refused.
-    await Promise.allSettled([this.#call('setVolumeBackup', { params, body: keys })]);
+    const all = { target: `${this.#places.backupFolder}/all`, passphrase: mark('passphrase'), ...keys };
+    await Promise.allSettled([
+      this.#call('setVolumeBackup', { params, body: keys }),
+      this.#call('setClusterBackup', { body: all }),
+    ]);
   }
 }

@@ -20,7 +20,7 @@ export const hiddenFields = words({
   update: 'before',
   volume: 'driver.options.*',
   route: 'users.hash requestHeaders.value forwardAuth.path',
-  backup: 'before after password s3.keyId s3.secret ssh.key',
+  backup: 'before after password passphrase s3.keyId s3.secret ssh.key',
   application: 'spec.secrets.base64 spec.middlewares.*.* spec.services.schedules.command',
   setSchedule: 'job.args',
   setSecret: 'base64',
@@ -116,7 +116,10 @@ const groups: readonly (readonly [RegExp, string])[] = [
   [/^(plan|startUpdate):/, 'update:'],
   [/^createVolume:|^\w+:spec\.volumes\./, 'volume:'],
   [/^(add|change)Route:|^\w+:spec\.routes\./, 'route:'],
-  [/^(setVolumeBackup|setDrill):|^(listVolumeBackups|restoreVolume):(from\.(keys\.)?)?/, 'backup:'],
+  [
+    /^(setVolumeBackup|setDrill|(plan|set)ClusterBackup):|^setBackupPassphrase:(?=passphrase)|^(listVolumeBackups|restoreVolume):(from\.(keys\.)?)?/,
+    'backup:',
+  ],
   [/^((plan|apply)Application|(plan|start)Rehearsal):/, 'application:'],
 ];
 

@@ -35,7 +35,12 @@ function testWith(notes: Notes, suite: string, directory: string): void {
   execFileSync(fileURLToPath(new URL('fetch.sh', import.meta.url)), [suite, directory], options);
   const [, version] = execFileSync('restic', ['version'], options).toString().split(' ');
   const report = join(directory, 'report.json');
-  const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'test/contract/volumes/volume-backups.test.ts'];
+  const vitest = [
+    'node_modules/vitest/vitest.mjs',
+    'run',
+    'test/contract/volumes/volume-backups.test.ts',
+    'test/contract/volumes/cluster-target.test.ts',
+  ];
   const flags = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
   const { status } = spawnSync(process.execPath, [...vitest, ...flags], {
     ...options,

@@ -6,7 +6,7 @@ import { pause, within } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { incoming } from '../../../base/incoming.ts';
 import type { Socket } from '../../../base/socket.ts';
-import { fillSet, inPasses, type Work, withScratch, withSnapshot } from './work.ts';
+import { fillSet, inPasses, type Work, withScratch, withSnapshots } from './work.ts';
 
 /** The other end may be a slow pipe. */
 const clientDeadlineMs = 10 * 60_000;
@@ -27,12 +27,12 @@ export async function exportVolume(work: Work, socket: Socket, { volume, pauseLi
     return true;
   };
   await cell.volumes.using(volume.data, async () => {
-    if (await withSnapshot(work, volume, pauseLimitMs, pack)) return;
+    if (await withSnapshots(work, [volume], pauseLimitMs, ([snapshot = '']) => pack(snapshot))) return;
     await requireRoom(work, await folders.size(volume.data, { signal }));
     await withScratch(work, volume, async (id) => {
       const to = folders.pathOf(id);
       const mirror = files.mirror(from, to);
-      await inPasses(work, volume, pauseLimitMs, {
+      await inPasses(work, [volume], pauseLimitMs, {
         live() {
           work.tell('copies the volume on its disk');
           return mirror(true, signal);

@@ -1,16 +1,15 @@
-/** Makes one backup of a volume whose home this cell is. */
+/** Makes one backup of each of some volumes whose home this cell is. All of them hold the same moment. */
 
-import type { AskOf, Made } from '../../../api/volumes/backup-asks.ts';
+import type { BackupPart as Ask, Made } from '../../../api/volumes/backup-asks.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
-import { volumeText } from '../../../model/volume-use.ts';
 import { commandHider } from '../../core/hide-options.ts';
-import { backupsAmong, type Snapshot } from '../core/restic-text.ts';
-import type { Paused } from '../pauses.ts';
+import { limit } from '../../limit.ts';
+import { inAll } from '../copy-sender.ts';
+import type { Snapshot } from '../core/restic-text.ts';
 import { runBackupCommand } from './command.ts';
-import type { OpenRepository, Pass, PassOptions } from './ports.ts';
-import { type BackupCell, inPasses, type Work, withSnapshot } from './work.ts';
-
-type Ask = AskOf<'backUp'>;
+import type { OpenRepository } from './ports.ts';
+import { VolumeReader } from './volume-reader.ts';
+import { type BackupCell, inPasses, type Work, withSnapshots } from './work.ts';
 
 /** Undefined: there is no repository. */
 export const snapshotsIfAny = (repository: OpenRepository): Promise<Snapshot[] | undefined> =>
@@ -19,12 +18,53 @@ export const snapshotsIfAny = (repository: OpenRepository): Promise<Snapshot[] |
     throw error;
   });
 
-export async function backUp(work: Work, repository: OpenRepository, ask: Ask): Promise<Made> {
+/** A volume with its open repository. */
+export interface OpenPart {
+  readonly ask: Ask;
+  readonly repository: OpenRepository;
+}
+
+/** Either all volumes get a backup, or this throws. The answers have the order of the parts. */
+export async function backUp(work: Work, parts: readonly OpenPart[], pauseLimitMs: number): Promise<Made[]> {
+  const { cell } = work;
+  const readers: VolumeReader[] = [];
+  for (const { ask, repository } of parts) {
+    await cell.volumes.dataPath(ask.volume);
+    work.tell('opens the repository');
+    const known = await (ask.mayCreate ? snapshotsIfAny(repository) : repository.snapshots());
+    if (known === undefined) await repository.create();
+    readers.push(new VolumeReader(work, repository, ask, known ?? []));
+  }
+  const afterFailures = new Map<Ask, string | undefined>();
+  const pausedMs = await inAll(
+    parts,
+    ({ ask }, next) =>
+      betweenCommands(
+        work,
+        ask,
+        () => cell.volumes.using(ask.volume.data, next),
+        (failure) => afterFailures.set(ask, failure),
+      ),
+    () => readTogether(work, readers, pauseLimitMs),
+  );
+  work.tell('finishes the backup');
+  const pauseMs = Math.round(Math.max(pausedMs, ...work.failedPausesMs));
+  const made: Made[] = [];
+  for (const reader of readers) {
+    const [backup, isLocal] = [await reader.finish(), await reader.repository.isLocal()];
+    made.push({ backup: { ...backup, pauseMs }, isLocal, afterFailure: afterFailures.get(reader.ask) });
+  }
+  return made;
+}
+
+/** @param onAfter learns why the command after a good backup has failed */
+async function betweenCommands<T>(
+  work: Work,
+  ask: Ask,
+  read: () => Promise<T>,
+  onAfter: (failure: string | undefined) => void,
+): Promise<T> {
   const { cell, signal } = work;
-  await cell.volumes.dataPath(ask.volume);
-  work.tell('opens the repository');
-  const known = await (ask.mayCreate ? snapshotsIfAny(repository) : repository.snapshots());
-  if (known === undefined) await repository.create();
   const run = (when: 'before' | 'after', until: AbortSignal): Promise<string | undefined> =>
     runCommand(work, ask, when, until).then(
       () => undefined,
@@ -33,88 +73,51 @@ export async function backUp(work: Work, repository: OpenRepository, ask: Ask): 
   const disarm = await armAfter(work, ask);
   // An agent that stops leaves the command to the watchdog.
   const runAfter = () => run('after', cell.signal).finally(() => cell.signal.aborted || disarm?.());
-  let paused: Paused<Pass>;
+  let result: T;
   try {
     const failure = await run('before', signal);
     if (failure !== undefined) throw new SkepError('Unavailable', failure);
-    paused = await cell.volumes.using(ask.volume.data, () => read(work, repository, ask, known ?? []));
+    result = await read();
   } catch (error) {
     // It runs also when nobody waits any more, because it may have to undo what the first one did.
     const failure = await runAfter();
     throw failure === undefined ? error : new SkepError('Unavailable', `${messageOf(error)}; ${failure}`);
   }
-  const afterFailure = await runAfter();
-  work.tell('finishes the backup');
-  await repository.finish(paused.result);
-  const before = new Set(backupsAmong(known ?? []).map(({ id }) => id));
-  const made = backupsAmong(await repository.snapshots()).find(
-    ({ id, volume }) => volume === volumeText(ask.volume) && !before.has(id),
-  );
-  if (made === undefined) throw new SkepError('Unavailable', 'the repository does not list the new backup');
-  const pauseMs = Math.round(Math.max(paused.pausedMs, ...work.failedPausesMs));
-  const backup = { ...made, addedBytes: paused.result.addedBytes, pauseMs };
-  return { backup, isLocal: await repository.isLocal(), afterFailure };
+  onAfter(await runAfter());
+  return result;
 }
 
-async function read(
-  work: Work,
-  repository: OpenRepository,
-  ask: Ask,
-  known: readonly Snapshot[],
-): Promise<Paused<Pass>> {
-  const { cell, files, signal } = work;
-  const { volume, pauseLimitMs, writers } = ask;
-  let addedBytes = 0;
-  const pass = async (
-    folder: string,
-    source: string,
-    options: Pick<PassOptions, 'of' | 'parent' | 'signal'>,
-    syncedAt = 0,
-  ) => {
-    const notes = { volume: volumeText(volume), writers, source, syncedAt };
-    const onProgress = (percent: number): void => {
-      if (options.of !== 'paused') work.tell(`has read ${percent} %`);
-    };
-    const made = await repository.pass(folder, { ...options, notes, onProgress });
-    addedBytes += made.addedBytes;
-    return { ...made, addedBytes };
-  };
-  const lastOf = (wanted: string) => known.find(({ source }) => source === wanted);
-  const folder = cell.volumes.folders.pathOf(volume.data);
-  const copied = `${volume.data}:copy`;
-  // In a snapshot restic can compare only sizes and mtimes. Where those may lie, it reads everything.
-  let trusted = lastOf(copied);
-  const ofCopy = await withSnapshot(
-    work,
-    volume,
-    pauseLimitMs,
-    async (snapshot, paused) => ({
-      ...paused,
-      result: await pass(snapshot, copied, { of: { copy: paused.at }, parent: trusted?.id, signal }),
-    }),
-    async (within) => {
-      if (trusted !== undefined && (await files.hidesChanges(folder, trusted.at, within)))
-        trusted = undefined;
-    },
-  );
-  if (ofCopy !== undefined) return ofCopy;
+/** Each restic needs 60 MB and more. */
+const readersAtOnce = 4;
 
-  let parent: Pick<Snapshot, 'id' | 'syncedAt'> | undefined = lastOf(volume.data);
-  let syncedAt = 0;
-  const prepare = async (): Promise<void> => {
-    if (parent !== undefined) await files.markWritten(folder, parent.syncedAt, signal);
-    syncedAt = await files.flush(folder, signal);
+/** Returns how long the pause took. */
+async function readTogether(work: Work, readers: readonly VolumeReader[], limitMs: number): Promise<number> {
+  const volumes = readers.map(({ ask }) => ask.volume);
+  const turns = limit(readersAtOnce);
+  // No restic may still run when the pause ends, or when the next pass begins.
+  const each = async (read: (reader: VolumeReader, place: number) => Promise<void>): Promise<void> => {
+    const ends = await Promise.allSettled(
+      readers.map((one, place) => turns.run(() => read(one, place), work.signal)),
+    );
+    for (const end of ends) if (end.status === 'rejected') throw end.reason;
   };
-  return await inPasses(work, volume, pauseLimitMs, {
-    prepare,
-    async live() {
-      await prepare();
-      const { id } = await pass(folder, volume.data, { of: 'live', parent: parent?.id, signal }, syncedAt);
-      parent = { id, syncedAt };
+  const ofSnapshots = await withSnapshots(
+    work,
+    volumes,
+    limitMs,
+    async (folders, paused) => {
+      await each((one, place) => one.readSnapshot(folders[place] ?? '', paused.at));
+      return paused;
     },
-    paused: (within) =>
-      pass(folder, volume.data, { of: 'paused', parent: parent?.id, signal: within }, syncedAt),
+    (within) => each((one) => one.doubtTimes(within)),
+  );
+  if (ofSnapshots !== undefined) return ofSnapshots.pausedMs;
+  const { pausedMs } = await inPasses(work, volumes, limitMs, {
+    prepare: () => each((one) => one.prepare()),
+    live: () => each((one) => one.readLive()),
+    paused: (within) => each((one) => one.readPaused(within)),
   });
+  return pausedMs;
 }
 
 async function runCommand(work: Work, ask: Ask, when: 'before' | 'after', signal: AbortSignal) {

@@ -1,6 +1,8 @@
 /** The programs that a cell runs for backups, exports and imports. The adapters are in `host/`. */
+import type { FileRepositories } from '../../../base/file-repository.ts';
 import type { Repository, Retention } from '../../../model/volume-backup.ts';
 import type { Owner } from '../../core/isolation.ts';
+import type { ImageEngine } from '../../images/ports.ts';
 import type { Notes, Snapshot } from '../core/restic-text.ts';
 
 export interface PassOptions {
@@ -74,4 +76,6 @@ export interface VolumeFiles {
 export interface BackupTools {
   readonly repositories: Repositories;
   readonly files: VolumeFiles;
+  /** Absent: this cell backs no images up. */
+  readonly images?: { readonly engine: Pick<ImageEngine, 'pack'>; readonly repositories: FileRepositories };
 }

@@ -1,7 +1,14 @@
 /** Serves the asks about backups, exports and imports. Work on one repository runs one job at a time. */
 
 import { packFrame } from '../../../api/cells/stream-frames.ts';
-import { type AskOf, type BackupAsk, heartbeatMs, type Listing } from '../../../api/volumes/backup-asks.ts';
+import {
+  type AskOf,
+  type BackupAsk,
+  type BackupPart,
+  heartbeatMs,
+  type Listing,
+  type Made,
+} from '../../../api/volumes/backup-asks.ts';
 import { pause } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Socket } from '../../../base/socket.ts';
@@ -11,10 +18,12 @@ import { volumeText } from '../../../model/volume-use.ts';
 import { type Limit, limit } from '../../limit.ts';
 import { drain, sendControl, sendData } from '../../links/send.ts';
 import type { StreamService } from '../../links/streams.ts';
+import { inAll } from '../copy-sender.ts';
 import { backupsAmong } from '../core/restic-text.ts';
 import type { ImageFiles } from '../image-files.ts';
 import { exportVolume, importVolume, requireRoom } from './archives.ts';
-import { backUp, snapshotsIfAny } from './back-up.ts';
+import { backUp, type OpenPart, snapshotsIfAny } from './back-up.ts';
+import { backUpImage } from './back-up-image.ts';
 import { copyVolumes, measure } from './copies.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
 import { type BackupCell, fillSet, type Work } from './work.ts';
@@ -76,7 +85,11 @@ export class BackupService implements StreamService<BackupAsk> {
       case 'listBackups':
         return this.#listings.run(() => repositories.open(ask.repository, signal, list), signal);
       case 'backUp':
-        return this.#inTurn(work, ask.repository, (open) => backUp(work, open, ask));
+        return this.#backUp(work, [ask], ask.pauseLimitMs).then(([made]) => made);
+      case 'backUpTogether':
+        return this.#backUp(work, ask.parts, ask.pauseLimitMs);
+      case 'backUpImage':
+        return backUpImage(work, ask);
       case 'tidyBackups':
         return this.#inTurn(work, ask.repository, (open) => tidy(work, open, ask));
       case 'fetchBackup':
@@ -101,6 +114,16 @@ export class BackupService implements StreamService<BackupAsk> {
       case 'export':
         return exportVolume(work, socket, ask);
     }
+  }
+
+  #backUp(work: Work, asks: readonly BackupPart[], pauseLimitMs: number): Promise<Made[]> {
+    const parts: OpenPart[] = [];
+    const opening = (ask: BackupPart, next: () => Promise<Made[]>) =>
+      this.#inTurn(work, ask.repository, (repository) => {
+        parts.unshift({ ask, repository });
+        return next();
+      });
+    return inAll(asks, opening, () => backUp(work, parts, pauseLimitMs));
   }
 
   /** Data from before a `VOLUME` of the image joined the volume lacks that directory. */

@@ -3,6 +3,7 @@
 import { SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import type { CellContext } from '../../cell-context.ts';
+import { inAll } from '../copy-sender.ts';
 import type { SetNames } from '../core/set-label.ts';
 import { type Paused, PauseTooLong } from '../pauses.ts';
 import type { BackupTools } from './ports.ts';
@@ -55,38 +56,57 @@ export function withScratch<T>(work: Work, volume: HomeVolume, use: (id: string)
   });
 }
 
-/** Undefined: the disk cannot make snapshots, or one takes too long, as it does with very many files. */
-export async function withSnapshot<T>(
+/**
+ * Makes snapshots of the volumes in one pause. `use` gets their directories, in the same order. Undefined: a disk cannot
+ * make snapshots, or they take too long, as they do with very many files.
+ */
+export async function withSnapshots<T>(
   work: Work,
-  volume: HomeVolume,
+  volumes: readonly HomeVolume[],
   limitMs: number,
-  use: (folder: string, paused: Paused<void>) => Promise<T>,
+  use: (folders: readonly string[], paused: Paused<void>) => Promise<T>,
   alsoInPause?: (signal: AbortSignal) => Promise<void>,
 ): Promise<T | undefined> {
   const { cell, signal } = work;
   const { folders } = cell.volumes;
-  if (!(await cell.volumes.canSnapshot(volume.data))) return undefined;
-  return await withScratch(work, volume, async (id) => {
+  for (const { data } of volumes) if (!(await cell.volumes.canSnapshot(data))) return undefined;
+  const copies: { from: string; to: string }[] = [];
+  const withCopy = (volume: HomeVolume, next: () => Promise<T | undefined>) =>
+    withScratch(work, volume, (to) => {
+      copies.unshift({ from: volume.data, to });
+      return next();
+    });
+  return await inAll(volumes, withCopy, async () => {
     work.tell('makes a snapshot');
     // A reflink writes the dirty pages of each file, and that should not happen in the pause.
-    await work.files.flush(folders.pathOf(volume.data), signal);
-    const paused = await inPause(work, volume, limitMs, async (within) => {
-      await folders.copy(volume.data, id, { isSnapshot: true, signal: within });
+    for (const { from } of copies) await work.files.flush(folders.pathOf(from), signal);
+    const paused = await inPause(work, volumes, limitMs, async (within) => {
+      for (const { from, to } of copies) await folders.copy(from, to, { isSnapshot: true, signal: within });
       await alsoInPause?.(within);
     });
-    return paused && (await use(folders.pathOf(id), paused));
+    return (
+      paused &&
+      (await use(
+        copies.map(({ to }) => folders.pathOf(to)),
+        paused,
+      ))
+    );
   });
 }
 
 /** Undefined: the pause has reached its limit. */
 async function inPause<T>(
   { cell, signal, failedPausesMs }: Work,
-  { id }: HomeVolume,
+  volumes: readonly HomeVolume[],
   limitMs: number,
   use: (signal: AbortSignal) => Promise<T>,
 ): Promise<Paused<T> | undefined> {
   try {
-    return await cell.volumes.whilePaused([id], { limitMs, signal }, use);
+    return await cell.volumes.whilePaused(
+      volumes.map(({ id }) => id),
+      { limitMs, signal },
+      use,
+    );
   } catch (error) {
     if (!(error instanceof PauseTooLong)) throw error;
     failedPausesMs.push(error.pausedMs);
@@ -103,7 +123,12 @@ export interface Passes<T> {
 }
 
 /** Live passes leave little for the paused one, and only that one is whole. */
-export async function inPasses<T>(work: Work, volume: HomeVolume, limitMs: number, passes: Passes<T>) {
+export async function inPasses<T>(
+  work: Work,
+  volumes: readonly HomeVolume[],
+  limitMs: number,
+  passes: Passes<T>,
+) {
   const { clock } = work.cell;
   for (let tries = 0; tries < 2; tries++) {
     const startedAt = clock.monotonic();
@@ -111,7 +136,7 @@ export async function inPasses<T>(work: Work, volume: HomeVolume, limitMs: numbe
     if (clock.monotonic() - startedAt > limitMs / 2) await passes.live();
     await passes.prepare();
     work.tell('pauses the containers and reads the rest');
-    const paused = await inPause(work, volume, limitMs, (signal) => passes.paused(signal));
+    const paused = await inPause(work, volumes, limitMs, (signal) => passes.paused(signal));
     if (paused !== undefined) return paused;
   }
   throw new SkepError('Timeout', `a pause of ${limitMs / 1_000} s was too short, twice`, {

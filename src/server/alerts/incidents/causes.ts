@@ -30,6 +30,7 @@ const onSameHost: Readonly<Partial<Record<ProblemCode, readonly ProblemCode[]>>>
   'server.silent': [...noMajority, 'cell.lost', ...diskBroken],
   'server.agent': [...noMajority, 'cell.lost'],
   'store.backup': ['cell.lost', ...diskBroken],
+  'backup.late': noMajority,
   'certificate.host': ['cell.lost'],
   'cell.draining': ['cell.lost', 'engine.down'],
   'engine.down': diskBroken,

@@ -42,6 +42,7 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'lrp.memory': advice,
   'volume.standby': advice,
   'volume.backup-target': advice,
+  'backup.local': advice,
   'volume.incomplete': advice,
   'volume.unknown': advice,
   'network.restart': advice,

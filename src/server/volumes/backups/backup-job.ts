@@ -1,19 +1,24 @@
 /** The leader's part of a backup: it asks the home, notes the result, and has the repository tidied. */
 
 import { z } from 'zod';
-import { LostStream, madeSchema } from '../../../api/volumes/backup-asks.ts';
+import { type BackupPart, LostStream, type Made, madeSchema } from '../../../api/volumes/backup-asks.ts';
 import { sizeText } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
-import type { BackupSettings, VolumeBackup } from '../../../model/volume-backup.ts';
+import { type BackupSettings, backupSchema, type VolumeBackup } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { clipReason } from '../../../model/workload.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { containersMounting, mountersOf, usersOf } from '../../../store/core/volumes.ts';
+import { pauseLimitOf, withClusterTarget } from '../../backups/core/coverage.ts';
+import { dueGroup } from '../../backups/core/run.ts';
+import { ensureRepository } from '../../backups/target.ts';
 import { sidecarService } from '../../lookup.ts';
 import type { JobKind } from '../jobs.ts';
 import type { RunningJob } from '../running-job.ts';
+import { requireOwnership, sparedBackups } from './ownership.ts';
 import { askAboutBackups, homeWithData, storedRepository, writersOf } from './repository.ts';
 import { backupDueAt } from './schedule.ts';
 
@@ -23,12 +28,30 @@ const restartDeadlineMs = 120_000;
 
 export const backupJob: JobKind<'backup'> = {
   atOnce: 4,
-  due(_state, volume) {
+  due(state, volume) {
+    const group = dueGroup(state, volume);
+    if (group !== undefined)
+      return { at: group.run.since, job: { kind: 'backup', run: group.run.id }, volumes: group.volumes };
     const at = backupDueAt(volume);
     return at === undefined ? undefined : { at, job: { kind: 'backup' } };
   },
+  note(state, volume, now) {
+    const next = withClusterTarget(state, volume, now);
+    return next === volume ? undefined : { volume: next };
+  },
   run,
+  failed(volume, error) {
+    const { job, backup } = volume;
+    // What fails after the backup was made does not take it away.
+    if (job?.kind !== 'backup' || job.run === undefined || backup?.inRun?.id === job.run) return volume;
+    return noting(volume, { inRun: { id: job.run, failure: clipReason(messageOf(error)) } });
+  },
 };
+
+const noting = (volume: Volume, change: Partial<VolumeBackup>): Volume => ({
+  ...volume,
+  backup: volume.backup && { ...volume.backup, ...change },
+});
 
 /** The LRP in which the commands run, and the sidecar if `runIn` names one. Throws when that is not clear. */
 export function commandsLrp(
@@ -98,58 +121,104 @@ async function overRestart<T>(
   }
 }
 
-async function run(job: RunningJob<'backup'>): Promise<void> {
-  const { context, signal } = job;
-  const [volume] = job.volumes;
-  const { backup: settings } = volume;
+type Job = RunningJob<'backup'>;
+
+interface Part {
+  readonly volume: Volume;
+  readonly settings: VolumeBackup;
+  readonly ask: BackupPart;
+  /** What the event adds. */
+  readonly note: string;
+}
+
+async function partOf({ context, signal }: Job, volume: Volume): Promise<Part> {
+  const { backup: settings, id, data, epoch } = volume;
   if (settings === undefined) throw new SkepError('InvalidRequest', 'it has no target');
-  const home = homeWithData(context.replica.state, volume);
   const repository = await storedRepository(context, 'backup', volume, signal);
+  const isOfCluster = settings.ofCluster !== undefined;
+  if (isOfCluster && settings.isNew === true) await ensureRepository(context, repository, signal);
   const { note, ...who } = whoRuns(context.replica.state, volume, settings);
-  const { id, data, epoch } = volume;
   // The rule of retention counts the backups of one name, so they keep theirs after a rename.
   const { domain, name } = volume.backedUpAs ?? volume;
-  const common = { volume: { id, data, domain, name, epoch }, repository };
-  const { pauseLimitMs, keep, verifiedAt } = settings;
-  const ask = {
-    action: 'backUp',
-    ...common,
-    ...who,
-    pauseLimitMs,
-    mayCreate: settings.isNew === true,
-  } as const;
-  const {
-    backup: last,
-    isLocal,
-    afterFailure,
-  } = await overRestart(job, home, () => askAboutBackups(job, home, ask, madeSchema));
+  const mayCreate = settings.isNew === true && !isOfCluster;
+  return {
+    volume,
+    settings,
+    note,
+    ask: { volume: { id, data, domain, name, epoch }, repository, ...who, mayCreate },
+  };
+}
 
+async function backUp(job: Job, home: CellId, parts: readonly Part[]): Promise<Made[]> {
+  const pauseLimitMs = pauseLimitOf(job.context.replica.state.clusterBackup?.value, job.volumes);
+  const [first, second] = parts;
+  // An older cell knows only this ask.
+  if (first !== undefined && second === undefined)
+    return [await askAboutBackups(job, home, { action: 'backUp', ...first.ask, pauseLimitMs }, madeSchema)];
+  const ask = { action: 'backUpTogether', parts: parts.map((one) => one.ask), pauseLimitMs } as const;
+  return await askAboutBackups(job, home, ask, z.array(madeSchema).length(parts.length));
+}
+
+const isVerificationDue = ({ verifiedAt }: VolumeBackup, now: number): boolean =>
+  verifiedAt === undefined || now - verifiedAt >= verifyEveryMs;
+
+async function run(job: Job): Promise<void> {
+  const { context } = job;
+  const home = homeWithData(context.replica.state, job.volumes[0]);
+  await requireOwnership(job);
+  const parts: Part[] = [];
+  for (const volume of job.volumes) parts.push(await partOf(job, volume));
+  const answers = await overRestart(job, home, () => backUp(job, home, parts));
+  const made = parts.flatMap((part, place) => (answers[place] ? { ...part, ...answers[place] } : []));
   const now = context.clock.now();
-  const isDue = verifiedAt === undefined || now - verifiedAt >= verifyEveryMs;
-  const noting = (change: Partial<VolumeBackup>) => (one: Volume) => ({
-    ...one,
-    backup: one.backup && { ...one.backup, ...change },
-  });
-  // So a verification that fails is followed by one that reads everything.
-  await job.save(
-    noting({
-      last,
+  const { run: runId } = job.job;
+  await job.save((volume) => {
+    const one = made.find((part) => part.volume.id === volume.id);
+    if (one === undefined) return volume;
+    return noting(volume, {
+      last: one.backup,
       isNew: undefined,
-      localTo: isLocal ? home : undefined,
-      ...(isDue && { verifiedAt: undefined }),
-    }),
+      localTo: one.isLocal ? home : undefined,
+      // So a verification that fails is followed by one that reads everything.
+      ...(isVerificationDue(one.settings, now) && { verifiedAt: undefined }),
+      ...(runId !== undefined && { forCluster: backupSchema.parse(one.backup), inRun: { id: runId } }),
+    });
+  });
+  const ends = [];
+  for (const one of made) ends.push(await tidy(job, home, one, now));
+  const failures = ends.flatMap(({ failure }) => failure ?? []);
+  if (failures.length > 0) throw new SkepError('Unavailable', failures.join('; '));
+  const texts = ends.map(({ text }, place) =>
+    ends.length > 1 ? `${made[place]?.volume.name}: ${text}` : text,
   );
-  const verifyPercent = verifiedAt === undefined ? 100 : verifiedPercent;
-  const tidy = { action: 'tidyBackups', ...common, keep, ...(isDue && { verifyPercent }) } as const;
-  const tidyFailure = await askAboutBackups(job, home, tidy, z.unknown()).then(
-    () => undefined,
-    (error: unknown) => `${isDue ? 'the verification' : 'removing old backups'} failed: ${messageOf(error)}`,
-  );
-  if (isDue && tidyFailure === undefined) await job.save(noting({ verifiedAt: now }));
+  await job.finish((one) => one, texts.join('. '), 'volume.backup');
+}
+
+/** Removes old backups of one volume, and verifies its repository if that is due. Returns how its backup has ended. */
+async function tidy(job: Job, home: CellId, made: Part & Made, now: number) {
+  const { volume, settings, ask, backup, afterFailure } = made;
+  const percent = settings.verifiedAt === undefined ? 100 : verifiedPercent;
+  const verifyPercent = isVerificationDue(settings, now) ? percent : undefined;
+  let [note, tidyFailure] = ['', undefined as string | undefined];
+  try {
+    const spared = await sparedBackups(job, volume);
+    if (spared === undefined) note = '; old backups stay, because the target of the cluster does not answer';
+    else {
+      const { repository } = ask;
+      const order = { volume: ask.volume, repository, keep: settings.keep, verifyPercent, spared };
+      await askAboutBackups(job, home, { action: 'tidyBackups', ...order }, z.unknown());
+      if (verifyPercent !== undefined) {
+        await job.save((one) => (one.id === volume.id ? noting(one, { verifiedAt: now }) : one));
+        note = `; verified ${verifyPercent} % of the repository`;
+      }
+    }
+  } catch (error) {
+    tidyFailure = `${verifyPercent ? 'the verification' : 'removing old backups'} failed: ${messageOf(error)}`;
+  }
   const failure = [tidyFailure, afterFailure].filter(Boolean).join(', and ');
-  if (failure !== '') throw new SkepError('Unavailable', `backup ${last.id} was made, but ${failure}`);
-  const pause = last.pauseMs === 0 ? 'no pause' : `a pause of ${(last.pauseMs / 1_000).toFixed(1)} s`;
-  const verified = isDue ? `; verified ${verifyPercent} % of the repository` : '';
-  const text = `made backup ${last.id} of ${sizeText(last.bytes)} (${sizeText(last.addedBytes)} new) with ${pause}`;
-  await job.finish((one) => one, `${text}${verified}${note}`, 'volume.backup');
+  const pause = backup.pauseMs === 0 ? 'no pause' : `a pause of ${(backup.pauseMs / 1_000).toFixed(1)} s`;
+  return {
+    failure: failure === '' ? undefined : `backup ${backup.id} was made, but ${failure}`,
+    text: `made backup ${backup.id} of ${sizeText(backup.bytes)} (${sizeText(backup.addedBytes)} new) with ${pause}${note}${made.note}`,
+  };
 }

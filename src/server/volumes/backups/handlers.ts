@@ -3,7 +3,6 @@
 import { authorize } from '../../../api/access.ts';
 import { calendarToStore, nextRun } from '../../../api/schedules/calendar.ts';
 import { refuseUnclearZone } from '../../../api/schedules/time-zone.ts';
-import { type Listing, listingSchema } from '../../../api/volumes/backup-asks.ts';
 import {
   chosenBackup,
   proposalFor,
@@ -11,24 +10,18 @@ import {
   targetWarning,
 } from '../../../api/volumes/backup-text.ts';
 import { withJob, withoutJob } from '../../../api/volumes/volume-jobs.ts';
-import { withDeadline } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
-import { parseTarget, targetKey } from '../../../model/backup-target.ts';
-import type { CellId } from '../../../model/ids.ts';
+import { targetKey } from '../../../model/backup-target.ts';
 import { type ProcessGuid } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
-import {
-  type BackupKeys,
-  backupDefaults,
-  type Repository,
-  type VolumeBackup,
-} from '../../../model/volume-backup.ts';
+import { type BackupKeys, backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
 import { backupKeysKey, volumeKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { containersMounting, usersOf } from '../../../store/core/volumes.ts';
+import { withoutBackups } from '../../backups/core/coverage.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../../context.ts';
 import { refuseUngranted } from '../../limits/core/granted.ts';
 import { narrowed } from '../../limits/narrow.ts';
@@ -37,20 +30,18 @@ import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { changeVolumes } from '../change.ts';
 import { existingVolume, noSuchVolume } from '../lookup.ts';
 import { commandsLrp } from './backup-job.ts';
-import { askAboutBackups, homeWithData, refuseDriver, storedRepository, writersOf } from './repository.ts';
+import {
+  homeWithData,
+  listing,
+  refuseDriver,
+  refuseWrongKeys,
+  storedRepository,
+  writersOf,
+} from './repository.ts';
 import { beginNewData, receivingCell, refuseApart, refuseLimits, volumeOrNew } from './restore-job.ts';
 
-const listDeadlineMs = 60_000;
 /** 165 bits. */
 const passwordChars = 32;
-
-function listing(context: ApiContext, cellId: CellId, repository: Repository, call: Call): Promise<Listing> {
-  const late = () =>
-    new SkepError('Timeout', `${repository.target} did not answer within ${listDeadlineMs / 1_000} s`);
-  return withDeadline(context.clock, listDeadlineMs, call.signal, late, (signal) =>
-    askAboutBackups({ context, signal }, cellId, { action: 'listBackups', repository }, listingSchema),
-  );
-}
 
 function settingsOf(volume: Volume): VolumeBackup {
   if (volume.backup !== undefined) return volume.backup;
@@ -58,16 +49,6 @@ function settingsOf(volume: Volume): VolumeBackup {
   throw new SkepError('ResourceNotFound', `volume ${text} has no target for backups`, {
     hint: `choose one: skep volume backup ${text} --to TARGET`,
   });
-}
-
-function refuseWrongKeys({ target, keys }: Repository): void {
-  const kind = parseTarget(target)?.kind;
-  const refusal = (field: string, message: string) => new SkepError('InvalidRequest', message, { field });
-  if (kind === 's3' && keys.s3 === undefined) throw refusal('s3', 'a target on S3 needs an access key');
-  if (kind === 'sftp' && keys.ssh === undefined)
-    throw refusal('ssh', 'a target on SFTP needs an SSH key and a host key');
-  if (kind !== 's3' && keys.s3 !== undefined) throw refusal('s3', `${target} takes no access key`);
-  if (kind !== 'sftp' && keys.ssh !== undefined) throw refusal('ssh', `${target} takes no SSH key`);
 }
 
 function refuseSharedTarget(state: ClusterState, volume: Volume, target: string): void {
@@ -89,7 +70,9 @@ async function tryRepository(
   given: Pick<HandlerInput<'setVolumeBackup'>['body'], keyof BackupKeys>,
   call: Call,
 ) {
-  const { backup, home } = volume;
+  const { home } = volume;
+  // No key of the cluster's target goes to another one.
+  const backup = volume.backup?.ofCluster === undefined ? volume.backup : undefined;
   const isSame = backup !== undefined && targetKey(backup.target) === targetKey(target);
   const read = backup && storedRepository(context, 'backup', volume, call.signal);
   // To set everything again is the remedy for keys that cannot be decrypted.
@@ -120,7 +103,8 @@ async function tryRepository(
   const facts = {
     isNew: found?.exists === true ? undefined : true,
     localTo: found?.isLocal === true ? home : undefined,
-    ...(!(isSame && found?.exists) && { last: undefined, verifiedAt: undefined }),
+    ofCluster: undefined,
+    ...(!(isSame && found?.exists) && { last: undefined, forCluster: undefined, verifiedAt: undefined }),
   };
   const sealed = await sealedPut(
     context,
@@ -145,13 +129,24 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
   );
   refuseDriver(volume);
   const target = given.target ?? settingsOf(volume).target;
-  if (application !== undefined)
+  const staysInCluster =
+    volume.backup?.ofCluster !== undefined && targetKey(target) === targetKey(volume.backup.target);
+  if (staysInCluster && hasKeys)
+    throw new SkepError('InvalidRequest', `${target} lies in the target of the cluster, whose keys count`, {
+      field: 'target',
+      hint: 'name another target, or change the login with skep backup to',
+    });
+  if (application !== undefined && !staysInCluster)
     refuseUngranted(application, state.grants.get(application)?.value, [
       { kind: 'backupTargets', name: target },
     ]);
   const since = context.clock.now();
   const merged = (old: VolumeBackup | undefined): VolumeBackup => {
-    const all = { ...backupDefaults, ...old, ...given, target, since } as VolumeBackup;
+    // A target of its own gets the usual schedule and retention.
+    const { schedule, keep } = backupDefaults;
+    const usual =
+      old?.ofCluster !== undefined && hasKeys && old.schedule === 'never' ? { schedule, keep } : {};
+    const all = { ...backupDefaults, ...old, ...usual, ...given, target, since } as VolumeBackup;
     return { ...all, ...calendarToStore(all, old) };
   };
   const wanted = merged(volume.backup);
@@ -173,7 +168,7 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
       );
     if (tried !== undefined) refuseWhileInUse(old);
     refuseSharedTarget(context.replica.state, old, target);
-    const result = { ...old, backup: { ...merged(old.backup), ...tried?.facts } };
+    const result = { ...old, noBackup: undefined, backup: { ...merged(old.backup), ...tried?.facts } };
     const commands = given.before || given.after ? ', with new commands' : '';
     const message = clipReason(`its backups go to ${target}, schedule ${wanted.schedule}${commands}`);
     const line = putEvent(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
@@ -205,15 +200,13 @@ const removeVolumeBackup: Handler<'removeVolumeBackup'> = async (context, { para
     const volume = decodeRecord('volume', record);
     if (volume === undefined) throw noSuchVolume(state, params);
     refuseWhileInUse(volume);
-    const message = clipReason(
-      `has no backups any more; Skep has forgotten the password of ${settingsOf(volume).target}`,
-    );
+    const { target, ofCluster } = settingsOf(volume);
+    const forgotten = ofCluster === undefined ? `; Skep has forgotten the password of ${target}` : '';
+    const message = clipReason(`has no backups any more${forgotten}`);
     const line = putEvent(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
-    const { backup: _end, ...ended } = volume.ended ?? {};
-    const puts = [
-      put(key, { ...volume, backup: undefined, drill: undefined, lastDrill: undefined, ended }),
-      line,
-    ];
+    // Otherwise the next backup of the cluster would take it.
+    const off = state.clusterBackup && { noBackup: true };
+    const puts = [put(key, { ...withoutBackups(volume), ...off }), line];
     return { puts, deletes: [backupKeysKey('backup', volume)], result: undefined };
   });
   return {};

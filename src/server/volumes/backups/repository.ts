@@ -2,10 +2,19 @@
 
 import { json } from 'node:stream/consumers';
 import type { z } from 'zod';
-import { type BackupAsk, dataOf, silenceMaxMs } from '../../../api/volumes/backup-asks.ts';
+import {
+  type BackupAsk,
+  dataOf,
+  type Listing,
+  listingSchema,
+  silenceMaxMs,
+} from '../../../api/volumes/backup-asks.ts';
+import { withDeadline } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { incoming } from '../../../base/incoming.ts';
 import type { Socket } from '../../../base/socket.ts';
+import { type TargetLogin, volumePath } from '../../../model/backup-manifest.ts';
+import { parseTarget } from '../../../model/backup-target.ts';
 import { type DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
@@ -14,8 +23,9 @@ import { type Repository, repositorySchema, type Writer } from '../../../model/v
 import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { backupKeysKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { containersMounting, usersOf } from '../../../store/core/volumes.ts';
-import type { ApiContext } from '../../context.ts';
+import { containersMounting, usersOf, volumeOf } from '../../../store/core/volumes.ts';
+import { repositoryIn, storedTarget } from '../../backups/target.ts';
+import type { ApiContext, Call } from '../../context.ts';
 import { openSealed } from '../../routes/https/sealed.ts';
 
 /** `backup`: the repository of the volume. `restore`: another one, for the time of a restore from it. */
@@ -25,6 +35,9 @@ export async function storedRepository(
   volume: VolumeId,
   signal: AbortSignal,
 ): Promise<Repository> {
+  const known = kind === 'backup' ? volumeOf(context.replica.state, volume) : undefined;
+  if (known?.backup?.ofCluster !== undefined)
+    return repositoryIn(await storedTarget(context, signal), volumePath(known.id));
   const text = await openSealed(context, backupKeysKey(kind, volume), signal);
   if (text !== undefined) return repositorySchema.parse(JSON.parse(text));
   throw new SkepError('Unavailable', `server ${context.server} cannot decrypt the password of the backups`, {
@@ -73,6 +86,37 @@ export async function askAboutBackups<T>(
   } finally {
     socket.close(1000, 'the stream has ended');
   }
+}
+
+const listDeadlineMs = 60_000;
+
+export function listing(
+  context: ApiContext,
+  cellId: CellId,
+  repository: Repository,
+  call: Call,
+): Promise<Listing> {
+  const late = () =>
+    new SkepError('Timeout', `${repository.target} did not answer within ${listDeadlineMs / 1_000} s`);
+  return withDeadline(context.clock, listDeadlineMs, call.signal, late, (signal) =>
+    askAboutBackups({ context, signal }, cellId, { action: 'listBackups', repository }, listingSchema),
+  );
+}
+
+export function refuseWrongKeys({
+  target,
+  keys,
+}: {
+  readonly target: string;
+  readonly keys: TargetLogin;
+}): void {
+  const kind = parseTarget(target)?.kind;
+  const refusal = (field: string, message: string) => new SkepError('InvalidRequest', message, { field });
+  if (kind === 's3' && keys.s3 === undefined) throw refusal('s3', 'a target on S3 needs an access key');
+  if (kind === 'sftp' && keys.ssh === undefined)
+    throw refusal('ssh', 'a target on SFTP needs an SSH key and a host key');
+  if (kind !== 's3' && keys.s3 !== undefined) throw refusal('s3', `${target} takes no access key`);
+  if (kind !== 'sftp' && keys.ssh !== undefined) throw refusal('ssh', `${target} takes no SSH key`);
 }
 
 /**

@@ -1,0 +1,27 @@
+/** Writes an image of this cell into the target of the cluster. */
+
+import type { AskOf } from '../../../api/volumes/backup-asks.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import { imageFile, imageTag } from '../../../model/backup-manifest.ts';
+import { bytesOf, distinctLayers } from '../../../model/image-content.ts';
+import type { Work } from './work.ts';
+
+export async function backUpImage(work: Work, { repository, image, id, names }: AskOf<'backUpImage'>) {
+  const { images, signal } = work;
+  if (images === undefined) throw new SkepError('InvalidConfig', 'this cell backs no images up');
+  work.tell('writes the image');
+  await images.engine.pack(
+    image,
+    names,
+    ({ platform, layers }, tar) => {
+      const tags = [
+        imageTag,
+        `image=${id}`,
+        `platform=${platform}`,
+        `bytes=${bytesOf(distinctLayers(layers))}`,
+      ];
+      return images.repositories.open(repository, signal, (open) => open.writeStream(imageFile, tar, tags));
+    },
+    signal,
+  );
+}

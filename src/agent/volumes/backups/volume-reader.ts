@@ -1,0 +1,89 @@
+/** The passes of restic over one volume, for one backup. */
+
+import type { BackupPart } from '../../../api/volumes/backup-asks.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import type { Backup } from '../../../model/volume-backup.ts';
+import { volumeText } from '../../../model/volume-use.ts';
+import { backupsAmong, type Snapshot } from '../core/restic-text.ts';
+import type { OpenRepository, Pass, PassOptions } from './ports.ts';
+import type { Work } from './work.ts';
+
+export class VolumeReader {
+  readonly repository: OpenRepository;
+  readonly ask: BackupPart;
+  readonly #work: Work;
+  readonly #known: readonly Snapshot[];
+  readonly #folder: string;
+  /** The last snapshot that was read from a copy. There restic can compare only sizes and mtimes. */
+  #ofCopy: Snapshot | undefined;
+  /** The last one that was read in place. */
+  #parent: Pick<Snapshot, 'id' | 'syncedAt'> | undefined;
+  #syncedAt = 0;
+  #addedBytes = 0;
+  /** The pass during which nothing wrote. */
+  #whole: Pass | undefined;
+
+  /** @param known what the repository holds */
+  constructor(work: Work, repository: OpenRepository, ask: BackupPart, known: readonly Snapshot[]) {
+    const { data } = ask.volume;
+    this.repository = repository;
+    this.ask = ask;
+    this.#work = work;
+    this.#known = known;
+    this.#folder = work.cell.volumes.folders.pathOf(data);
+    this.#ofCopy = known.find(({ source }) => source === `${data}:copy`);
+    this.#parent = known.find(({ source }) => source === data);
+  }
+
+  /** Where sizes and mtimes may lie, the pass over the snapshot reads everything. */
+  async doubtTimes(signal: AbortSignal): Promise<void> {
+    if (this.#ofCopy && (await this.#work.files.hidesChanges(this.#folder, this.#ofCopy.at, signal)))
+      this.#ofCopy = undefined;
+  }
+
+  async readSnapshot(folder: string, at: number): Promise<void> {
+    const { signal } = this.#work;
+    this.#whole = await this.#pass(folder, { of: { copy: at }, parent: this.#ofCopy?.id, signal });
+  }
+
+  async prepare(): Promise<void> {
+    const { files, signal } = this.#work;
+    if (this.#parent !== undefined) await files.markWritten(this.#folder, this.#parent.syncedAt, signal);
+    this.#syncedAt = await files.flush(this.#folder, signal);
+  }
+
+  async readLive(): Promise<void> {
+    await this.prepare();
+    const { signal } = this.#work;
+    const { id } = await this.#pass(this.#folder, { of: 'live', parent: this.#parent?.id, signal });
+    this.#parent = { id, syncedAt: this.#syncedAt };
+  }
+
+  async readPaused(signal: AbortSignal): Promise<void> {
+    this.#whole = await this.#pass(this.#folder, { of: 'paused', parent: this.#parent?.id, signal });
+  }
+
+  /** Makes a backup of the whole pass. */
+  async finish(): Promise<Backup & { addedBytes: number }> {
+    if (this.#whole === undefined) throw new SkepError('Internal', 'no pass has read the volume at rest');
+    await this.repository.finish(this.#whole);
+    const before = new Set(backupsAmong(this.#known).map(({ id }) => id));
+    const made = backupsAmong(await this.repository.snapshots()).find(
+      ({ id, volume }) => volume === volumeText(this.ask.volume) && !before.has(id),
+    );
+    if (made === undefined) throw new SkepError('Unavailable', 'the repository does not list the new backup');
+    return { ...made, addedBytes: this.#addedBytes };
+  }
+
+  async #pass(folder: string, options: Pick<PassOptions, 'of' | 'parent' | 'signal'>): Promise<Pass> {
+    const { volume, writers } = this.ask;
+    const source = typeof options.of === 'string' ? volume.data : `${volume.data}:copy`;
+    const notes = { volume: volumeText(volume), writers, source, syncedAt: this.#syncedAt };
+    const onProgress = (percent: number): void => {
+      if (options.of !== 'paused') this.#work.tell(`has read ${percent} %`);
+    };
+    const made = await this.repository.pass(folder, { ...options, notes, onProgress });
+    this.#addedBytes += made.addedBytes;
+    return made;
+  }
+}

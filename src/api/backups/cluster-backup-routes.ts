@@ -1,0 +1,103 @@
+/** Routes for the backups of the whole cluster. No answer holds a password or a login. */
+import { z } from 'zod';
+import { gapSchema, targetLoginSchema } from '../../model/backup-manifest.ts';
+import { clusterBackupSchema, clusterBackupSettingsSchema } from '../../model/cluster-backup.ts';
+import { paths } from '../paths.ts';
+import { volumeParams } from '../volumes/volume-routes.ts';
+
+/** Whoever has a backup can guess without a limit. */
+export const passphraseMinChars = 12;
+
+/** restic drops spaces at both ends of a password that it reads from a file, but not of one that is typed. */
+export const passphraseSchema = z
+  .string()
+  .min(passphraseMinChars, `needs at least ${passphraseMinChars} characters`)
+  .max(1_024)
+  .regex(/^\P{Cc}*$/u, 'must be one line')
+  .refine((text) => text === text.trim(), 'must not begin or end with a space')
+  .overwrite((text) => text.normalize('NFC'));
+
+const { target } = clusterBackupSettingsSchema.shape;
+
+const planSchema = z.object({
+  /** `empty`: no repository. `known`: this cluster has the key. `locked`: only the passphrase opens it. */
+  holds: z.enum(['empty', 'known', 'locked']),
+  /** The cluster has a passphrase already. */
+  hasPassphrase: z.boolean(),
+  volumes: z.array(z.object({ name: z.string(), ownTarget: z.string().optional() })),
+  images: z.array(z.string()),
+  gaps: z.array(gapSchema),
+  warnings: z.array(z.string()),
+});
+export type BackupPlan = z.infer<typeof planSchema>;
+
+const viewSchema = z.object({
+  /** Absent: the cluster has no target. */
+  backup: clusterBackupSchema.optional(),
+  /** When the next backup is due. */
+  nextAt: z.number().optional(),
+  /** What the run does now. */
+  doing: z.string().optional(),
+  /** What a loss of all hosts would cost now. */
+  loss: z.string(),
+});
+export type ClusterBackupView = z.infer<typeof viewSchema>;
+
+const rowSchema = z.object({
+  id: z.string(),
+  at: z.number(),
+  volumes: z.number().int(),
+  images: z.number().int(),
+  bytes: z.number(),
+  /** How many volumes and images it should hold, and lacks or has from an earlier time. */
+  failures: z.number().int(),
+});
+export type ClusterBackupRow = z.infer<typeof rowSchema>;
+
+export const clusterBackupRoutes = {
+  /** The target of the cluster, the run in progress, and how the last one went. */
+  getClusterBackup: { ...paths.getClusterBackup, response: viewSchema },
+  /** Tries a target from this server and from the cells, and changes nothing. It also needs the role `console`. */
+  planClusterBackup: {
+    ...paths.planClusterBackup,
+    body: z.strictObject({ target, ...targetLoginSchema.shape }),
+    response: planSchema,
+  },
+  /**
+   * Sets where and when the whole cluster is backed up. Absent fields stay as they are. It creates the repositories, so it
+   * may take minutes. It also needs the role `console`.
+   */
+  setClusterBackup: {
+    ...paths.setClusterBackup,
+    body: z.strictObject({
+      ...clusterBackupSettingsSchema.partial().shape,
+      target,
+      ...targetLoginSchema.shape,
+      /** Needed unless the cluster has the key of this target. No server stores it. */
+      passphrase: passphraseSchema.optional(),
+      /** `true`: become the owner of a target that another cluster owns. That one then writes no more backups. */
+      takeOver: z.boolean().optional(),
+    }),
+    response: viewSchema,
+  },
+  /** Makes no more backups of the cluster, and forgets the login. The target stays as it is. */
+  removeClusterBackup: { ...paths.removeClusterBackup, response: z.object({}) },
+  /** Begins a backup of the cluster. `Busy` while another one runs. */
+  startClusterBackup: {
+    ...paths.startClusterBackup,
+    body: z.strictObject({
+      /** `true`: afterwards open it as a restore would. */
+      check: z.boolean().optional(),
+    }),
+    response: z.object({ runId: z.string() }),
+  },
+  /** The backups in the target, the newest first. */
+  listClusterBackups: { ...paths.listClusterBackups, response: z.object({ rows: z.array(rowSchema) }) },
+  /** Says whether the backups of the cluster hold this volume. */
+  coverVolume: {
+    ...paths.coverVolume,
+    params: volumeParams,
+    body: z.strictObject({ isCovered: z.boolean() }),
+    response: z.object({}),
+  },
+} as const;

@@ -1,0 +1,200 @@
+/** `skep backup now`, `show` and `off`: the backups of the whole cluster. */
+import { Command } from 'commander';
+import type { ClusterBackupRow, ClusterBackupView } from '../../api/backups/cluster-backup-routes.ts';
+import { keepText } from '../../api/volumes/backup-text.ts';
+import { sizeText } from '../../api/volumes/volume-text.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { plural } from '../../base/core/text.ts';
+import { isFailure } from '../../model/backup-manifest.ts';
+import type { ClusterBackup } from '../../model/cluster-backup.ts';
+import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { formatAge } from '../core/format.ts';
+import { whileAnswering } from '../feeds.ts';
+import { withGlobals } from '../flags.ts';
+import { follow, whenChanged } from '../follow.ts';
+import type { Host } from '../io.ts';
+import { confirm } from '../prompt.ts';
+import { repositoryDeadlineMs } from '../volumes/backup-flags.ts';
+import { timeText } from '../volumes/new-data.ts';
+
+const pollMs = 500;
+
+interface NowFlags {
+  readonly check?: boolean;
+  readonly detach?: boolean;
+}
+
+const nowManual = `
+If a backup is being made, it waits for that one first. The exit status is 0 only when the
+backup holds all that it should.
+
+Examples:
+  $ skep backup now
+  $ skep backup now --check`;
+
+export function nowCommand(host: Host): Command {
+  const command: Command = new Command('now')
+    .summary('back the whole cluster up now')
+    .description("Backs the store, the volumes and the images up to the target of 'skep backup to'.")
+    .option('--check', 'afterwards open it as a restore would; Skep does that once a week')
+    .option('-d, --detach', 'do not wait for the backup')
+    .addHelpText('after', nowManual)
+    .action((flags: NowFlags) => runCli(host, command, (cli) => backUpNow(cli, flags)));
+  return withGlobals(command);
+}
+
+const view = ({ client, signal }: Cli) => client.call('getClusterBackup', {}, { signal });
+
+function followRun(
+  cli: Cli,
+  isDone: (backup: ClusterBackup | undefined) => boolean,
+): Promise<ClusterBackupView> {
+  const line = ({ doing }: ClusterBackupView): string =>
+    doing === undefined ? '' : escapeText(`Skep ${doing}`);
+  return follow(cli, {
+    what: 'the backup',
+    howToWatch: 'skep backup show',
+    ask: () => view(cli),
+    everyMs: pollMs,
+    isDone: ({ backup }) => isDone(backup),
+    lines: (answer) => [line(answer)],
+    news: whenChanged(line),
+  });
+}
+
+/** Returns the exit status. */
+export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<number> {
+  // A run that has begun may lack the last writes.
+  const before = await followRun(cli, (backup) => backup?.run === undefined);
+  const { runId } = await cli.client.call('startClusterBackup', { body: { check } }, { signal: cli.signal });
+  if (detach) {
+    cli.note('The backup has begun. To watch it: skep backup show');
+    if (isData(cli)) await printData(cli, await view(cli));
+    return exitCodes.done;
+  }
+  // Another server may answer, and may not know the run yet.
+  const isAsBefore = (backup: ClusterBackup): boolean =>
+    backup.since === before.backup?.since && backup.ended?.id === before.backup.ended?.id;
+  const after = await followRun(
+    cli,
+    (backup) => !backup || (backup.run?.id !== runId && !isAsBefore(backup)),
+  );
+  if (isData(cli)) await printData(cli, after);
+  if (after.backup?.ended?.id === runId) return tellEnd(cli, after.backup);
+  throw new SkepError('Cancelled', 'somebody has changed the target meanwhile, so the backup was given up');
+}
+
+function tellEnd(cli: Cli, { ended, last, checked }: ClusterBackup): number {
+  const fail = (text: string): void => cli.warn(escapeText(`skep: ${text}`));
+  if (ended?.failure !== undefined || last === undefined) {
+    fail(`the backup failed: ${ended?.failure}`);
+    return exitCodes.failed;
+  }
+  const { id, volumes, images, bytes, gaps } = last;
+  cli.note(
+    `Backup ${id} holds the store, ${plural(volumes, 'volume')} and ${plural(images, 'image')} (${sizeText(bytes)}).`,
+  );
+  const isChecked = checked !== undefined && checked.at >= last.at;
+  if (isChecked && checked.faults.length === 0)
+    cli.note('Skep has opened it as a restore would, and nothing is missing.');
+  const faults = [...gaps.filter(isFailure).map(({ text }) => text), ...(isChecked ? checked.faults : [])];
+  for (const text of faults) fail(text);
+  return faults.length === 0 ? exitCodes.done : exitCodes.partial;
+}
+
+export const nextText = (cli: Cli, { nextAt }: ClusterBackupView): string =>
+  nextAt === undefined ? 'There is no schedule.' : `The next backup is due at ${timeText(cli, nextAt)}.`;
+
+export function showCommand(host: Host): Command {
+  const command: Command = new Command('show')
+    .summary('show the target of the cluster, and list its backups')
+    .description('Shows where and when the cluster is backed up and what is left out, and lists the backups.')
+    .action(() => runCli(host, command, show));
+  return withGlobals(command);
+}
+
+async function show(cli: Cli): Promise<number> {
+  const seen = await view(cli);
+  const isText = !isData(cli) && cli.format !== 'name';
+  if (isText) for (const line of factLines(cli, seen)) cli.print(escapeText(line));
+  let failure: unknown;
+  const { rows } = await whileAnswering(cli, 'Reading the target', async ({ signal }) =>
+    seen.backup === undefined
+      ? { rows: [] }
+      : await cli.client.call('listClusterBackups', {}, { signal, deadlineMs: repositoryDeadlineMs }),
+  ).catch((error: unknown) => {
+    cli.signal.throwIfAborted();
+    failure = error;
+    return { rows: undefined };
+  });
+  if (isData(cli)) await printData(cli, { ...seen, rows });
+  else if (rows !== undefined && seen.backup !== undefined) await printRows(cli, rows, isText);
+  if (rows !== undefined) return exitCodes.done;
+  cli.warn(escapeText(`skep: the backups are not listed: ${messageOf(failure)}`));
+  return exitCodes.partial;
+}
+
+function factLines(cli: Cli, seen: ClusterBackupView): string[] {
+  const { backup, doing, loss } = seen;
+  const cost = `Loss       of all hosts would cost ${loss}`;
+  if (backup === undefined) return ['Target     none. To choose one: skep backup to TARGET', cost];
+  const { target, schedule, timeZone, keep, ended, checked, last } = backup;
+  const result = checked?.faults.join('; ') || 'nothing was missing';
+  return [
+    `Target     ${target}`,
+    `Schedule   ${schedule} (${timeZone}). ${nextText(cli, seen)}`,
+    `Keeps      ${keepText(keep)}`,
+    cost,
+    ...(doing === undefined ? [] : [`Now        Skep ${doing}`]),
+    ...(ended?.failure === undefined ? [] : [`Failed     ${timeText(cli, ended.at)}: ${ended.failure}`]),
+    ...(checked === undefined ? [] : [`Checked    ${timeText(cli, checked.at)}: ${result}`]),
+    ...(last?.gaps ?? []).map(({ text }) => `Left out   ${text}`),
+  ];
+}
+
+async function printRows(cli: Cli, rows: ClusterBackupRow[], isText: boolean): Promise<void> {
+  const now = cli.io.clock.now();
+  if (isText) cli.print('');
+  await printListing<ClusterBackupRow>(cli, {
+    columns: [
+      { title: 'BACKUP', cell: ({ id }) => id },
+      { title: 'MADE', cell: ({ at }) => timeText(cli, at) },
+      { title: 'AGE', cell: ({ at }) => formatAge(at, now), align: 'right' },
+      { title: 'VOLUMES', cell: ({ volumes }) => String(volumes), align: 'right' },
+      { title: 'IMAGES', cell: ({ images }) => String(images), align: 'right' },
+      { title: 'SIZE', cell: ({ bytes }) => sizeText(bytes), align: 'right' },
+      {
+        title: 'STATE',
+        cell: ({ failures }) => (failures === 0 ? 'whole' : `${plural(failures, 'part')} failed`),
+      },
+    ],
+    rows,
+    nameOf: ({ id }) => id,
+    none: 'The target holds no backup yet. To make one: skep backup now',
+  });
+}
+
+export function offCommand(host: Host): Command {
+  const command: Command = new Command('off')
+    .summary('make no more backups of the whole cluster')
+    .description(
+      'Ends the backups of the cluster, and forgets the login of the target. The backups stay there.',
+    )
+    .action(() => runCli(host, command, turnOff));
+  return withGlobals(command);
+}
+
+async function turnOff(cli: Cli): Promise<undefined> {
+  const { backup } = await view(cli);
+  if (backup !== undefined) {
+    const kept = `The backups stay in ${escapeText(backup.target)}, and the passphrase opens them.`;
+    await confirm(
+      cli,
+      `Make no more backups of the cluster? ${kept} Volumes with a target of their own keep it.`,
+    );
+  }
+  await cli.client.call('removeClusterBackup', {}, { signal: cli.signal });
+  cli.note('Skep makes no more backups of the cluster.');
+}

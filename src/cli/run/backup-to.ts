@@ -1,0 +1,118 @@
+/** `skep backup to`: chooses the target for the backups of the whole cluster. */
+import { mkdirSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
+import { parseTarget, targetKey } from '../../model/backup-target.ts';
+import type { Retention } from '../../model/volume-backup.ts';
+import { backUpNow, nextText } from '../backups/commands.ts';
+import { planLines, recoverySheet } from '../backups/texts.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { whileAnswering } from '../feeds.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { confirm } from '../prompt.ts';
+import {
+  checkedTarget,
+  type KeyFlags,
+  keysOf,
+  parseKeep,
+  parsePauseLimit,
+  withKeyFlags,
+} from '../volumes/backup-flags.ts';
+import { knownPassphrase, newPassphrase, type PassphraseFlags } from './backup-passphrase.ts';
+import { backupTexts } from './backup-texts.ts';
+import { sftpFiles } from './sftp-login.ts';
+
+/** The server and every cell try the target, and each repository takes seconds to create. */
+const deadlineMs = 10 * 60_000;
+
+interface Flags extends KeyFlags, PassphraseFlags {
+  readonly schedule?: string;
+  readonly timeZone?: string;
+  readonly keep?: Retention;
+  readonly pauseLimit?: number;
+  readonly takeOver?: boolean;
+  readonly plan?: boolean;
+  readonly detach?: boolean;
+}
+
+export function toCommand(host: Host): Command {
+  const command: Command = withKeyFlags(
+    new Command('to')
+      .summary('back up the store, all volumes and your images, every night')
+      .description('Sets where and when the whole cluster is backed up, and makes the first backup.')
+      .argument('<target>', 'where the backups go'),
+  )
+    .option('--passphrase-file <file>', 'take the passphrase from this file instead of asking')
+    .option(
+      '--schedule <when>',
+      "hourly, 'daily 02:30', 'sunday 04:00', 'every 6h', cron or never (default: daily 03:00)",
+    )
+    .option('--time-zone <zone>', 'of the schedule (default: that of this machine)')
+    .option('--keep <rule>', 'which backups stay (default: last=3,daily=7,weekly=4,monthly=6)', parseKeep)
+    .option(
+      '--pause-limit <time>',
+      'fail rather than pause containers for longer (default: 15s)',
+      parsePauseLimit,
+    )
+    .option('--take-over', 'take the target from the cluster that owns it')
+    .option('--plan', 'try the target and show the plan, but change nothing')
+    .option('-d, --detach', 'do not wait for the first backup')
+    .addHelpText('after', backupTexts.to)
+    .action((text: string, flags: Flags) => runCli(host, command, (cli) => setTarget(cli, text, flags)));
+  return withGlobals(command);
+}
+
+async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number | undefined> {
+  const { client } = cli;
+  const target = checkedTarget('TARGET', text);
+  const { backup: old } = await client.call('getClusterBackup', {}, { signal: cli.signal });
+  const isOther = old === undefined || targetKey(old.target) !== targetKey(target);
+  const files = await loginFiles(cli, target, flags, isOther);
+  const place = { target, ...keysOf(cli, target, files, isOther) };
+  const plan = await whileAnswering(cli, 'Trying the target', ({ signal }) =>
+    client.call('planClusterBackup', { body: place }, { signal, deadlineMs }),
+  );
+  const { schedule, keep, takeOver, pauseLimit: pauseLimitMs } = flags;
+  // Standard output has either data or text.
+  const tell = (lines: readonly string[]): void => {
+    for (const line of lines) (isData(cli) ? cli.warn : cli.print)(escapeText(line));
+  };
+  tell(planLines(target, plan, takeOver === true));
+  if (flags.plan) return isData(cli) ? await printData(cli, plan).then(() => undefined) : undefined;
+  await confirm(cli, `Back the cluster up to ${escapeText(target)}?`);
+  const passphrase = await passphraseFor(cli, plan, flags);
+  const timeZone = flags.timeZone ?? (old ? undefined : new Intl.DateTimeFormat().resolvedOptions().timeZone);
+  const body = { ...place, schedule, timeZone, keep, pauseLimitMs, takeOver, passphrase };
+  const view = await whileAnswering(cli, 'Preparing the target', ({ signal }) =>
+    client.call('setClusterBackup', { body }, { signal, deadlineMs }),
+  );
+  tell(['', ...recoverySheet(target, files), '']);
+  cli.note(nextText(cli, view));
+  if (view.backup?.last === undefined) return await backUpNow(cli, flags);
+  if (isData(cli)) await printData(cli, view);
+  return undefined;
+}
+
+async function loginFiles(cli: Cli, text: string, flags: KeyFlags, isOther: boolean): Promise<KeyFlags> {
+  const target = parseTarget(text);
+  const given = [flags.sshKey, flags.hostKey].filter((file) => file !== undefined).length;
+  if (target?.kind !== 'sftp' || given === 2 || (given === 0 && !isOther)) return flags;
+  const folder = join(cli.io.env['HOME'] ?? homedir(), '.ssh');
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  return await sftpFiles(cli, target, flags, folder);
+}
+
+/** Undefined: the cluster has the key of this target, and nothing needs a proof. */
+function passphraseFor(
+  cli: Cli,
+  { holds, hasPassphrase }: BackupPlan,
+  flags: Flags,
+): Promise<string | undefined> {
+  if (holds === 'known' && !flags.takeOver && flags.passphraseFile === undefined)
+    return Promise.resolve(undefined);
+  return holds === 'empty' && !hasPassphrase ? newPassphrase(cli, flags) : knownPassphrase(cli, flags);
+}

@@ -1,0 +1,87 @@
+/** Makes the SSH key for a target on SFTP, and has the operator confirm the key of its server. */
+import { hash } from 'node:crypto';
+import { join } from 'node:path';
+import { SkepError } from '../../base/core/errors.ts';
+import { shellWord } from '../../base/core/text.ts';
+import { runProgram } from '../../base/run-program.ts';
+import type { BackupTarget } from '../../model/backup-target.ts';
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { askFor, mayAsk } from '../prompt.ts';
+import type { KeyFlags } from '../volumes/backup-flags.ts';
+
+type Sftp = Extract<BackupTarget, { kind: 'sftp' }>;
+
+/** The files for `--ssh-key` and `--host-key`. Those that the flags do not name are made in `folder`, and used again. */
+export async function sftpFiles(
+  cli: Cli,
+  target: Sftp,
+  flags: KeyFlags,
+  folder: string,
+): Promise<Required<KeyFlags>> {
+  const { sshKey = join(folder, 'skep-backup-key') } = flags;
+  const hostKey = flags.hostKey ?? (await confirmedHostKey(cli, target, folder));
+  if (flags.sshKey === undefined) await offerKey(cli, target, sshKey);
+  return { sshKey, hostKey };
+}
+
+async function openSsh({ io, signal }: Cli, program: string, args: readonly string[]): Promise<string> {
+  let output = '';
+  const onOutput = (chunk: Buffer): void => {
+    output += chunk.toString();
+  };
+  const { status, stderr } = await runProgram(program, args, { clock: io.clock, signal, onOutput });
+  if (status === 0) return output;
+  const reason = stderr.trim().split('\n').at(-1) || 'the server does not answer';
+  throw new SkepError('Unavailable', `${program} failed: ${reason}`, {
+    hint: 'or give the files: --ssh-key FILE --host-key FILE',
+  });
+}
+
+/** As `ssh-keygen -l` prints it. */
+function fingerprintOf(line: string): string {
+  const [, type = '', key = ''] = line.split(' ');
+  return `SHA256:${hash('sha256', Buffer.from(key, 'base64'), 'base64').replace(/=+$/, '')} (${type})`;
+}
+
+/** `--yes` does not confirm it: nobody would have compared anything. */
+async function confirmedHostKey(cli: Cli, { host, port }: Sftp, folder: string): Promise<string> {
+  const file = join(folder, `skep-backup-${host}-${port}.pub`);
+  if (cli.io.exists(file)) return file;
+  if (!mayAsk(cli))
+    throw new SkepError('InvalidRequest', `nobody can confirm the host key of ${host} without a terminal`, {
+      field: '--host-key',
+      hint: 'add --host-key with a copy of /etc/ssh/ssh_host_ed25519_key.pub of that server',
+    });
+  const scanned = await openSsh(cli, 'ssh-keyscan', ['-T', '15', '-p', String(port), host]);
+  const lines = scanned.split('\n').filter((line) => /^[^#\s]\S* (ssh|ecdsa)-/.test(line));
+  if (lines.length === 0) throw new SkepError('Unavailable', `${host} shows no host key on port ${port}`);
+  cli.warn(`${host} shows these host keys:`);
+  for (const line of lines) cli.warn(escapeText(`  ${fingerprintOf(line)}`));
+  cli.warn('To compare them, type on that server: for f in /etc/ssh/*.pub; do ssh-keygen -lf $f; done');
+  if (!/^y(es)?$/i.test(await askFor(cli, 'Are they the same? [y/N]', '--host-key')))
+    throw new SkepError('Cancelled', 'nothing was changed');
+  cli.io.writeSecret(file, `${lines.join('\n')}\n`);
+  return file;
+}
+
+async function offerKey(cli: Cli, { user, host, port }: Sftp, file: string): Promise<void> {
+  if (cli.io.exists(file)) return cli.note(escapeText(`The SSH key is ${file}.`));
+  await openSsh(cli, 'ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', 'skep-backup', '-f', file]);
+  cli.warn(
+    escapeText(
+      `Skep has made the SSH key ${file}. Add this line to .ssh/authorized_keys of ${user} on ${host}:`,
+    ),
+  );
+  cli.warn(escapeText(`  restrict ${cli.io.readFile(`${file}.pub`).trim()}`));
+  cli.warn(
+    escapeText(
+      `Or type in another terminal: ssh-copy-id -s -p ${port} -i ${shellWord(file)} ${user}@${host}`,
+    ),
+  );
+  if (mayAsk(cli)) await askFor(cli, 'Press Enter when that is done.', '--ssh-key');
+  else
+    throw new SkepError('InvalidRequest', `${host} does not know the new key yet`, {
+      hint: 'add it there, and repeat this command',
+    });
+}

@@ -1,0 +1,501 @@
+/** Backups of the whole cluster, from the request to what a restore finds in the target. */
+import { describe, expect, test } from 'vitest';
+import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
+import { BackupWorld, login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
+import { mountOf, nfs } from '../../../test/kit/volumes/volume-play.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { claimTarget } from '../../base/file-repository.ts';
+import {
+  manifestText,
+  parseManifest,
+  repositoryAt,
+  repositoryOfVolume,
+} from '../../model/backup-manifest.ts';
+import type { Caller } from '../../model/identity.ts';
+import type { CellId } from '../../model/ids.ts';
+import {
+  actualKey,
+  clusterBackupKey,
+  desiredKey,
+  keyringKey,
+  pushedImageKey,
+  root,
+} from '../../store/core/keys.ts';
+import { restoredValue } from '../../store/core/restored-orders.ts';
+import { lossChecks, lossOf } from './core/problems.ts';
+
+const hour = 3_600_000;
+const store = `${target}/store`;
+const data = { domain: 'default', name: 'data' };
+const digest = (char: string): string => `sha256:${char.repeat(64)}`;
+const full = new SkepError('InsufficientResources', 'the target is full');
+
+const runLrp = (world: BackupWorld, change: Parameters<typeof buildDesired>[0]) => {
+  const lrp = buildDesired(change);
+  return world.put(desiredKey(lrp.guid), lrp);
+};
+
+/** `db` mounts `data` and `dumps` on a. `queue` is on b. */
+async function shop(): Promise<BackupWorld> {
+  const world = await new BackupWorld().begin();
+  for (const [name, home] of Object.entries({ data: 'a', dumps: 'a', queue: 'b' }))
+    await world.addVolume(name, home);
+  await runLrp(world, { guid: 'db', mounts: [mountOf('data'), mountOf('dumps')] });
+  return world;
+}
+
+async function backedUp(settings: Parameters<BackupWorld['backUpTo']>[0] = {}): Promise<BackupWorld> {
+  const world = await shop();
+  await world.backUpTo(settings);
+  expect(await world.backUpNow()).toBeUndefined();
+  return world;
+}
+
+async function push(world: BackupWorld, tag: string, char: string, cell = 'b'): Promise<string> {
+  const [id, exact] = [digest(char), `${tag}@${digest(char)}`];
+  const record = JSON.stringify({ v: 1, image: tag, id, platform: 'linux/x64', cells: [cell] });
+  for (const name of [tag, exact]) await world.server.put(pushedImageKey(name), record);
+  world.images.set(`${cell} ${exact}`, { id, isFromRegistry: false });
+  return exact;
+}
+
+const ownTarget = (world: BackupWorld, more: object = {}) =>
+  world.call('setVolumeBackup', {
+    params: data,
+    body: { target: '/own/data', password: 'own', schedule: 'never', ...more },
+  });
+
+async function backUpVolume(world: BackupWorld) {
+  await world.clock.advance(1_000);
+  const { jobId } = await world.call('startVolumeBackup', { params: data, body: {} });
+  await world.clock.advanceUntil(() => world.volume('data')?.ended?.['backup']?.id === jobId, hour);
+  return world.volume('data')?.ended?.['backup'];
+}
+
+const codes = (world: BackupWorld): string[] => world.problems().map(({ code }) => code);
+const loss = (world: BackupWorld): string => lossOf(world.state, world.clock.now()).text;
+
+/** Each volume and image that a kept backup names is there, and opens with what the manifest says. */
+async function expectWhole(world: BackupWorld): Promise<void> {
+  for (const { volumes, images, imagesPassword } of await world.manifests()) {
+    for (const volume of volumes) {
+      const found = await world.target.open(repositoryOfVolume(target, login, volume)).snapshots();
+      expect(found.map(({ id }) => id)).toContain(volume.backup.id);
+    }
+    const found = await world.target.open(repositoryAt(target, 'images', login, imagesPassword)).snapshots();
+    expect(found.map(({ id }) => id)).toEqual(expect.arrayContaining(images.map(({ snapshot }) => snapshot)));
+  }
+}
+
+describe('a backup', () => {
+  test('holds every volume, each with its own password, and those mounted together from one pause', async () => {
+    const world = await backedUp();
+    const [manifest] = await world.manifests();
+    expect(manifest).toMatchObject({
+      clusterId: 'one',
+      release: '9.9.9',
+      gaps: [],
+      hosts: [{ name: 'a' }, { name: 'b' }],
+    });
+    const together = manifest?.volumes.map(({ name, mountedWith }) => [name, mountedWith]);
+    expect(together).toEqual([
+      ['data', ['dumps']],
+      ['dumps', ['data']],
+      ['queue', []],
+    ]);
+    const pauses = world.asks.flatMap((ask) =>
+      ask.action === 'backUpTogether' ? [ask.parts.map(({ volume }) => volume.name).sort()] : [],
+    );
+    expect(pauses).toEqual([['data', 'dumps']]);
+    const passwords = [...world.target.all.values()].flatMap((one) => one.passwords);
+    expect(new Set(passwords).size).toBe(6);
+    await expectWhole(world);
+    expect(world.record?.checked?.faults).toEqual([]);
+    expect(codes(world)).toEqual([]);
+  });
+
+  test('gives no cell a key of the store or of a volume elsewhere, and no record or answer a secret', async () => {
+    const world = await backedUp();
+    const storeKeys = world.target.all.get(store)?.passwords ?? [];
+    const [ofQueue = ''] = world.target.all.get(`${target}/volumes/id-queue`)?.passwords ?? [];
+    const toA = JSON.stringify(world.asks.filter(({ cellId }) => cellId === 'a'));
+    expect([...storeKeys, ofQueue].filter((one) => toA.includes(one))).toEqual([]);
+    const answers = [await world.call('getClusterBackup', {}), await world.call('listClusterBackups', {})];
+    const readable = JSON.stringify([answers, world.server.bbs.store.list(root)]);
+    expect(storeKeys).toContain(passphrase);
+    expect([...storeKeys, ofQueue, login.s3.secret].filter((one) => readable.includes(one))).toEqual([]);
+  });
+
+  test('comes every night, and takes later volumes unless they are off', async () => {
+    const world = await backedUp();
+    await world.addVolume('later', 'b');
+    await world.call('coverVolume', { params: { ...data, name: 'queue' }, body: { isCovered: false } });
+    expect(loss(world)).toBe('up to 1 min of the store and 2 volumes; queue, later have no backup');
+    await world.clock.advance(24 * hour);
+    const [newest, ...older] = await world.manifests();
+    expect(older).toHaveLength(1);
+    expect(new Date(newest?.at ?? 0).toISOString()).toContain('T03:00');
+    expect(newest?.volumes.map(({ name }) => name).sort()).toEqual(['data', 'dumps', 'later']);
+    expect(newest?.gaps).toMatchObject([{ kind: 'off', name: 'queue' }]);
+    expect(codes(world)).toEqual([]);
+    await world.call('coverVolume', { params: { ...data, name: 'queue' }, body: { isCovered: true } });
+    await world.backUpNow();
+    expect(world.record?.last?.volumes).toBe(4);
+    await expectWhole(world);
+  });
+
+  test('finds a volume in a target of its own', async () => {
+    const world = await shop();
+    await ownTarget(world);
+    await world.backUpTo();
+    await world.backUpNow();
+    const [entry] = (await world.manifests())[0]?.volumes ?? [];
+    expect(entry?.repository).toEqual({ target: '/own/data', keys: { password: 'own' } });
+    await expectWhole(world);
+  });
+
+  test('holds the images that no registry has, each once, and for as long as a backup names it', async () => {
+    const world = await shop();
+    const first = await push(world, 'app:1', 'a');
+    world.images.set('a by-hand:1', { id: digest('b'), isFromRegistry: false });
+    world.images.set('a nginx:1', { id: digest('c'), isFromRegistry: true });
+    for (const [guid, image] of Object.entries({ web: first, tool: 'by-hand:1', proxy: 'nginx:1' }))
+      await runLrp(world, { guid, image });
+    await world.backUpTo({ keep: { last: 2 } });
+    await world.backUpNow();
+    await world.lose('a');
+    await world.backUpNow();
+    expect((await world.manifests())[0]?.images.map(({ names }) => names)).toEqual([[first], ['by-hand:1']]);
+    expect(world.asks.filter(({ action }) => action === 'backUpImage')).toHaveLength(2);
+    await runLrp(world, { guid: 'web', image: await push(world, 'app:2', 'd') });
+    const counts = [];
+    for (let run = 0; run < 2; run++) {
+      await world.backUpNow();
+      await expectWhole(world);
+      counts.push(world.target.all.get(`${target}/images`)?.snapshots.length);
+    }
+    expect(counts).toEqual([3, 2]);
+  });
+
+  test('names what it cannot cover, in the plan and in the manifest', async () => {
+    const world = await shop();
+    await world.addVolume('shared', undefined, { driver: nfs });
+    await runLrp(world, { guid: 'web', mounts: [{ kind: 'host', source: '/srv/uploads', path: '/up' }] });
+    const imageData = { cellId: 'a' as CellId, folders: [{ path: '/cache', place: 'container' }] };
+    const instance = buildActual({ guid: 'web', state: 'RUNNING', cellId: 'a', imageData } as never);
+    await world.put(actualKey(instance.guid, 0), instance);
+    const plan = await world.call('planClusterBackup', { body: { target, ...login } });
+    expect(plan.gaps.map(({ text }) => text)).toEqual([
+      'volume shared has a driver, so no cell holds its data',
+      'host directory /srv/uploads of web is in no volume',
+      'VOLUME /cache of web is in no volume',
+    ]);
+    expect(plan.warnings.join()).toContain('one cell can delete all backups');
+    expect(world.target.changes).toEqual([]);
+    await world.backUpTo();
+    await world.backUpNow();
+    expect((await world.manifests())[0]?.gaps).toEqual(plan.gaps);
+    expect(loss(world)).toContain('not covered: shared, /srv/uploads, /cache');
+  });
+
+  test('goes on under the next leader', async () => {
+    const world = await shop();
+    await world.backUpTo();
+    const steps = new Set<string | undefined>();
+    world.target.trouble = () => {
+      if (steps.size < steps.add(world.record?.run?.step).size) void world.elect();
+    };
+    expect(await world.backUpNow()).toBeUndefined();
+    expect([...steps]).toEqual(['open', 'volumes', 'store', 'tidy']);
+    expect(world.record?.last).toMatchObject({ volumes: 3, gaps: [] });
+    await expectWhole(world);
+  });
+
+  test('is not repeated by the store that it holds', async () => {
+    const world = await backedUp();
+    const running = JSON.stringify({ ...world.record, run: { id: 'r', since: 0, step: 'store' } });
+    expect(JSON.parse(restoredValue(clusterBackupKey, running, 7))).not.toHaveProperty('run');
+  });
+});
+
+describe('old backups', () => {
+  test('of a volume stay while a backup of the cluster names them, whatever its own rule says', async () => {
+    const world = await shop();
+    await ownTarget(world, { keep: { last: 1 } });
+    await world.backUpTo({ keep: { last: 3 } });
+    for (let day = 0; day < 5; day++) {
+      await world.backUpNow();
+      await backUpVolume(world);
+      await expectWhole(world);
+    }
+    expect(await world.manifests()).toHaveLength(3);
+    expect(world.target.all.get('/own/data')?.snapshots).toHaveLength(4);
+  });
+
+  test('stay while the target of the cluster does not answer, and a target of its own still gets new ones', async () => {
+    const world = await backedUp();
+    await ownTarget(world, { keep: { last: 1 } });
+    world.target.trouble = (what) => {
+      if (what.includes(target)) throw new SkepError('Unavailable', 'no route to host');
+    };
+    await backUpVolume(world);
+    expect(await backUpVolume(world)).toMatchObject({
+      outcome: 'done',
+      text: expect.stringContaining('old backups stay'),
+    });
+    expect(world.target.all.get('/own/data')?.snapshots).toHaveLength(2);
+  });
+});
+
+describe('a problem', () => {
+  test('names a volume that has failed. The backup has its last good one, and only it is tried again', async () => {
+    const world = await backedUp();
+    const good = world.volume('queue')?.backup?.last?.id;
+    world.beforeAsk = (_ask, cellId) => {
+      if (cellId === 'b') throw full;
+    };
+    await world.clock.advance(9 * hour - 60_000);
+    await world.backUpNow();
+    const entry = (await world.manifests())[0]?.volumes.find(({ name }) => name === 'queue');
+    expect(entry).toMatchObject({ backup: { id: good }, failure: 'the target is full' });
+    expect(world.problems()).toMatchObject([
+      { code: 'backup.incomplete', text: expect.stringContaining('volume queue has only an earlier') },
+    ]);
+    world.beforeAsk = () => undefined;
+    world.asks.length = 0;
+    await world.clock.advance(hour + 60_000);
+    expect(world.asks.map(({ cellId, action }) => `${cellId} ${action}`)).toEqual([
+      'b backUp',
+      'b tidyBackups',
+    ]);
+    expect(codes(world)).toEqual([]);
+  });
+
+  test.each<[string, (world: BackupWorld) => Promise<unknown>, string]>([
+    ['whose home is away', (world) => world.lose('b'), 'volume queue has no backup: its home b is away'],
+    [
+      'that waits for its restore',
+      (world) => world.addVolume('queue', 'b', { isNew: true, hold: { text: '', since: 0 } }),
+      'still waits for its data',
+    ],
+    [
+      'that stays busy',
+      (world) => world.addVolume('queue', 'b', { job: { kind: 'copy', id: 'j', since: 0 } }),
+      'is busy with a standby copy',
+    ],
+    [
+      'or an image that no cell has',
+      (world) => runLrp(world, { image: `app:built-${'a'.repeat(16)}` }),
+      'no cell that answers has it',
+    ],
+  ])('names a volume %s, and the others are backed up', async (_name, spoil, text) => {
+    const world = await shop();
+    await world.backUpTo({ schedule: 'never' });
+    await spoil(world);
+    expect(await world.backUpNow()).toBeUndefined();
+    expect(world.problems()).toMatchObject([
+      { code: 'backup.incomplete', text: expect.stringContaining(text) },
+    ]);
+    expect(world.volume('data')?.backup?.forCluster).toBeDefined();
+  });
+
+  test('says that the target is full. Half a run is no backup, and removes none', async () => {
+    const world = await backedUp({ keep: { last: 1 } });
+    const before = await world.manifests();
+    world.target.trouble = (what) => {
+      if (what === `write ${store}`) throw full;
+    };
+    for (let run = 0; run < 5; run++) expect(await world.backUpNow()).toBe('the target is full');
+    expect(codes(world)).toEqual(['backup.failed']);
+    expect(await world.manifests()).toEqual(before);
+    await expectWhole(world);
+    world.target.trouble = () => undefined;
+    await world.clock.advance(hour + 60_000);
+    expect(codes(world)).toEqual([]);
+  });
+
+  test('says that a backup is late', async () => {
+    const world = await backedUp();
+    await world.put(`${root}brain/leader`, { v: 1, server: 'nobody', raftTerm: 99, since: 0 });
+    const { nextAt = 0 } = await world.call('getClusterBackup', {});
+    await world.clock.advance(nextAt + hour - 1_000 - world.clock.now());
+    expect(codes(world)).toEqual([]);
+    await world.clock.advance(2_000);
+    expect(codes(world)).toEqual(['backup.late']);
+  });
+
+  test.each<[string, (world: BackupWorld) => void, string]>([
+    ['a damaged repository', () => undefined, 'volume queue: pack 4f2a is missing'],
+    [
+      'a lost key of the passphrase',
+      (world) => world.target.all.get(store)?.passwords.shift(),
+      'the key of the passphrase is gone',
+    ],
+  ])('comes from the weekly check, which finds %s', async (_name, spoil, text) => {
+    const world = await backedUp();
+    spoil(world);
+    world.target.trouble = (what) => {
+      if (what.startsWith('check') && what.endsWith('id-queue')) throw new Error('pack 4f2a is missing');
+    };
+    await world.backUpNow();
+    expect(codes(world)).toEqual([]);
+    await world.put(clusterBackupKey, {
+      ...world.record,
+      checked: { at: world.clock.now() - 7 * 24 * hour, faults: [] },
+    } as never);
+    await world.backUpNow();
+    expect(world.problems()).toMatchObject([{ code: 'backup.damaged', text: expect.stringContaining(text) }]);
+  });
+});
+
+describe('another owner', () => {
+  const restore = (world: BackupWorld) =>
+    claimTarget(world.target.open(repositoryAt(target, 'store', login, passphrase)), {
+      id: 'new',
+      clusterId: 'one',
+    });
+
+  test('ends all writes and removals, also in the own target of a volume, until somebody takes it back', async () => {
+    const world = await backedUp();
+    await ownTarget(world);
+    await restore(world);
+    world.target.changes.length = 0;
+    expect(await world.backUpNow()).toContain('another cluster owns');
+    expect(await backUpVolume(world)).toMatchObject({
+      outcome: 'failed',
+      text: expect.stringContaining('another cluster owns'),
+    });
+    await expect(world.backUpTo()).rejects.toThrow('holds the backups of another copy of this cluster');
+    await expect(world.backUpTo({ takeOver: true, passphrase: undefined })).rejects.toThrow(
+      'needs the passphrase',
+    );
+    expect(world.target.changes).toEqual([]);
+    expect(codes(world)).toEqual(['backup.foreign']);
+    await world.backUpTo({ takeOver: true });
+    expect(await world.backUpNow()).toBeUndefined();
+    expect(codes(world)).toEqual([]);
+  });
+
+  test('who comes in the middle of a run gets no manifest and loses no backup', async () => {
+    const world = await backedUp({ keep: { last: 1 } });
+    world.beforeAsk = () => restore(world);
+    world.asks.length = 0;
+    expect(await world.backUpNow()).toContain('another cluster owns');
+    expect(world.asks.filter(({ action }) => action === 'tidyBackups')).toEqual([]);
+    expect(await world.manifests()).toHaveLength(1);
+  });
+});
+
+describe('the target', () => {
+  test.each<[string, object, string]>([
+    ['a wrong passphrase', { passphrase: 'some other five words' }, 'not the passphrase of the backups'],
+    ['no passphrase', { passphrase: undefined }, 'needs the passphrase'],
+    ['the right passphrase', {}, 'holds the backups of cluster one'],
+    ['a wrong schedule', { schedule: 'often', takeOver: true }, 'is no schedule'],
+    ['no login', { s3: undefined }, 'needs an access key'],
+  ])('of another cluster stays as it is with %s', async (_name, change, text) => {
+    const { target: shared } = await backedUp();
+    shared.changes.length = 0;
+    const other = await new BackupWorld(shared, 'other').begin();
+    await expect(other.backUpTo(change)).rejects.toThrow(text);
+    expect([shared.changes, other.record]).toEqual([[], undefined]);
+  });
+
+  test('refuses another passphrase than that of the cluster', async () => {
+    const world = await shop();
+    const lock = { publicKey: 'k'.repeat(43), salt: 's'.repeat(22) };
+    await world.server.put(keyringKey, JSON.stringify({ v: 1, keys: [], passphrase: lock }));
+    await expect(world.backUpTo()).rejects.toThrow('not the passphrase of this cluster');
+    expect(world.target.changes).toEqual([]);
+  });
+
+  test.each([`key ${store}`, `write ${store}`, `create ${target}/images`])(
+    'is completed after a failure at "%s"',
+    async (step) => {
+      const world = await shop();
+      world.target.trouble = (what) => {
+        if (what === step) throw full;
+      };
+      await expect(world.backUpTo()).rejects.toThrow('is full');
+      expect(world.record).toBeUndefined();
+      world.target.trouble = () => undefined;
+      await world.backUpTo();
+      expect(await world.backUpNow()).toBeUndefined();
+    },
+  );
+
+  test('is refused when the home of a volume cannot use it, or when it is a directory of one host among several', async () => {
+    const world = await shop();
+    world.beforeAsk = (_ask, cellId) => {
+      if (cellId === 'b') throw new Error('no route to host');
+    };
+    await expect(world.backUpTo()).rejects.toThrow('cell b cannot use the target: no route to host');
+    world.target.isLocal = true;
+    await expect(world.backUpTo({ target: '/backups/all', s3: undefined })).rejects.toThrow(
+      'other hosts do not reach',
+    );
+    expect(world.target.changes).toEqual([]);
+  });
+
+  test('needs the role console', async () => {
+    const world = await shop();
+    const admin = { kind: 'user', name: 'ann', roles: ['admin'] } as unknown as Caller;
+    await expect(
+      world.call('setClusterBackup', { body: { target, ...login, passphrase } }, admin),
+    ).rejects.toThrow('may not enter');
+    await expect(world.call('planClusterBackup', { body: { target, ...login } }, admin)).rejects.toThrow(
+      'may not enter',
+    );
+  });
+
+  test('keeps its backups while it is off, and the passphrase brings them all back into use', async () => {
+    const world = await backedUp();
+    await world.call('removeClusterBackup', {});
+    await world.clock.advance(24 * hour);
+    expect([world.volume('data')?.backup, (await world.manifests()).length]).toEqual([undefined, 1]);
+    await world.backUpTo();
+    expect(await world.backUpNow()).toBeUndefined();
+    expect((await world.call('listVolumeBackups', { params: data, body: {} })).rows).toHaveLength(2);
+  });
+
+  test('gets a new passphrase with the secrets, and never loses it', async () => {
+    const world = await backedUp();
+    const next = 'n'.repeat(43);
+    const lock = { publicKey: next, salt: 's'.repeat(22) };
+    await expect(world.call('setBackupPassphrase', { body: { lock: null } })).rejects.toThrow(
+      'only the passphrase opens',
+    );
+    await expect(world.call('setBackupPassphrase', { body: { lock } })).rejects.toThrow('fits the lock');
+    await expect(world.call('setBackupPassphrase', { body: { lock, passphrase } })).rejects.toThrow(
+      'fits the lock',
+    );
+    await world.call('setBackupPassphrase', { body: { lock, passphrase: next } });
+    expect(world.target.all.get(store)?.passwords).toEqual([expect.not.stringContaining(passphrase), next]);
+  });
+});
+
+test('the status and the doctor say what a loss of all hosts would cost', async () => {
+  const world = await shop();
+  const doctor = () => lossChecks(world.state, world.clock.now());
+  expect(doctor()).toMatchObject([
+    { verdict: 'warn', value: expect.stringContaining('data, dumps, queue have no backup') },
+  ]);
+  await world.backUpTo({ schedule: 'never' });
+  expect(loss(world)).toContain('the store, because the target has no backup yet');
+  await world.backUpNow();
+  await world.clock.advance(8.5 * hour);
+  expect(doctor()).toMatchObject([
+    { verdict: 'ok', value: 'a loss of all hosts would cost up to 9 h of the store and 3 volumes' },
+  ]);
+  await world.addVolume('shop/queue', 'b', { createdAt: world.clock.now() });
+  expect(doctor()).toMatchObject([
+    { verdict: 'warn', value: expect.stringContaining('3 volumes; shop/queue has no backup') },
+  ]);
+});
+
+test('a manifest of a later release is refused, and a damaged one is not quoted', async () => {
+  const [manifest] = await (await backedUp()).manifests();
+  const text = manifestText({ ...manifest, storeFormat: 99 } as never);
+  expect(() => parseManifest(text)).toThrow('a later release of Skep has made this backup: 9.9.9');
+  expect(() => parseManifest(text.slice(0, -9))).toThrow(/^the manifest of this backup cannot be read$/);
+});

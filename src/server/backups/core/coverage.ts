@@ -1,0 +1,125 @@
+/** Which data the backups of the cluster hold, and which they cannot. */
+
+import { someOf } from '../../../base/core/text.ts';
+import { type Gap, volumePath } from '../../../model/backup-manifest.ts';
+import type { ClusterBackup } from '../../../model/cluster-backup.ts';
+import { type DataPlace, dataPlaces, placeText } from '../../../model/data-places.ts';
+import type { Volume } from '../../../model/volume.ts';
+import { backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
+import { volumeText } from '../../../model/volume-use.ts';
+import { parseKey } from '../../../store/core/keys.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+
+/** Without the copies that a rehearsal has made. */
+export const realVolumes = ({ volumes, rehearsals }: ClusterState): Volume[] =>
+  [...volumes.all.values()].flatMap(({ value }) => (rehearsals.has(value.domain) ? [] : value));
+
+/** A new volume that is held waits for its data, and keeps its earlier backup meanwhile. */
+export const isEmpty = ({ isNew, hold }: Volume): boolean => isNew === true && hold === undefined;
+
+/** Undefined: each backup of the cluster should hold it. */
+export function gapOfVolume(volume: Volume): Gap | undefined {
+  const name = volumeText(volume);
+  if (volume.driver !== undefined)
+    return { kind: 'driver', name, text: `volume ${name} has a driver, so no cell holds its data` };
+  if (volume.noBackup === true) return { kind: 'off', name, text: `volume ${name} says "backup: off"` };
+  if (isEmpty(volume)) return { kind: 'empty', name, text: `volume ${name} holds no data yet` };
+  return undefined;
+}
+
+export const isCovered = (state: ClusterState, volume: Volume): boolean =>
+  !state.rehearsals.has(volume.domain) && gapOfVolume(volume) === undefined;
+
+export const coveredVolumes = (state: ClusterState): Volume[] =>
+  realVolumes(state).filter((volume) => gapOfVolume(volume) === undefined);
+
+/** What no backup of the cluster holds, however well it goes. */
+export const standingGaps = (state: ClusterState): Gap[] => [
+  ...realVolumes(state).flatMap((volume) => gapOfVolume(volume) ?? []),
+  ...gapsOf('host', hostPlaces(state), 'is in no volume'),
+  ...gapsOf('unmounted', unmountedPlaces(state), 'is in no volume'),
+];
+
+interface UsedPlace {
+  readonly place: DataPlace;
+  readonly user: string;
+}
+
+const gapsOf = (kind: Gap['kind'], all: readonly UsedPlace[], why: string): Gap[] =>
+  [...Map.groupBy(all, ({ place }) => placeText(place))].map(([name, uses]) => {
+    const users = someOf([...new Set(uses.map(({ user }) => user))], 3);
+    return { kind, name: uses[0]?.place.source ?? name, text: `${name} of ${users} ${why}` };
+  });
+
+function hostPlaces({ desired, schedules }: ClusterState): UsedPlace[] {
+  const lrps = [...desired.values()].flatMap(({ value }) =>
+    value.removedAt === undefined && value.rehearsal === undefined ? { user: value.guid, work: value } : [],
+  );
+  const jobs = [...schedules.values()].flatMap(({ value: { name, job } }) =>
+    job.kind === 'image' ? { user: `schedule ${name}`, work: job.task } : [],
+  );
+  return [...lrps, ...jobs].flatMap(({ user, work }) =>
+    dataPlaces(work).flatMap((place) => (place.kind === 'host' ? { place, user } : [])),
+  );
+}
+
+function unmountedPlaces({ counts, desired, actual }: ClusterState): UsedPlace[] {
+  return [...counts.withImageData].flatMap((text) => {
+    const key = parseKey(text);
+    if (key?.kind !== 'actual') return [];
+    const lrp = desired.get(key.guid)?.value;
+    if (lrp === undefined || lrp.rehearsal !== undefined) return [];
+    const instance = actual.get(key.guid)?.get(key.index)?.ordinary?.value;
+    return dataPlaces(lrp, instance).flatMap((place) =>
+      place.kind === 'image' ? { place, user: lrp.guid } : [],
+    );
+  });
+}
+
+/** The manifests decide which backups stay. This rule is for those that somebody makes in between. */
+const ownKeep = { last: 3 };
+
+/** The volume with the settings that follow from the target of the cluster. The same object: it has them already. */
+export function withClusterTarget(state: ClusterState, volume: Volume, now: number): Volume {
+  const { backup, job } = volume;
+  const hasOwnTarget = backup !== undefined && backup.ofCluster === undefined;
+  if (hasOwnTarget || job?.kind === 'backup' || job?.kind === 'restore') return volume;
+  const cluster = state.clusterBackup?.value;
+  // A volume that begins empty again keeps the way to its backups.
+  const isWanted = isCovered(state, volume) || (backup !== undefined && volume.noBackup !== true);
+  if (cluster === undefined || !isWanted) return backup === undefined ? volume : withoutBackups(volume);
+  const next = settingsIn(cluster, volume, now);
+  const isSame = next.target === backup?.target && next.ofCluster === backup.ofCluster;
+  return isSame ? volume : { ...volume, backup: next };
+}
+
+function settingsIn(cluster: ClusterBackup, { id, backup }: Volume, now: number): VolumeBackup {
+  const place = { target: `${cluster.target}/${volumePath(id)}`, ofCluster: cluster.repository };
+  if (backup?.ofCluster === cluster.repository) return { ...backup, ...place };
+  const {
+    last: _last,
+    forCluster: _named,
+    verifiedAt: _verified,
+    localTo: _host,
+    ...own
+  } = backup ??
+  ({
+    ...backupDefaults,
+    schedule: 'never',
+    timeZone: cluster.timeZone,
+    keep: ownKeep,
+  } as VolumeBackup);
+  return { ...own, ...place, since: now, isNew: true };
+}
+
+export function withoutBackups(volume: Volume): Volume {
+  const { backup: _end, ...ended } = volume.ended ?? {};
+  return { ...volume, backup: undefined, drill: undefined, lastDrill: undefined, ended };
+}
+
+/** A limit that somebody has chosen for a volume counts before that of the cluster, and the shortest one first. */
+export function pauseLimitOf(cluster: ClusterBackup | undefined, volumes: readonly Volume[]): number {
+  const usual: number = backupDefaults.pauseLimitMs;
+  const chosen = volumes.flatMap(({ backup }) => backup?.pauseLimitMs ?? []).filter((ms) => ms !== usual);
+  return chosen.length > 0 ? Math.min(...chosen) : (cluster?.pauseLimitMs ?? usual);
+}

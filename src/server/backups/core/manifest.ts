@@ -1,0 +1,95 @@
+/** What a backup of the cluster says about itself: in its manifest, in its tags, and in the record. */
+
+import type { ClusterBackupRow } from '../../../api/backups/cluster-backup-routes.ts';
+import {
+  clusterTag,
+  type Gap,
+  isFailure,
+  type Manifest,
+  type ManifestVolume,
+  type Tagged,
+  tagValue,
+} from '../../../model/backup-manifest.ts';
+import type { BackupRun, ClusterBackup } from '../../../model/cluster-backup.ts';
+import type { CellId } from '../../../model/ids.ts';
+import { platformText } from '../../../model/image-content.ts';
+import type { Volume } from '../../../model/volume.ts';
+import { volumeText } from '../../../model/volume-use.ts';
+import { clipReason } from '../../../model/workload.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { linkedVolumes } from '../../../store/core/volumes.ts';
+import { failureOf } from './run.ts';
+
+export type Contents = Omit<Manifest, 'format' | 'storeFormat'>;
+
+export function hostsOf({ cells, servers, roster, cellSpecs }: ClusterState): Manifest['hosts'] {
+  const names = new Set([...cells.keys(), ...Object.keys(roster?.value.cells ?? {}), ...servers.keys()]);
+  return [...names].sort().map((name) => {
+    const cell = cells.get(name as CellId)?.value;
+    return {
+      name,
+      platform: cell && platformText(cell),
+      zone: cell?.zone,
+      labels: { ...cell?.labels, ...cellSpecs.get(name as CellId)?.value.labels },
+      apiAddress: servers.get(name)?.value.apiAddress,
+    };
+  });
+}
+
+/** A volume whose backup has failed keeps its last good one, and is a gap too. */
+export function volumePart(
+  state: ClusterState,
+  run: BackupRun,
+  volume: Volume,
+): { entry?: Omit<ManifestVolume, 'repository'>; gap?: Gap } {
+  const { id, domain, name, home = '' } = volume;
+  const [text, failure] = [volumeText(volume), failureOf(state, run, volume)];
+  const backup = volume.backup?.forCluster ?? volume.backup?.last;
+  const mountedWith = linkedVolumes(state, [volume]).flatMap((one) => (one.name === name ? [] : one.name));
+  const lack = backup === undefined ? 'has no backup' : 'has only an earlier backup';
+  return {
+    ...(backup && { entry: { id, domain, name, home, backup, mountedWith, failure } }),
+    ...(failure !== undefined && {
+      gap: { kind: 'volume', name: text, text: `volume ${text} ${lack}: ${failure}` },
+    }),
+  };
+}
+
+const bytesIn = ({ volumes, images }: Contents): number =>
+  [...volumes.map(({ backup }) => backup), ...images].reduce((sum, { bytes }) => sum + bytes, 0);
+
+/** So a list of the backups needs no manifest. */
+export const tagsOf = (contents: Contents): string[] => [
+  clusterTag,
+  `volumes=${contents.volumes.length}`,
+  `images=${contents.images.length}`,
+  `bytes=${bytesIn(contents)}`,
+  `failures=${contents.gaps.filter(isFailure).length}`,
+];
+
+export function rowOf(snapshot: Tagged): ClusterBackupRow {
+  const count = (name: string): number => Number(tagValue(snapshot, name)) || 0;
+  const { id, at } = snapshot;
+  return {
+    id,
+    at,
+    volumes: count('volumes'),
+    images: count('images'),
+    bytes: count('bytes'),
+    failures: count('failures'),
+  };
+}
+
+/** The record must stay small. */
+const gapsMax = 20;
+
+export function summaryOf(id: string, contents: Contents): NonNullable<ClusterBackup['last']> {
+  const { at, volumes, images } = contents;
+  const gaps = contents.gaps
+    .filter(({ kind }) => kind !== 'empty')
+    .toSorted((a, b) => Number(isFailure(b)) - Number(isFailure(a)))
+    .slice(0, gapsMax)
+    .map((gap) => ({ ...gap, text: clipReason(gap.text) }));
+  const oldestAt = Math.min(at, ...volumes.map(({ backup }) => backup.at));
+  return { id, at, oldestAt, volumes: volumes.length, images: images.length, bytes: bytesIn(contents), gaps };
+}

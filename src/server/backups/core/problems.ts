@@ -1,0 +1,166 @@
+/** What is wrong with the backups of the cluster, and what a loss of all hosts would cost. */
+
+import { type Check, check } from '../../../api/status/doctor-shapes.ts';
+import { type FoundProblem, problem } from '../../../api/status/problem.ts';
+import { advice, lookAt } from '../../../base/core/advice.ts';
+import { plural, someOf } from '../../../base/core/text.ts';
+import { calmSpan } from '../../../base/core/words.ts';
+import { isFailure } from '../../../model/backup-manifest.ts';
+import type { ClusterBackup } from '../../../model/cluster-backup.ts';
+import type { Volume } from '../../../model/volume.ts';
+import { volumeText } from '../../../model/volume-use.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { gapOfVolume, isEmpty, realVolumes } from './coverage.ts';
+import { dueRun } from './run.ts';
+
+const hour = 3_600_000;
+/** A backup that has begun may be large. */
+const lateMs = { waiting: hour, begun: 6 * hour };
+const again = advice({ text: 'fix the cause, then run', command: ['backup', 'now'] });
+
+export function clusterBackupProblems(state: ClusterState, now: number): FoundProblem[] {
+  const backup = state.clusterBackup?.value;
+  if (backup === undefined) return [];
+  if (backup.foreignSince !== undefined) return [foreignProblem(backup)];
+  return [failedProblem, damagedProblem, incompleteProblem, lateProblem, localProblem].flatMap(
+    (find) => find(backup, now) ?? [],
+  );
+}
+
+const foreignProblem = ({ target, foreignSince }: ClusterBackup): FoundProblem =>
+  problem('backup.foreign', {
+    since: foreignSince,
+    short: 'another cluster owns the backups',
+    text: `another cluster has taken ${target}, probably by a restore. So this one writes and removes no backups`,
+    ...advice(
+      { text: 'if that cluster has replaced this one, switch these hosts off' },
+      { text: 'choose another target with `skep backup to`, or take this one back with its --take-over' },
+    ),
+  });
+
+function failedProblem({ ended }: ClusterBackup): FoundProblem | undefined {
+  if (ended?.failure === undefined) return undefined;
+  const text = `the last backup of the cluster failed: ${ended.failure}`;
+  return problem('backup.failed', {
+    since: ended.since,
+    short: 'backup of the cluster failed',
+    text,
+    ...again,
+  });
+}
+
+function damagedProblem({ checked }: ClusterBackup): FoundProblem | undefined {
+  if (!checked?.faults.length) return undefined;
+  return problem('backup.damaged', {
+    since: checked.at,
+    short: 'backup of the cluster is damaged',
+    text: `a restore of the newest backup would fail in part: ${someOf(checked.faults, 3, ';')}`,
+    ...again,
+  });
+}
+
+function incompleteProblem({ last }: ClusterBackup): FoundProblem | undefined {
+  const texts = last?.gaps.filter(isFailure).map(({ text }) => text) ?? [];
+  if (texts.length === 0) return undefined;
+  const text = `the newest backup of the cluster covers less than it should: ${someOf(texts, 3, ';')}`;
+  return problem('backup.incomplete', { short: 'backup of the cluster lacks data', text, ...again });
+}
+
+/** The status asks every second, and a time zone takes a millisecond. */
+const dueTimes = new WeakMap<ClusterBackup, number | undefined>();
+
+function lateProblem(backup: ClusterBackup, now: number): FoundProblem | undefined {
+  const { run, last } = backup;
+  if (!dueTimes.has(backup)) dueTimes.set(backup, run?.since ?? dueRun(backup)?.at);
+  const dueAt = dueTimes.get(backup);
+  if (dueAt === undefined || now - dueAt < lateMs[run === undefined ? 'waiting' : 'begun']) return undefined;
+  const before = last === undefined ? 'there is none yet' : `the last one is ${calmSpan(now - last.at)} old`;
+  return problem('backup.late', {
+    since: dueAt,
+    short: 'backup of the cluster is late',
+    text: `the backup of the cluster is ${calmSpan(now - dueAt)} late, and ${before}`,
+    ...lookAt('backup', 'show'),
+  });
+}
+
+function localProblem({ localTo, target }: ClusterBackup): FoundProblem | undefined {
+  if (localTo === undefined) return undefined;
+  return problem('backup.local', {
+    short: 'backups of the cluster need another place',
+    text: `the backups of the cluster lie on its own host ${localTo}, in ${target}: if that host is lost, they are lost too`,
+    ...advice({ text: 'choose a target on another machine with `skep backup to`' }),
+  });
+}
+
+/** Rounded up, because it follows "up to". */
+function upTo(ms: number): string {
+  const minutes = Math.max(1, Math.ceil(ms / 60_000));
+  if (minutes < 120) return `up to ${minutes} min`;
+  return minutes <= 48 * 60
+    ? `up to ${Math.ceil(minutes / 60)} h`
+    : `up to ${Math.ceil(minutes / 1_440)} days`;
+}
+
+const withoutBackup = (volumes: readonly Volume[]): string[] =>
+  volumes.length === 0
+    ? []
+    : [`${someOf(volumes.map(volumeText), 3)} ${volumes.length === 1 ? 'has' : 'have'} no backup`];
+
+interface Loss {
+  readonly text: string;
+  /** Something would be lost as a whole, and nobody has chosen that. */
+  readonly isOpen: boolean;
+}
+
+/** Such as `up to 9 h of the store and 3 volumes; shop/queue has no backup`. */
+export function lossOf(state: ClusterState, now: number): Loss {
+  const withData = realVolumes(state).filter((one) => one.driver === undefined && !isEmpty(one));
+  const { last, localTo, foreignSince } = state.clusterBackup?.value ?? {};
+  if (last === undefined || localTo !== undefined || foreignSince !== undefined)
+    return lossWithoutCluster(state, withData, now);
+  const missing = withData.filter(
+    ({ backup, createdAt, noBackup }) =>
+      noBackup === true || createdAt > last.at || !(backup?.forCluster ?? backup?.last),
+  );
+  const others = last.gaps.filter(({ kind }) => kind !== 'off' && kind !== 'volume').map(({ name }) => name);
+  const kept = withData.length - missing.length;
+  const parts = [
+    `${upTo(now - last.oldestAt)} of the store${kept === 0 ? '' : ` and ${plural(kept, 'volume')}`}`,
+    ...withoutBackup(missing),
+    ...(others.length === 0 ? [] : [`not covered: ${someOf(others, 3)}`]),
+  ];
+  return { text: parts.join('; '), isOpen: missing.some((one) => gapOfVolume(one) === undefined) };
+}
+
+function lossWithoutCluster(state: ClusterState, volumes: readonly Volume[], now: number): Loss {
+  const madeAt = ({ backup }: Volume) => (backup?.localTo === undefined ? backup?.last?.at : undefined);
+  const times = volumes.flatMap((one) => madeAt(one) ?? []);
+  const parts = [
+    `the store, because ${whyNoBackup(state.clusterBackup?.value)}`,
+    ...(times.length === 0 ? [] : [`${upTo(now - Math.min(...times))} of ${plural(times.length, 'volume')}`]),
+    ...withoutBackup(volumes.filter((one) => madeAt(one) === undefined)),
+  ];
+  return { text: parts.join('; '), isOpen: true };
+}
+
+function whyNoBackup(backup: ClusterBackup | undefined): string {
+  if (backup === undefined) return '`skep backup to` has set no target';
+  if (backup.foreignSince !== undefined) return 'another cluster owns the target';
+  return backup.localTo === undefined
+    ? 'the target has no backup yet'
+    : `its backups lie on ${backup.localTo}`;
+}
+
+/** A cluster that runs nothing has nothing to lose. */
+export const hasSomethingToLose = ({ clusterBackup, desired, volumes, schedules }: ClusterState): boolean =>
+  clusterBackup !== undefined || desired.size + volumes.all.size + schedules.size > 0;
+
+export function lossChecks(state: ClusterState, now: number): Check[] {
+  if (!hasSomethingToLose(state)) return [];
+  const { text, isOpen } = lossOf(state, now);
+  const value = `a loss of all hosts would cost ${text}`;
+  const backup = state.clusterBackup?.value;
+  const isWell = backup !== undefined && (backup.localTo ?? backup.foreignSince) === undefined;
+  const remedy = isWell ? 'skep backup now' : 'skep backup to TARGET';
+  return [isOpen ? check('backups.cluster', 'warn', value, remedy) : check('backups.cluster', 'ok', value)];
+}

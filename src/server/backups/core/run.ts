@@ -1,0 +1,108 @@
+/** When a backup of the cluster is due, and which volumes it still waits for. */
+
+import { nextRun } from '../../../api/schedules/calendar.ts';
+import { someOf } from '../../../base/core/text.ts';
+import { isFailure } from '../../../model/backup-manifest.ts';
+import type { BackupRun, ClusterBackup } from '../../../model/cluster-backup.ts';
+import type { Volume } from '../../../model/volume.ts';
+import { jobLabels } from '../../../model/volume-job.ts';
+import { volumeText } from '../../../model/volume-use.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { linkedVolumes, volumeOf } from '../../../store/core/volumes.ts';
+import { coveredVolumes, isCovered } from './coverage.ts';
+
+const retryMs = 3_600_000;
+/** How long a run waits for a volume that is busy with other work. */
+const busyMs = 3_600_000;
+const checkEveryMs = 7 * 86_400_000;
+
+/** The next run. A time that was missed is made up for once. What has failed is tried again after an hour. */
+export function dueRun(backup: ClusterBackup): { at: number; repeats?: number } | undefined {
+  const { since, ended, last } = backup;
+  const at = nextRun(backup, Math.max(since, ended?.since ?? 0, ended?.at ?? 0));
+  if (at === undefined) return undefined;
+  const hasFailed = ended?.failure !== undefined || last?.gaps.some(isFailure) === true;
+  return ended && hasFailed && ended.at + retryMs < at
+    ? { at: ended.at + retryMs, repeats: ended.since }
+    : { at };
+}
+
+/** A nightly run does not end at the same minute each time, so a few hours less than a week are enough. */
+export const isCheckDue = ({ checked, run }: ClusterBackup, now: number): boolean =>
+  run?.mustCheck === true || checked?.faults.length !== 0 || now - checked.at > checkEveryMs - 12 * 3_600_000;
+
+/** The volume and those that are mounted together with it. They get one pause. */
+export const groupOf = (state: ClusterState, volume: Volume): Volume[] =>
+  linkedVolumes(state, [volume]).flatMap((id) => {
+    const one = volumeOf(state, id);
+    return one !== undefined && one.home === volume.home && one.isNew !== true && isCovered(state, one)
+      ? one
+      : [];
+  });
+
+function hasHadItsTurn({ id, repeats }: BackupRun, { backup }: Volume): boolean {
+  if (backup?.inRun?.id === id) return true;
+  const at = backup?.inRun?.failure === undefined ? backup?.forCluster?.at : undefined;
+  return repeats !== undefined && at !== undefined && at >= repeats;
+}
+
+function lackOfData({ cells }: ClusterState, { isNew, home }: Volume): string | undefined {
+  if (isNew === true || home === undefined) return 'it still waits for its data';
+  return cells.has(home) ? undefined : `its home ${home} is away`;
+}
+
+/** Why the run can make no backup of the volume now. */
+function obstacleOf(state: ClusterState, run: BackupRun, volume: Volume): string | undefined {
+  const lack = lackOfData(state, volume);
+  if (lack !== undefined) return lack;
+  const busy = groupOf(state, volume).find(({ job }) => job && (job.kind !== 'backup' || job.run !== run.id));
+  return busy?.job && `volume ${volumeText(busy)} is busy with a ${jobLabels[busy.job.kind]}`;
+}
+
+/** The volumes that a job should back up now together with this one. Undefined: the run needs no such job. */
+export function dueGroup(
+  state: ClusterState,
+  volume: Volume,
+): { run: BackupRun; volumes: Volume[] } | undefined {
+  const { run, repository } = state.clusterBackup?.value ?? {};
+  if (run?.step !== 'volumes' || !isCovered(state, volume) || hasHadItsTurn(run, volume)) return undefined;
+  if (obstacleOf(state, run, volume) !== undefined) return undefined;
+  const volumes = groupOf(state, volume);
+  const isReady = ({ backup }: Volume) =>
+    backup !== undefined && (backup.ofCluster ?? repository) === repository;
+  return volumes.every(isReady) ? { run, volumes } : undefined;
+}
+
+/** It does not wait for a home that is away, and only so long for other work on a volume. */
+export function awaitedVolumes(state: ClusterState, run: BackupRun, now: number): Volume[] {
+  return coveredVolumes(state).filter((volume) => {
+    if (volume.job?.kind === 'backup' && volume.job.run === run.id) return true;
+    if (hasHadItsTurn(run, volume) || lackOfData(state, volume) !== undefined) return false;
+    return now - run.since < busyMs || obstacleOf(state, run, volume) === undefined;
+  });
+}
+
+/** Why the run has no new backup of a volume. Undefined: it has one. */
+export function failureOf(state: ClusterState, run: BackupRun, volume: Volume): string | undefined {
+  if (hasHadItsTurn(run, volume)) return volume.backup?.inRun?.failure;
+  return obstacleOf(state, run, volume) ?? 'it was not ready when the other volumes had their turn';
+}
+
+/** What the run does now, for people. */
+export function doingText(state: ClusterState, run: BackupRun, now: number): string {
+  switch (run.step) {
+    case 'open':
+      return 'opens the target';
+    case 'volumes': {
+      const texts = awaitedVolumes(state, run, now).map((volume) => {
+        const doing = obstacleOf(state, run, volume) ?? volume.job?.progress?.text ?? 'queued';
+        return `${volumeText(volume)} (${doing})`;
+      });
+      return texts.length === 0 ? 'has backed up the volumes' : `backs up ${someOf(texts, 3)}`;
+    }
+    case 'store':
+      return 'writes the images and the store';
+    case 'tidy':
+      return 'removes old backups, and checks the new one if that is due';
+  }
+}

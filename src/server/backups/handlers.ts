@@ -1,0 +1,98 @@
+/** Shows, begins, lists and ends the backups of the whole cluster. */
+
+import type { ClusterBackupView } from '../../api/backups/cluster-backup-routes.ts';
+import { withoutJob } from '../../api/volumes/volume-jobs.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import { backupsIn, storePath } from '../../model/backup-manifest.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { clipReason } from '../../model/workload.ts';
+import { clusterBackupKey, clusterBackupKeysKey } from '../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { currentState, type Handler } from '../context.ts';
+import { changeVolumes } from '../volumes/change.ts';
+import { decodeRecord, putEvent, write } from '../write.ts';
+import { withoutBackups } from './core/coverage.ts';
+import { rowOf } from './core/manifest.ts';
+import { lossOf } from './core/problems.ts';
+import { doingText, dueRun } from './core/run.ts';
+import { setBackupPassphrase } from './passphrase.ts';
+import { planClusterBackup, setTarget } from './set-target.ts';
+import { changeClusterBackup, noTarget, repositoryIn, snapshotsAt, storedTarget } from './target.ts';
+
+function viewOf(state: ClusterState, now: number): ClusterBackupView {
+  const backup = state.clusterBackup?.value;
+  const doing = backup?.run && doingText(state, backup.run, now);
+  return { backup, nextAt: backup && dueRun(backup)?.at, doing, loss: lossOf(state, now).text };
+}
+
+const getClusterBackup: Handler<'getClusterBackup'> = async (context, _input, { signal }) =>
+  viewOf(await currentState(context, signal), context.clock.now());
+
+const setClusterBackup: Handler<'setClusterBackup'> = async (context, { body }, call) => {
+  await setTarget(context, call, body);
+  return viewOf(context.replica.state, context.clock.now());
+};
+
+const removeClusterBackup: Handler<'removeClusterBackup'> = async (context, _input, call) => {
+  await write(context, call, [clusterBackupKey], ([record]) => {
+    const backup = decodeRecord('clusterBackup', record);
+    if (backup === undefined) throw noTarget();
+    const message = clipReason(
+      `the cluster makes no more backups; Skep has forgotten the login of ${backup.target}`,
+    );
+    const line = putEvent(context, call, { type: 'backup.changed', subject: 'backups', message });
+    return { puts: [line], deletes: [clusterBackupKey, clusterBackupKeysKey], result: undefined };
+  });
+  return {};
+};
+
+const startClusterBackup: Handler<'startClusterBackup'> = async (context, { body }, call) => {
+  const [id, since] = [randomName(context.rng), context.clock.now()];
+  await changeClusterBackup(context, call, (backup) => {
+    if (backup.run === undefined)
+      return { ...backup, run: { id, since, by: call.actor, mustCheck: body.check, step: 'open' } };
+    throw new SkepError('Busy', 'a backup of the cluster is being made', {
+      hint: 'to watch it: skep backup show',
+    });
+  });
+  return { runId: id };
+};
+
+const listClusterBackups: Handler<'listClusterBackups'> = async (context, _input, { signal }) => {
+  await currentState(context, signal);
+  const store = repositoryIn(await storedTarget(context, signal), storePath);
+  return { rows: backupsIn(await snapshotsAt(context, store, signal)).map(rowOf) };
+};
+
+const coverVolume: Handler<'coverVolume'> = async (context, { params, body: { isCovered } }, call) => {
+  refuseOlderHosts(await currentState(context, call.signal), capabilities.clusterBackups);
+  const change = (volume: Volume): Volume => {
+    const { backup, job, noBackup } = volume;
+    if (isCovered === (noBackup !== true)) return volume;
+    if (isCovered) return { ...volume, noBackup: undefined };
+    if (backup !== undefined && backup.ofCluster === undefined)
+      throw new SkepError('InvalidStateTransition', `volume ${volumeText(volume)} has a target of its own`, {
+        hint: `to forget that one with its password: skep volume backup ${volumeText(volume)} --off`,
+      });
+    if (job?.kind === 'backup' || job?.kind === 'restore') withoutJob(volume);
+    return { ...withoutBackups(volume), noBackup: true };
+  };
+  const message = `the backups of the cluster ${isCovered ? 'hold it' : 'leave it out'}`;
+  await changeVolumes(context, call, [params], { change, line: { type: 'volume.changed', message } });
+  return {};
+};
+
+export const clusterBackupHandlers = {
+  getClusterBackup,
+  planClusterBackup,
+  setClusterBackup,
+  removeClusterBackup,
+  startClusterBackup,
+  listClusterBackups,
+  coverVolume,
+  setBackupPassphrase,
+};

@@ -1,0 +1,155 @@
+/** Finds the images that no registry has, and has cells write them into the target. */
+
+import { z } from 'zod';
+import { askedCopiesMax } from '../../api/images/image-copies.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import { inSlices } from '../../base/slices.ts';
+import {
+  type Gap,
+  imagesPath,
+  imageTag,
+  type ManifestImage,
+  type Tagged,
+  tagValue,
+} from '../../model/backup-manifest.ts';
+import type { CellId } from '../../model/ids.ts';
+import { imagesToRun, isBuiltName, isExact } from '../../model/image-name.ts';
+import { historyOf } from '../../store/core/definitions.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { readRevision } from '../applications/records.ts';
+import { askCell } from '../ask-cell.ts';
+import type { ApiContext } from '../context.ts';
+import { askForCopies } from '../images/holders.ts';
+import { scheduledPushes } from '../images/named.ts';
+import { readPushed } from '../images/pushed.ts';
+import { askAboutBackups } from '../volumes/backups/repository.ts';
+import { repositoryIn, snapshotsAt, type Target } from './target.ts';
+
+const answerDeadlineMs = 15_000;
+
+function* imagesOfLrps(state: ClusterState): Generator<void, string[]> {
+  const images = new Set<string>();
+  for (const { value: lrp } of state.desired.values()) {
+    yield;
+    if (lrp.removedAt !== undefined || lrp.rehearsal !== undefined) continue;
+    const before = historyOf(state, lrp).find(({ number, failed }) => number < lrp.generation && !failed);
+    for (const image of [lrp, before].flatMap((one) => (one ? imagesToRun(one) : []))) images.add(image);
+  }
+  return [...images];
+}
+
+/** Those of services, of schedules and of the last rollback, as cells ask for them. */
+export async function neededImages(context: ApiContext, signal: AbortSignal): Promise<string[]> {
+  const { state } = context.replica;
+  const images = await inSlices(imagesOfLrps(state), context.clock, signal);
+  // The rollback of an application brings back a service that was removed, and `skep up` one that is down.
+  for (const { value: application } of [...state.applications.values()]) {
+    for (const { number } of application.history.slice(0, 2)) {
+      const { services, digests } = await readRevision(context, application, number, signal);
+      images.push(...services.flatMap(({ lrp }) => imagesToRun({ ...lrp, imageDigest: digests[lrp.guid] })));
+    }
+  }
+  const pushes = await scheduledPushes(context, signal);
+  for (const { value } of state.schedules.values()) {
+    const pushed = pushes.find(({ schedule }) => schedule === value.name);
+    if (value.job.kind === 'image') images.push(...(pushed ? [pushed.image] : imagesToRun(value.job.task)));
+  }
+  return [...new Set(images)].sort();
+}
+
+/** An image that no registry has, under one name. */
+export interface OwnImage {
+  readonly name: string;
+  /** Undefined: it was not pushed, and no cell that answers has it. */
+  readonly id: string | undefined;
+  readonly holders: readonly CellId[];
+}
+
+/**
+ * Those among the names that were pushed, or that somebody has built or loaded on a cell.
+ * @param before what the last backup holds. A cell that is away cannot say where its images came from
+ */
+export async function ownImages(
+  context: ApiContext,
+  names: readonly string[],
+  before: readonly ManifestImage[],
+  signal: AbortSignal,
+): Promise<OwnImage[]> {
+  const cells = [...context.replica.state.cells.keys()];
+  const own: OwnImage[] = [];
+  for (let at = 0; at < names.length; at += askedCopiesMax) {
+    const some = names.slice(at, at + askedCopiesMax);
+    const pushes = await readPushed(context.bbs, some, signal);
+    const answers = await askForCopies(context, cells, some, signal, answerDeadlineMs);
+    for (const [place, name] of some.entries()) {
+      const holders = answers.flatMap(({ cellId, copies }) =>
+        copies.some(({ image }) => image === name) ? cellId : [],
+      );
+      const pushed = pushes[place];
+      const found = pushed ? { id: pushed.id, holders } : await madeOnCell(context, name, holders, signal);
+      const earlier = before.find((one) => one.names.includes(name));
+      if (found === 'unknown' && (earlier || isBuiltName(name)))
+        own.push({ name, id: earlier?.id, holders: [] });
+      else if (typeof found === 'object') own.push({ name, ...found });
+    }
+  }
+  return own;
+}
+
+/** The first cell that answers decides. Others may have other content under the name, so they are no holders. */
+async function madeOnCell(context: ApiContext, image: string, cells: readonly CellId[], signal: AbortSignal) {
+  for (const cellId of cells) {
+    const answer = await askCell(context, cellId, 'heldImage', { image }, signal, answerDeadlineMs).catch(
+      () => undefined,
+    );
+    signal.throwIfAborted();
+    if (answer?.held !== undefined)
+      return answer.held.isFromRegistry ? 'registry' : { id: answer.held.id, holders: [cellId] };
+  }
+  return 'unknown';
+}
+
+const snapshotOf = (snapshots: readonly Tagged[], id: string | undefined): Tagged | undefined =>
+  snapshots.find((one) => one.tags.includes(imageTag) && tagValue(one, 'image') === id);
+
+/** Writes those that the target lacks, one after the other. */
+export async function backUpImages(
+  context: ApiContext,
+  target: Target,
+  own: readonly OwnImage[],
+  signal: AbortSignal,
+): Promise<{ images: ManifestImage[]; gaps: Gap[] }> {
+  const result = { images: [] as ManifestImage[], gaps: [] as Gap[] };
+  const repository = repositoryIn(target, imagesPath);
+  let snapshots = own.length === 0 ? [] : await snapshotsAt(context, repository, signal);
+  for (const [id, same] of Map.groupBy(own, (one) => one.id ?? one.name)) {
+    const names = same.map(({ name }) => name);
+    let failure = 'no cell that answers has it';
+    for (const { image, cellId } of same.flatMap(({ name, holders }) =>
+      holders.map((cellId) => ({ image: name, cellId })),
+    )) {
+      if (snapshotOf(snapshots, id) !== undefined) break;
+      const ask = { action: 'backUpImage', repository, image, id, names } as const;
+      await askAboutBackups({ context, signal }, cellId, ask, z.unknown()).catch((error: unknown) => {
+        failure = `cell ${cellId}: ${messageOf(error)}`;
+      });
+      snapshots = await snapshotsAt(context, repository, signal);
+    }
+    const snapshot = snapshotOf(snapshots, id);
+    const name = shortName(names[0] ?? id);
+    if (snapshot === undefined)
+      result.gaps.push({ kind: 'image', name, text: `image ${name} has no backup: ${failure}` });
+    else result.images.push({ id, names, ...factsOf(snapshot) });
+  }
+  return result;
+}
+
+const factsOf = (snapshot: Tagged) => ({
+  platform: tagValue(snapshot, 'platform') ?? '',
+  bytes: Number(tagValue(snapshot, 'bytes')) || 0,
+  snapshot: snapshot.id,
+});
+
+/** `shop/app:2@4f2a91c0b3d1` */
+export const shortName = (name: string): string =>
+  isExact(name) ? name.replace(/sha256:([a-f0-9]{12})[a-f0-9]+$/, '$1') : name;

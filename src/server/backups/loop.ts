@@ -1,0 +1,142 @@
+/** Begins the backups of the cluster, and takes each through its steps. The volume jobs back the volumes up. */
+
+import { sizeText } from '../../api/volumes/volume-text.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import { plural } from '../../base/core/text.ts';
+import { isFailure } from '../../model/backup-manifest.ts';
+import type { BackupRun, ClusterBackup } from '../../model/cluster-backup.ts';
+import { clipReason } from '../../model/workload.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { type LeaderLoop, leaderLoop } from '../leader-loop.ts';
+import { awaitedVolumes, dueRun, isCheckDue } from './core/run.ts';
+import { changeClusterBackup, checkOwner, storedTarget } from './target.ts';
+import { checkNewest, removeOld } from './tidy.ts';
+import { writeBackup } from './write-backup.ts';
+
+export const clusterBackups: LeaderLoop = leaderLoop({
+  name: 'cluster-backups',
+  everyMs: 30_000,
+  debounceMs: 50,
+  maxDelayMs: 500,
+  isNeeded: ({ clusterBackup }) => clusterBackup !== undefined,
+  wakesOn: ({ clusterBackup, volumes, cells }, state) =>
+    clusterBackup || (state.clusterBackup?.value.run?.step === 'volumes' && volumes.size + cells.size > 0),
+  begin:
+    (context, { call }) =>
+    async () => {
+      const backup = context.replica.state.clusterBackup?.value;
+      if (backup?.run !== undefined) return await advance(context, call, backup, backup.run);
+      return backup && (await beginIfDue(context, call, backup));
+    },
+});
+
+/** Returns when the next run is due. */
+async function beginIfDue(
+  context: ApiContext,
+  call: Call,
+  backup: ClusterBackup,
+): Promise<number | undefined> {
+  const [due, since] = [dueRun(backup), context.clock.now()];
+  if (due === undefined || due.at > since) return due?.at;
+  const run = { id: randomName(context.rng), since, repeats: due.repeats, step: 'open' } as const;
+  const isAsSeen = (one: ClusterBackup) =>
+    !one.run && one.since === backup.since && one.ended?.id === backup.ended?.id;
+  await changeClusterBackup(context, call, (one) => (isAsSeen(one) ? { ...one, run } : one));
+  return undefined;
+}
+
+/** Does one step. It stops when somebody has turned the backups off, or has chosen another target. */
+async function advance(
+  context: ApiContext,
+  term: Call,
+  backup: ClusterBackup,
+  run: BackupRun,
+): Promise<undefined> {
+  const dropped = new AbortController();
+  const unsubscribe = context.replica.subscribe((_touched, { clusterBackup }) => {
+    if (clusterBackup?.value.run?.id !== run.id)
+      dropped.abort(new SkepError('Cancelled', 'the run was dropped'));
+  });
+  const call = { ...term, signal: AbortSignal.any([term.signal, dropped.signal]) };
+  try {
+    const outcome = await step(context, call, backup, run).catch((error: unknown): Outcome => {
+      const hint = error instanceof SkepError && error.hint !== undefined ? `; ${error.hint}` : '';
+      const made =
+        run.step === 'tidy' ? `backup ${backup.last?.id} was made, but removing old ones failed: ` : '';
+      return { failure: clipReason(`${made}${messageOf(error)}${hint}`) };
+    });
+    if (outcome !== undefined && !call.signal.aborted) await save(context, term, backup, run, outcome);
+    return undefined;
+  } finally {
+    unsubscribe();
+  }
+}
+
+interface Outcome {
+  /** Absent: the run ends. */
+  readonly next?: BackupRun['step'];
+  readonly facts?: Partial<ClusterBackup>;
+  readonly failure?: string;
+}
+
+/** Undefined: it waits. */
+async function step(
+  context: ApiContext,
+  call: Call,
+  backup: ClusterBackup,
+  run: BackupRun,
+): Promise<Outcome | undefined> {
+  const { replica, clock } = context;
+  if (run.step === 'volumes')
+    return awaitedVolumes(replica.state, run, clock.now()).length === 0 ? { next: 'store' } : undefined;
+  const target = await storedTarget(context, call.signal);
+  switch (run.step) {
+    case 'open':
+      await checkOwner(context, call, target);
+      return { next: 'volumes' };
+    case 'store':
+      return { next: 'tidy', facts: { last: await writeBackup(context, call, target, run) } };
+    case 'tidy': {
+      const mustCheck = isCheckDue(backup, clock.now());
+      const faults = mustCheck ? await checkNewest(context, target, call.signal) : undefined;
+      // The older backups may be the only whole ones.
+      if (!faults?.length) await removeOld(context, call, target, backup.keep, mustCheck);
+      return { facts: faults === undefined ? {} : { checked: { at: clock.now(), faults } } };
+    }
+  }
+}
+
+async function save(
+  context: ApiContext,
+  call: Call,
+  backup: ClusterBackup,
+  run: BackupRun,
+  outcome: Outcome,
+) {
+  const { next, facts, failure } = outcome;
+  const ended = { id: run.id, since: run.repeats ?? run.since, at: context.clock.now(), failure };
+  const change = (one: ClusterBackup): ClusterBackup => {
+    if (one.run?.id !== run.id) return one;
+    return {
+      ...one,
+      ...facts,
+      ...(next === undefined ? { run: undefined, ended } : { run: { ...run, step: next } }),
+    };
+  };
+  // A run that is due fails again and again. One line says all.
+  const isNews = run.by !== undefined || failure === undefined || failure !== backup.ended?.failure;
+  const message =
+    failure === undefined
+      ? madeText({ ...backup, ...facts })
+      : `the backup of the cluster failed: ${failure}`;
+  const line = next === undefined && isNews ? ({ type: 'backup.ended', message } as const) : undefined;
+  await changeClusterBackup(context, { ...call, actor: run.by ?? call.actor }, change, line);
+}
+
+function madeText({ last }: ClusterBackup): string {
+  if (last === undefined) return 'made no backup';
+  const { id, volumes, images, bytes, gaps } = last;
+  const lacks = gaps.filter(isFailure).map(({ text }) => `; ${text}`);
+  return `made backup ${id} of the store, ${plural(volumes, 'volume')} and ${plural(images, 'image')} (${sizeText(bytes)})${lacks.join('')}`;
+}

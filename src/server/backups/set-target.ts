@@ -1,0 +1,294 @@
+/** `skep backup to`: tries a target, says what it would hold, and makes it the target of the cluster. */
+
+import { authorize } from '../../api/access.ts';
+import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
+import { calendarToStore, nextRun } from '../../api/schedules/calendar.ts';
+import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import { claimTarget } from '../../base/file-repository.ts';
+import {
+  imagesPath,
+  ownerIn,
+  repositoryAt,
+  storePath,
+  type Tagged,
+  type TargetLogin,
+} from '../../model/backup-manifest.ts';
+import { parseTarget, targetKey } from '../../model/backup-target.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import type { ClusterBackup, ClusterBackupKeys } from '../../model/cluster-backup.ts';
+import type { CellId } from '../../model/ids.ts';
+import { backupDefaults } from '../../model/volume-backup.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { clipReason } from '../../model/workload.ts';
+import { clusterBackupKey, clusterBackupKeysKey } from '../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { ApiContext, Call, Handler, HandlerInput } from '../context.ts';
+import { sealedPut } from '../routes/https/sealed.ts';
+import { readKeyring } from '../secrets/keyring.ts';
+import { listing, refuseWrongKeys } from '../volumes/backups/repository.ts';
+import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
+import { coveredVolumes, standingGaps } from './core/coverage.ts';
+import { hostsOf } from './core/manifest.ts';
+import { neededImages, ownImages, shortName } from './images.ts';
+import { lockToSet, passphraseLine } from './passphrase.ts';
+import {
+  derive,
+  ensureRepository,
+  hasCode,
+  repositoryIn,
+  snapshotsAt,
+  storedKeys,
+  withRepository,
+} from './target.ts';
+
+/** 165 bits. */
+const passwordChars = 32;
+/** OpenSSH drops connections when more than ten log in at once. */
+const cellsAtOnce = 8;
+
+/** What this server has found at a target, without changing it. */
+interface Found {
+  readonly target: string;
+  readonly login: TargetLogin;
+  readonly holds: BackupPlan['holds'];
+  readonly isLocal: boolean;
+  /** Only of a `known` target. */
+  readonly opened?: { readonly keys: ClusterBackupKeys; readonly snapshots: readonly Tagged[] };
+}
+
+/** The login of one server never goes to another. */
+async function tryTarget(
+  context: ApiContext,
+  call: Call,
+  given: HandlerInput<'planClusterBackup'>['body'],
+): Promise<Found> {
+  const { signal } = call;
+  // Whoever chooses the target can read every volume.
+  if (call.caller) authorize(call.caller, 'console');
+  const state = await latestState(context, signal);
+  refuseOlderHosts(state, capabilities.clusterBackups);
+  const { target } = given;
+  const [old, keys] = [state.clusterBackup?.value, await storedKeys(context, signal)];
+  const kept = old !== undefined && targetKey(old.target) === targetKey(target) ? keys?.login : undefined;
+  const login = { s3: given.s3 ?? kept?.s3, ssh: given.ssh ?? kept?.ssh };
+  refuseWrongKeys({ target, keys: login });
+  const store = repositoryAt(target, storePath, login, keys?.password ?? randomName(context.rng));
+  const isLocal = await withRepository(context, store, signal, (open) => open.isLocal());
+  if (isLocal && parseTarget(target)?.kind === 'folder' && hostsOf(state).length > 1)
+    throw new SkepError(
+      'InvalidRequest',
+      `${target} is a directory of ${context.server}, which the other hosts do not reach`,
+      {
+        field: 'target',
+        hint: 'choose SFTP or S3, or mount one network disk at that path on every host',
+      },
+    );
+  try {
+    const snapshots = await snapshotsAt(context, store, signal);
+    return { target, login, isLocal, holds: 'known', ...(keys && { opened: { keys, snapshots } }) };
+  } catch (error) {
+    if (hasCode(error, 'ResourceNotFound')) return { target, login, isLocal, holds: 'empty' };
+    if (hasCode(error, 'ResourceExists')) return { target, login, isLocal, holds: 'locked' };
+    throw error;
+  }
+}
+
+/** Throws when the home of a volume cannot use the target. Returns warnings, and a cell that the target is on. */
+async function tryFromCells(context: ApiContext, call: Call, { target, login }: Found) {
+  const { state } = context.replica;
+  const repository = repositoryAt(target, imagesPath, login, randomName(context.rng));
+  const homes = new Set(
+    coveredVolumes(state).flatMap(({ home, backup }) => (backup && !backup.ofCluster ? [] : home)),
+  );
+  const warnings = [...homes].flatMap((home) =>
+    home && !state.cells.has(home) ? `${home} is away, so nobody has tried the target from there` : [],
+  );
+  let localTo: CellId | undefined;
+  const waiting = [...state.cells].flatMap(([cellId, { value }]) => (value.rootless ? [] : cellId)).values();
+  const tryInTurn = async (): Promise<void> => {
+    for (const cellId of waiting) {
+      try {
+        if ((await listing(context, cellId, repository, call)).isLocal) localTo = cellId;
+      } catch (error) {
+        // The password is wrong on purpose, so this refusal shows that the cell has got there.
+        if (hasCode(error, 'ResourceExists')) continue;
+        const text = `cell ${cellId} cannot use the target: ${messageOf(error)}`;
+        if (!homes.has(cellId)) warnings.push(`${text}. Volumes that come there will have no backup`);
+        else
+          throw new SkepError('InvalidRequest', text, { field: 'target', hint: (error as SkepError).hint });
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: cellsAtOnce }, tryInTurn));
+  return { warnings, localTo };
+}
+
+export const planClusterBackup: Handler<'planClusterBackup'> = async (context, { body }, call) => {
+  const found = await tryTarget(context, call, body);
+  const fromCells = await tryFromCells(context, call, found);
+  const { state } = context.replica;
+  const localTo = found.isLocal ? context.server : fromCells.localTo;
+  const images = await ownImages(context, await neededImages(context, call.signal), [], call.signal);
+  const old = state.clusterBackup?.value.target;
+  return {
+    holds: found.holds,
+    hasPassphrase: (await readKeyring(context, call)).passphrase !== undefined,
+    volumes: coveredVolumes(state).map((volume) => ({
+      name: volumeText(volume),
+      ownTarget: volume.backup?.ofCluster === undefined ? volume.backup?.target : undefined,
+    })),
+    images: images.map(({ name }) => shortName(name)),
+    gaps: standingGaps(state).filter(({ kind }) => kind !== 'empty'),
+    warnings: [
+      ...(localTo === undefined
+        ? []
+        : [`the target is on ${localTo}: if that host is lost, the backups are lost too`]),
+      ...(old === undefined || found.holds === 'known'
+        ? []
+        : [`the backups in ${old} stay there, and Skep no longer removes old ones`]),
+      ...fromCells.warnings,
+      'all hosts share the login of the target. So an intruder on one cell can delete all backups, unless the target keeps snapshots or versions of its own',
+    ],
+  };
+};
+
+type Wish = HandlerInput<'setClusterBackup'>['body'];
+
+function settingsOf(
+  old: ClusterBackup | undefined,
+  { target, schedule, timeZone, keep, pauseLimitMs }: Wish,
+) {
+  const before = old ?? backupDefaults;
+  const calendar = calendarToStore(
+    { schedule: schedule ?? before.schedule, timeZone: timeZone ?? before.timeZone },
+    old,
+  );
+  refuseUnclearZone(calendar.timeZone, old?.timeZone);
+  nextRun(calendar, 0);
+  return {
+    target,
+    ...calendar,
+    keep: keep ?? before.keep,
+    pauseLimitMs: pauseLimitMs ?? before.pauseLimitMs,
+  };
+}
+
+/** A cluster that was restored has the id of the old one, but not its time of the restore. */
+const usualOwner = ({ clusterBackup, restored }: ClusterState, clusterId: string): string =>
+  clusterBackup?.value.owner ?? `${clusterId}-${restored?.value.at ?? 0}`;
+
+/** The snapshots of the store, as far as the passphrase or the stored key opens it. It changes nothing. */
+async function openStore(context: ApiContext, call: Call, found: Found, { passphrase, takeOver }: Wish) {
+  const { target, login, holds, opened } = found;
+  if (passphrase === undefined) {
+    if (opened !== undefined && takeOver !== true) return opened.snapshots;
+    throw new SkepError('InvalidRequest', `${target} needs the passphrase`, { field: 'passphrase' });
+  }
+  if (holds === 'empty') return [];
+  return await snapshotsAt(context, repositoryAt(target, storePath, login, passphrase), call.signal).catch(
+    (error: unknown) => {
+      if (!hasCode(error, 'ResourceExists')) throw error;
+      throw new SkepError(
+        'InvalidRequest',
+        `this is not the passphrase of the backups in ${target}: nothing was changed`,
+        {
+          field: 'passphrase',
+          hint: 'give the passphrase that they were made with, or choose an empty directory',
+        },
+      );
+    },
+  );
+}
+
+function refuseForeign(target: string, snapshots: readonly Tagged[], ownId: string, clusterId: string): void {
+  const owner = ownerIn(snapshots);
+  if (owner === undefined || owner.id === ownId) return;
+  const who = owner.clusterId === clusterId ? 'another copy of this cluster' : `cluster ${owner.clusterId}`;
+  throw new SkepError('ResourceConflict', `${target} holds the backups of ${who}: nothing was changed`, {
+    field: 'target',
+    hint: 'choose an empty directory. To bring that cluster back: skep host add --restore. To end its backups, and let the new ones push them out: add --take-over',
+  });
+}
+
+/** The passphrase is the first key, so it opens whatever an interrupted command leaves. */
+async function makeKeys(
+  context: ApiContext,
+  call: Call,
+  found: Found,
+  passphrase = '',
+): Promise<ClusterBackupKeys> {
+  const { target, login, holds, opened } = found;
+  if (opened !== undefined) return { ...opened.keys, login };
+  const password = randomName(context.rng, passwordChars);
+  return await withRepository(
+    context,
+    repositoryAt(target, storePath, login, passphrase),
+    call.signal,
+    async (store) => {
+      if (holds === 'empty') await store.create();
+      await store.addPassword(password);
+      return { login, password, seed: await store.seed() };
+    },
+  );
+}
+
+/** Whatever can be refused is refused before the first change. */
+export async function setTarget(context: ApiContext, call: Call, wish: Wish): Promise<void> {
+  const { signal } = call;
+  const { clusterId } = context;
+  const found = await tryTarget(context, call, wish);
+  const old = context.replica.state.clusterBackup?.value;
+  const settings = settingsOf(old, wish);
+  const snapshots = await openStore(context, call, found, wish);
+  const owner =
+    wish.takeOver === true ? randomName(context.rng) : usualOwner(context.replica.state, clusterId);
+  if (wish.takeOver !== true) refuseForeign(wish.target, snapshots, owner, clusterId);
+  const lock = await lockToSet(context, call, wish.passphrase, found.holds !== 'empty');
+  const fromCells = await tryFromCells(context, call, found);
+
+  const keys = await makeKeys(context, call, found, wish.passphrase);
+  const target = { ...keys, target: wish.target };
+  await withRepository(context, repositoryIn(target, storePath), signal, (store) =>
+    claimTarget(store, { id: owner, clusterId }),
+  );
+  await ensureRepository(context, repositoryIn(target, imagesPath), signal);
+  if (lock !== undefined)
+    await context.backupLock?.setPassphrase(lock, passphraseLine(context, call, 'set'), call);
+  const sealed = await sealedPut(context, clusterBackupKeysKey, JSON.stringify(keys), signal);
+  const repository = derive(keys.seed, 'id').slice(0, 16);
+  const localTo = found.isLocal ? context.server : fromCells.localTo;
+  await write(context, call, [clusterBackupKey], ([record]) => {
+    const now = decodeRecord('clusterBackup', record);
+    if (now?.since !== old?.since)
+      throw new SkepError('ResourceConflict', 'somebody else has just changed the backups', {
+        hint: 'try again',
+      });
+    const next = {
+      v: 1,
+      ...pastOf(now, { repository, owner, ...settings }),
+      ...settings,
+      since: context.clock.now(),
+      owner,
+      repository,
+      localTo,
+    } as const;
+    const message = clipReason(
+      `the backups of the cluster go to ${wish.target}, schedule ${settings.schedule}`,
+    );
+    const line = putEvent(context, call, { type: 'backup.changed', subject: 'backups', message });
+    return { puts: [put(clusterBackupKey, next), sealed, line], result: undefined };
+  });
+}
+
+/** What stays true of the runs so far. */
+function pastOf(
+  old: ClusterBackup | undefined,
+  next: Pick<ClusterBackup, 'repository' | 'owner' | 'target'>,
+) {
+  if (old?.repository !== next.repository) return {};
+  const { last, checked, run, ended } = old;
+  return { last, checked, ...(old.owner === next.owner && old.target === next.target && { run, ended }) };
+}

@@ -1,0 +1,177 @@
+/** How a server opens the target of the cluster, and makes sure that this cluster still owns it. */
+
+import { createHmac } from 'node:crypto';
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type FileRepository, readText } from '../../base/file-repository.ts';
+import {
+  backupsIn,
+  type Manifest,
+  manifestFile,
+  ownerIn,
+  parseManifest,
+  repositoryAt,
+  storePath,
+  type Tagged,
+} from '../../model/backup-manifest.ts';
+import {
+  type ClusterBackup,
+  type ClusterBackupKeys,
+  clusterBackupKeysSchema,
+} from '../../model/cluster-backup.ts';
+import type { Repository } from '../../model/volume-backup.ts';
+import { clipReason } from '../../model/workload.ts';
+import { clusterBackupKey, clusterBackupKeysKey } from '../../store/core/keys.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { openSealed } from '../routes/https/sealed.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
+
+const listDeadlineMs = 60_000;
+
+export interface Target extends ClusterBackupKeys {
+  readonly target: string;
+}
+
+export function noTarget(): SkepError {
+  return new SkepError('ResourceNotFound', 'the cluster has no target for backups', {
+    hint: 'choose one: skep backup to TARGET',
+  });
+}
+
+/** Undefined: there are none, or this server cannot decrypt them. */
+export async function storedKeys(
+  context: ApiContext,
+  signal: AbortSignal,
+): Promise<ClusterBackupKeys | undefined> {
+  const text = await openSealed(context, clusterBackupKeysKey, signal);
+  return text === undefined ? undefined : clusterBackupKeysSchema.parse(JSON.parse(text));
+}
+
+export async function storedTarget(context: ApiContext, signal: AbortSignal): Promise<Target> {
+  const target = context.replica.state.clusterBackup?.value.target;
+  if (target === undefined) throw noTarget();
+  const keys = await storedKeys(context, signal);
+  if (keys !== undefined) return { ...keys, target };
+  throw new SkepError('Unavailable', `server ${context.server} cannot decrypt the login of ${target}`, {
+    hint: 'see skep doctor, or set it again with skep backup to',
+  });
+}
+
+/** Nobody can work out the seed from the result. */
+export const derive = (seed: string, purpose: string): string =>
+  createHmac('sha256', seed).update(purpose).digest('hex');
+
+/** Each repository has a password of its own. So a cell can open only those that it has written. */
+export const repositoryIn = ({ target, login, password, seed }: Target, path: string): Repository =>
+  repositoryAt(target, path, login, path === storePath ? password : derive(seed, path));
+
+export function withRepository<T>(
+  { repositories, server }: ApiContext,
+  repository: Repository,
+  signal: AbortSignal,
+  use: (open: FileRepository) => Promise<T>,
+): Promise<T> {
+  if (repositories === undefined) throw new SkepError('Unavailable', `server ${server} cannot run restic`);
+  return repositories.open(repository, signal, use);
+}
+
+export function snapshotsAt(
+  context: ApiContext,
+  repository: Repository,
+  signal: AbortSignal,
+): Promise<Tagged[]> {
+  const late = () =>
+    new SkepError('Timeout', `${repository.target} did not answer within ${listDeadlineMs / 1_000} s`);
+  return withDeadline(context.clock, listDeadlineMs, signal, late, (within) =>
+    withRepository(context, repository, within, (open) => open.snapshots()),
+  );
+}
+
+export const hasCode = (error: unknown, code: SkepError['code']): boolean =>
+  error instanceof SkepError && error.code === code;
+
+/** Only a server creates repositories. A cell would create one in a directory of its own, where nobody finds it. */
+export async function ensureRepository(context: ApiContext, repository: Repository, signal: AbortSignal) {
+  try {
+    await snapshotsAt(context, repository, signal);
+  } catch (error) {
+    if (!hasCode(error, 'ResourceNotFound')) throw error;
+    await withRepository(context, repository, signal, (open) => open.create());
+  }
+}
+
+export class ForeignTarget extends SkepError {
+  constructor(target: string) {
+    super('ResourceConflict', `another cluster owns ${target}, so this one writes and removes no backups`);
+  }
+}
+
+/** Comes before every write and every removal. Returns the snapshots of the store. */
+export async function checkOwner(context: ApiContext, call: Call, target: Target): Promise<Tagged[]> {
+  const before = context.replica.state.clusterBackup?.value;
+  const snapshots = await snapshotsAt(context, repositoryIn(target, storePath), call.signal);
+  const owner = ownerIn(snapshots);
+  const foreignSince = owner?.id === before?.owner ? undefined : (owner?.since ?? before?.since);
+  if (foreignSince !== before?.foreignSince) {
+    const change = (now: ClusterBackup) => (now.since === before?.since ? { ...now, foreignSince } : now);
+    await changeClusterBackup(context, call, change);
+  }
+  if (foreignSince !== undefined) throw new ForeignTarget(target.target);
+  return snapshots;
+}
+
+/** Snapshots that backups of the cluster name. */
+export interface Named {
+  /** With the id of its volume. */
+  readonly volumes: readonly { readonly volumeId: string; readonly id: string }[];
+  readonly images: readonly string[];
+}
+
+const namedIn = ({ volumes, images }: Manifest): Named => ({
+  volumes: volumes.map(({ id, backup }) => ({ volumeId: id, id: backup.id })),
+  images: images.map(({ snapshot }) => snapshot),
+});
+
+/** By the id of a backup. A manifest never changes, and to read one takes a second. */
+const namedBy = new WeakMap<ApiContext['replica'], ReadonlyMap<string, Named>>();
+
+/** What must stay as long as the backups among these snapshots do. */
+export async function namedSnapshots(
+  context: ApiContext,
+  target: Target,
+  snapshots: readonly Tagged[],
+  signal: AbortSignal,
+): Promise<Named> {
+  const all = new Map<string, Named>();
+  for (const { id } of backupsIn(snapshots))
+    all.set(
+      id,
+      namedBy.get(context.replica)?.get(id) ?? namedIn(await readManifest(context, target, id, signal)),
+    );
+  namedBy.set(context.replica, all);
+  const named = [...all.values()];
+  return { volumes: named.flatMap(({ volumes }) => volumes), images: named.flatMap(({ images }) => images) };
+}
+
+export const readManifest = (context: ApiContext, target: Target, id: string, signal: AbortSignal) =>
+  withRepository(context, repositoryIn(target, storePath), signal, async (store) =>
+    parseManifest(await readText(store, id, manifestFile)),
+  );
+
+/** @param change returns the same object to change nothing */
+export async function changeClusterBackup(
+  context: ApiContext,
+  call: Call,
+  change: (backup: ClusterBackup) => ClusterBackup,
+  line?: { readonly type: 'backup.changed' | 'backup.ended'; readonly message: string },
+): Promise<void> {
+  await write(context, call, [clusterBackupKey], ([record]) => {
+    const before = decodeRecord('clusterBackup', record);
+    if (before === undefined) throw noTarget();
+    const after = change(before);
+    const event =
+      line && putEvent(context, call, { ...line, subject: 'backups', message: clipReason(line.message) });
+    const puts = after === before ? [] : [put(clusterBackupKey, after), ...(event ? [event] : [])];
+    return { puts, result: undefined };
+  });
+}

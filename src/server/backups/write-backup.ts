@@ -1,0 +1,85 @@
+/** The step of a run that makes the backup count: it writes the images, and then the store with the manifest. */
+
+import { buffer } from 'node:stream/consumers';
+import { messageOf } from '../../base/core/errors.ts';
+import {
+  backupsIn,
+  type Gap,
+  imagesPath,
+  type ManifestVolume,
+  manifestFile,
+  manifestText,
+  storeFile,
+  storePath,
+  volumePath,
+} from '../../model/backup-manifest.ts';
+import type { BackupRun } from '../../model/cluster-backup.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { backupsOf } from '../quorum/store.ts';
+import { storedRepository } from '../volumes/backups/repository.ts';
+import { latestState } from '../write.ts';
+import { coveredVolumes, standingGaps } from './core/coverage.ts';
+import { type Contents, hostsOf, summaryOf, tagsOf, volumePart } from './core/manifest.ts';
+import { backUpImages, neededImages, ownImages } from './images.ts';
+import { checkOwner, readManifest, repositoryIn, type Target, withRepository } from './target.ts';
+
+export async function writeBackup(context: ApiContext, call: Call, target: Target, run: BackupRun) {
+  const { signal } = call;
+  const [newest] = backupsIn(await checkOwner(context, call, target));
+  // The store comes first, so the manifest knows every volume and image that it names.
+  const at = context.clock.now();
+  const store = await buffer(backupsOf(context).stream({ signal }));
+  const state = await latestState(context, signal);
+  const [hosts, gaps] = [hostsOf(state), standingGaps(state)];
+  const needed = await neededImages(context, signal);
+  const volumes = await volumeEntries(context, target, run, signal);
+  // A damaged backup must not keep the next one from being made.
+  const before = newest && (await readManifest(context, target, newest.id, signal).catch(() => undefined));
+  const own = await ownImages(context, needed, before?.images ?? [], signal);
+  const images = await backUpImages(context, target, own, signal);
+  const contents: Contents = {
+    release: context.version,
+    clusterId: context.clusterId,
+    at,
+    hasMesh: state.meshHosts.size > 0,
+    hosts,
+    volumes: volumes.entries,
+    imagesPassword: repositoryIn(target, imagesPath).keys.password,
+    images: images.images,
+    gaps: [...volumes.gaps, ...images.gaps, ...gaps],
+  };
+  // The images may have taken long.
+  if (own.length > 0) await checkOwner(context, call, target);
+  const files = { [storeFile]: store, [manifestFile]: Buffer.from(manifestText(contents)) };
+  const id = await withRepository(context, repositoryIn(target, storePath), signal, (open) =>
+    open.write(files, tagsOf(contents)),
+  );
+  return summaryOf(id, contents);
+}
+
+async function volumeEntries(context: ApiContext, target: Target, run: BackupRun, signal: AbortSignal) {
+  const { state } = context.replica;
+  const parts = coveredVolumes(state).map((volume) => ({ volume, ...volumePart(state, run, volume) }));
+  const entries: ManifestVolume[] = [];
+  const gaps: Gap[] = parts.flatMap(({ gap }) => gap ?? []);
+  for (const { volume, entry } of parts) {
+    try {
+      if (entry !== undefined)
+        entries.push({ ...entry, repository: await placeOf(context, target, volume, signal) });
+    } catch (error) {
+      signal.throwIfAborted();
+      const name = volumeText(volume);
+      gaps.push({ kind: 'volume', name, text: `volume ${name} is left out: ${messageOf(error)}` });
+    }
+  }
+  return { entries, gaps };
+}
+
+async function placeOf(context: ApiContext, target: Target, volume: Volume, signal: AbortSignal) {
+  if (volume.backup?.ofCluster === undefined)
+    return await storedRepository(context, 'backup', volume, signal);
+  const path = volumePath(volume.id);
+  return { path, password: repositoryIn(target, path).keys.password };
+}

@@ -1,0 +1,144 @@
+/** Restic repositories in memory, for servers and cells on a virtual clock. Of a rule it knows only `last`. */
+import type { OpenRepository, Repositories } from '../../../src/agent/volumes/backups/ports.ts';
+import {
+  backupTag,
+  bytesTag,
+  snapshotsIn,
+  tagsOf,
+  unfinishedTag,
+} from '../../../src/agent/volumes/core/restic-text.ts';
+import type { Clock } from '../../../src/base/clock.ts';
+import { SkepError } from '../../../src/base/core/errors.ts';
+import type { FileRepositories, FileRepository } from '../../../src/base/file-repository.ts';
+import type { Tagged } from '../../../src/model/backup-manifest.ts';
+import type { Repository, Retention } from '../../../src/model/volume-backup.ts';
+import type { ApiContext } from '../../../src/server/context.ts';
+import { backupMagic } from '../../../src/store/core/backup-format.ts';
+
+interface Snapshot extends Tagged {
+  readonly files: Readonly<Record<string, Uint8Array>>;
+}
+
+interface Stored {
+  readonly seed: string;
+  passwords: string[];
+  /** The oldest first. */
+  snapshots: Snapshot[];
+}
+
+export class MemoryTarget {
+  /** By target. */
+  readonly all = new Map<string, Stored>();
+  /** Each change, such as `write /b/store`. */
+  readonly changes: string[] = [];
+  /** Called before each use, with a text like those of `changes`. It may throw. */
+  trouble: (what: string) => void = () => undefined;
+  isLocal = false;
+  readonly #clock: Pick<Clock, 'now'>;
+  #ids = 0;
+
+  constructor(clock: Pick<Clock, 'now'>) {
+    this.#clock = clock;
+  }
+
+  readonly files: FileRepositories = { open: (repository, _signal, use) => use(this.open(repository)) };
+  readonly volumes: Repositories = { open: (repository, _signal, use) => use(this.openVolume(repository)) };
+
+  /** All that a server needs for `skep backup to`. The store is a stand-in, and the passphrase locks nothing. */
+  serverParts(): Pick<ApiContext, 'repositories' | 'backups' | 'backupLock'> {
+    const unused = () => Promise.reject(new Error('a server in memory keeps no backups'));
+    async function* stream() {
+      yield Buffer.from(backupMagic);
+    }
+    return {
+      repositories: this.files,
+      backups: { list: unused, save: unused, remove: unused, stream },
+      backupLock: {
+        lockFor: async (publicKey) => ({ publicKey, salt: '' }),
+        setPassphrase: async () => undefined,
+      },
+    };
+  }
+
+  #use({ target, keys }: Repository, action = 'read'): Stored {
+    this.trouble(`${action} ${target}`);
+    const stored = this.all.get(target);
+    if (stored === undefined) throw new SkepError('ResourceNotFound', `${target} holds no repository`);
+    if (!stored.passwords.includes(keys.password))
+      throw new SkepError('ResourceExists', `${target} refuses the password`);
+    if (action !== 'read') this.changes.push(`${action} ${target}`);
+    return stored;
+  }
+
+  open(repository: Repository): FileRepository {
+    const { target, keys } = repository;
+    const use = (action?: string) => this.#use(repository, action);
+    const write: FileRepository['write'] = async (files, tags) => {
+      const id = (++this.#ids).toString(16).padStart(8, '0');
+      use('write').snapshots.push({ id, at: this.#clock.now(), tags, files });
+      return id;
+    };
+    return {
+      isLocal: async () => this.isLocal,
+      create: async () => {
+        this.trouble(`create ${target}`);
+        this.changes.push(`create ${target}`);
+        this.all.set(target, { seed: `seed ${++this.#ids}`, passwords: [keys.password], snapshots: [] });
+      },
+      snapshots: async () => use().snapshots.toReversed(),
+      async read(id, file, onChunk) {
+        const content = use().snapshots.find((one) => one.id === id)?.files[file];
+        if (content === undefined) throw new SkepError('Unavailable', `${id} has no ${file}`);
+        await onChunk(Buffer.from(content));
+      },
+      write,
+      writeStream: async (_file, _input, tags) => void (await write({}, tags)),
+      expired: async (tag, keep) => expired(use(), tag, keep),
+      async forget(ids) {
+        if (ids.length > 0) use('forget').snapshots = use().snapshots.filter(({ id }) => !ids.includes(id));
+      },
+      prune: async () => void use('prune'),
+      check: async () => this.trouble(`check ${target}`),
+      seed: async () => use().seed,
+      addPassword: async (password) => void use('key').passwords.push(password),
+      otherKeys: async () => use().passwords.filter((one) => one !== keys.password),
+      removeKey: async (id) => void use('key').passwords.splice(use().passwords.indexOf(id), 1),
+    };
+  }
+
+  openVolume(repository: Repository): OpenRepository {
+    const open = this.open(repository);
+    const asRestic = ({ id, at, tags }: Tagged) => ({ id, time: new Date(at).toISOString(), tags });
+    return {
+      isLocal: open.isLocal,
+      create: open.create,
+      snapshots: async () => snapshotsIn(JSON.stringify((await open.snapshots()).map(asRestic))),
+      pass: async (_folder, { notes }) => ({
+        id: await open.write({}, tagsOf(notes)),
+        bytes: 1_000,
+        addedBytes: 10,
+      }),
+      finish: async ({ id, bytes }) => {
+        const stored = this.#use(repository, 'write');
+        const finished = (tags: readonly string[]) => [
+          ...tags.filter((tag) => tag !== unfinishedTag),
+          backupTag,
+          bytesTag(bytes),
+        ];
+        stored.snapshots = stored.snapshots.map((one) =>
+          one.id === id ? { ...one, tags: finished(one.tags) } : one,
+        );
+      },
+      thin: async (_volume, keep, unfinished, spared) =>
+        await open.forget([
+          ...unfinished,
+          ...(await open.expired(backupTag, keep)).filter((id) => !spared.includes(id)),
+        ]),
+      verify: open.prune,
+      restore: () => Promise.reject(new Error('a repository in memory holds no data')),
+    };
+  }
+}
+
+const expired = ({ snapshots }: Stored, tag: string, { last = 1 }: Retention): string[] =>
+  snapshots.flatMap(({ id, tags }) => (tags.includes(tag) ? id : [])).slice(0, -last);
