@@ -42,7 +42,7 @@ After a host has joined, it remembers all servers, and finds the cluster when th
 | \`etcd/\` | this server's part of the store, and the log of etcd |
 | \`pki/\` | certificates and keys of this host |
 | \`volumes/\` | the data of [volumes](../volumes.md), unless \`cell.volumeDir\` names another directory |
-| \`backups/\` | [backups](../operating.md#backups) |
+| \`backups/\` | [backups](../backups.md#backups-of-the-store-alone) |
 | \`explain.jsonl\`, \`explain.jsonl.1\` | the [decision trace](../placement.md#the-decision-trace), at most 16 MB each |
 | \`cluster.json\`, \`servers.json\`, \`serving.json\` | which cluster, where its servers are, whether this host is one |
 | \`flags.json\` | the flags of the agent's last start, for \`skep doctor\` |

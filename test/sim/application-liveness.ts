@@ -1,6 +1,7 @@
 /** What the leader's loops must have finished some time after the last fault. It reads the store, and no server's copy. */
 
 import type { Application, Revision } from '../../src/model/application-record.ts';
+import type { ClusterBackup } from '../../src/model/cluster-backup.ts';
 import type { Definition } from '../../src/model/definition.ts';
 import type { Follow } from '../../src/model/follow.ts';
 import type { ImageWatch } from '../../src/model/image-watch.ts';
@@ -10,6 +11,7 @@ import type { Secret } from '../../src/model/secret.ts';
 import { awaitsCallback } from '../../src/model/task-callback.ts';
 import {
   applicationKey,
+  clusterBackupKey,
   revisionKey,
   root,
   routeCertificateKey,
@@ -57,6 +59,7 @@ export function applicationProblems(cluster: Cluster): string[] {
     callbackProblems,
     rehearsalProblems,
     followProblems,
+    backupProblems,
   ].flatMap((of) => of(cluster));
 }
 
@@ -69,6 +72,11 @@ const followProblems = (cluster: Cluster): string[] =>
     .map(
       ({ name, head, failure }) => `the commit of ${name} has no result: ${JSON.stringify(failure ?? head)}`,
     );
+
+function backupProblems(cluster: Cluster): string[] {
+  const run = read<ClusterBackup>(cluster, clusterBackupKey)?.run;
+  return run === undefined ? [] : [`the backup of the cluster is still at the step ${run.step}`];
+}
 
 const callbackProblems = ({ checker }: Cluster): string[] =>
   [...checker.tasks.values()]

@@ -47,6 +47,7 @@ export class ApplicationWorkload {
       if (chance > 0.3 && chance < 0.5) this.#follow(chance < 0.4);
       if (chance > 0.6 && chance < 0.7) this.#callBack();
       if (chance > 0.3 && chance < 0.6) this.#rehearse(chance < 0.5 ? 'job' : 'failing-job');
+      if (chance > 0.45 && chance < 0.75) this.#backUp();
       if (chance < 0.4) this.#up(this.#nextShop());
       else if (chance < 0.65) this.#setToken();
       else if (chance < 0.85) this.#setTarget();
@@ -124,6 +125,20 @@ export class ApplicationWorkload {
     this.#client.call('app follow site', (context, call) =>
       operations.setFollow(context, { params: { name: 'site' }, body }, call),
     );
+  }
+
+  #backUp(): void {
+    const login = { s3: { keyId: 'id', secret: 'secret' }, passphrase: 'five or more words' };
+    const body = routes.setClusterBackup.body.parse({
+      target: 's3:backups.test/all',
+      schedule: 'never',
+      ...login,
+    });
+    this.#client.call('backup to, and backup now', async (context, call) => {
+      if (context.replica.state.clusterBackup === undefined)
+        await operations.setClusterBackup(context, { body }, call);
+      await operations.startClusterBackup(context, { body: {} }, call);
+    });
   }
 
   #down(): void {

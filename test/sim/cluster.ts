@@ -13,6 +13,7 @@ import type { Git } from '../../src/server/follow/git.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { serverKey } from '../../src/store/core/keys.ts';
 import { MemoryStore } from '../../src/store/memory/memory-store.ts';
+import { MemoryTarget } from '../kit/volumes/memory-target.ts';
 import { SimAlerts } from './alerts.ts';
 import { ContainerChecker } from './container-checker.ts';
 import { SimDisk } from './disk.ts';
@@ -84,7 +85,8 @@ export class Cluster {
       rng: seededRng(intBetween(rng, 1, 2 ** 31)),
       duplicates: options.duplicates,
     });
-    this.world = { clock, rng, log, network: this.network, images: { ...faultyImages(), ...dump?.images } };
+    const images = { ...faultyImages(), ...dump?.images };
+    this.world = { clock, rng, log, network: this.network, images, target: new MemoryTarget(clock) };
     this.#storeProcess = new SimProcess('store', clock);
     this.store = new MemoryStore(this.#storeProcess.clock);
     const names = serverNames(options.servers, dump);

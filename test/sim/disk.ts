@@ -54,7 +54,7 @@ export class SimDisk {
     copier.state.runMs = Math.round(10 * 200 ** this.#rng.next());
     const idOf = (path: string): string => path.split('/').at(-2) ?? '';
     const lacking = (): never => {
-      throw new SkepError('InvalidConfig', 'a simulated cell copies volumes, and makes no backups');
+      throw new SkepError('InvalidConfig', 'a simulated cell makes no archives');
     };
     const files: VolumeFiles = {
       flush: slow(async () => process.clock.now()),
@@ -62,13 +62,13 @@ export class SimDisk {
         await process.clock.sleep(copier.state.runMs, signal);
         await volumeFolders.copy(idOf(from), idOf(to), { isSnapshot: false, signal });
       },
-      markWritten: lacking,
-      hidesChanges: lacking,
+      markWritten: slow(async () => undefined),
+      hidesChanges: slow(async () => false),
       pack: lacking,
       unpack: lacking,
       shiftOwners: lacking,
     };
-    const backupTools = { files, repositories: { open: lacking } };
+    const backupTools = { files, repositories: this.#world.target.volumes };
     return { volumeFolders, hostPaths: fakeHostPaths({ writable: ['/srv'] }), copier, backupTools };
   }
 }

@@ -145,6 +145,7 @@ export class SimServer {
       planner: createPlanner(),
       explainer: createExplainer(),
       version: '0.0.0',
+      ...world.target.serverParts(),
       git: this.#options.git ?? siteRepository(clock),
       alertSender: this.#options.senderOf(process),
     };

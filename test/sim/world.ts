@@ -1,6 +1,7 @@
 /** What every part of a simulation shares. */
 import type { Clock } from '../../src/base/clock.ts';
 import type { Rng } from '../../src/base/core/rng.ts';
+import type { MemoryTarget } from '../kit/volumes/memory-target.ts';
 import type { EventLog } from './event-log.ts';
 import type { Images } from './images.ts';
 import type { Network } from './network.ts';
@@ -12,4 +13,6 @@ export interface World {
   readonly log: EventLog;
   readonly network: Network;
   readonly images: Images;
+  /** Where backups go. */
+  readonly target: MemoryTarget;
 }

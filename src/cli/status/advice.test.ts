@@ -71,6 +71,8 @@ const follow = (change: object) =>
     restoredAt: 0,
     ...change,
   });
+const clusterBackup = (change: object) =>
+  raw(keyOf('clusterBackup', {}), { ...backup, owner: 'o', repository: 'r', ...change });
 const standby = (change: object) => [
   { cells: [cell('a'), cell('b')] },
   volume('a', { standby: { everyMs: 60_000, since: 0, ...change } as Volume['standby'] }),
@@ -126,6 +128,12 @@ const scenes: readonly Scene[] = [
     ['volume use data old', 'volume create data --empty', 'volume rm data@old'],
   ],
   ['a late backup', [volume('a', { backup: { ...backup, since: 0 } })], ['volume show data']],
+  ['a late backup of the cluster', [clusterBackup({ since: 0 })], ['backup show']],
+  [
+    'a failed backup of the cluster',
+    [clusterBackup({ ended: { id: 'r', since: now, at: now, failure: 'full' } })],
+    ['backup now'],
+  ],
   ['a lost zone', [lostHosts(['b', 'c', 'd'], ['a'])], ['brain confirm-loss']],
   ['a drain', [lrp('web', [running]), { specs: [buildDrained('a')] }], ['cell show a']],
   [

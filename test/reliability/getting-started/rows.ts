@@ -50,11 +50,39 @@ async function installPackage(): Promise<void> {
   );
 }
 
-/** The row itself does the work of ssh-copy-id, which would ask for a password. */
+/** Types the command on a terminal, and answers its questions. The row adds the new key on nas, as the reader would. */
+async function backUpTo(notes: Notes, command: string): Promise<void> {
+  const shows = (text: string) =>
+    eventually(text, 300_000, async () => {
+      const screen = readFileSync(fileOn(laptop, 'root/shop/screen'), 'utf8');
+      if (!screen.includes(text)) throw new Error(screen);
+      return screen;
+    });
+  const answer = async (question: string, line: string): Promise<void> => {
+    await shows(question);
+    await rig.must(laptop, `printf '${line}\\r' > shop/keys`);
+  };
+  const talk = async (): Promise<void> => {
+    await answer('Are they the same?', 'y');
+    authorise(/restrict ssh-ed25519 \S+/.exec(await shows('Press Enter'))?.[0] ?? '');
+    await answer('Press Enter', '');
+    await answer('Back the cluster up', 'y');
+    for (const question of ['New passphrase', 'Once more'])
+      await answer(question, 'five or more random words');
+  };
+  const [said] = await Promise.all([
+    type(notes, `mkfifo keys; script -qefc '${command}' screen <>keys`),
+    talk(),
+  ]);
+  notes.holds(
+    'the first backup holds the store and the volume',
+    said.includes('holds the store, 1 volume'),
+    said,
+  );
+}
+
 async function follow(notes: Notes, command: string): Promise<unknown> {
-  const [, key] = /^ssh-copy-id -i (\S+) bak@nas$/.exec(command) ?? [];
-  if (key !== undefined)
-    return authorise(readFileSync(fileOn(laptop, `root/shop/${key}.pub`), 'utf8').trim());
+  if (command.startsWith('skep backup to')) return backUpTo(notes, command);
   if (command.startsWith('skep up')) {
     await loadImages();
     await type(notes, usePebble);
@@ -67,7 +95,7 @@ async function follow(notes: Notes, command: string): Promise<unknown> {
 async function checkRestore(notes: Notes): Promise<void> {
   const sql = (text: string) => type(notes, `skep exec shop_db -- psql -U postgres -Atc '${text}'`);
   await sql('CREATE TABLE orders AS SELECT 81 AS id');
-  await type(notes, 'skep volume backup shop/data');
+  await type(notes, 'skep backup now');
   await sql('DROP TABLE orders');
   await type(notes, 'skep volume restore shop/data --yes');
   const found = await eventually('db answers', 60_000, () => sql('SELECT id FROM orders'));

@@ -1,0 +1,103 @@
+/** The repositories of the store and of the images, with the restic of the search path. */
+import { randomBytes } from 'node:crypto';
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { resticFileRepositories } from '../../../src/agent/host/restic-files.ts';
+import { secretDirectory } from '../../../src/agent/host/secret-directory.ts';
+import { claimTarget, type FileRepository, readText } from '../../../src/base/file-repository.ts';
+import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
+import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
+import { ownerIn } from '../../../src/model/backup-manifest.ts';
+import type { BackupKeys } from '../../../src/model/volume-backup.ts';
+import { beginCell, cell, signal } from '../../kit/volumes/backup-cell.ts';
+import { fakeS3 } from '../../kit/volumes/fake-s3.ts';
+import { cheapPassword, cheapRepository } from '../../kit/volumes/restic.ts';
+import { smallDisk } from '../../kit/volumes/small-disk.ts';
+
+beforeEach(beginCell);
+
+function open<T>(target: string, keys: BackupKeys, use: (open: FileRepository) => Promise<T>): Promise<T> {
+  const keyFolder = secretDirectory({ socket: join(cell.root, 'socket'), dataDir: cell.root });
+  const options = {
+    backupFolders: [join(target, '..')],
+    cacheFolder: join(cell.root, 'cache'),
+    keyFolder,
+    clock,
+    rng,
+  };
+  return resticFileRepositories(options).open({ target, keys }, signal, use);
+}
+
+const inFolder = <T>(use: (open: FileRepository) => Promise<T>, folder = cell.root) =>
+  open(cheapRepository(join(folder, 'store')), { password: cheapPassword }, use);
+
+test('on S3, a second password opens the same files and gives the same seed, until it is removed', async () => {
+  const target = `s3:${(await fakeS3('right')).url}/bucket/all/store`;
+  const as = <T>(password: string, use: (open: FileRepository) => Promise<T>) =>
+    open(target, { password, s3: { keyId: 'right', secret: 'secret' } }, use);
+  await expect(as('café au lait', (store) => store.snapshots())).rejects.toMatchObject({
+    code: 'ResourceNotFound',
+  });
+  const seed = await as('café au lait', async (store) => {
+    await store.create();
+    await store.addPassword('drawn');
+    return await store.seed();
+  });
+  await as('drawn', async (store) => {
+    const id = await store.write({ a: Buffer.from('one'), b: Buffer.from('two') }, ['x']);
+    expect([await readText(store, id, 'b'), await store.seed()]).toEqual(['two', seed]);
+    for (const key of await store.otherKeys()) await store.removeKey(key);
+  });
+  await expect(as('café au lait', (store) => store.snapshots())).rejects.toMatchObject({
+    code: 'ResourceExists',
+  });
+}, 300_000);
+
+test('the last claim counts, and a rule of retention removes no owner', () =>
+  inFolder(async (store) => {
+    expect(await store.expired('x', { last: 1 })).toEqual([]);
+    for (const id of ['old', 'new', 'new']) await claimTarget(store, { id, clusterId: 'c' });
+    const ids = [
+      await store.write({ a: Buffer.from('1') }, ['x']),
+      await store.write({ b: Buffer.from('2') }, ['x']),
+    ];
+    expect(await store.expired('x', { last: 1 })).toEqual([ids[0]]);
+    await store.forget(ids);
+    await store.prune();
+    expect(ownerIn(await store.snapshots())).toMatchObject({ id: 'new', generation: 2 });
+  }));
+
+test('a stream that breaks off gets no tags', () =>
+  inFolder(async (images) => {
+    async function* tar(isWhole: boolean) {
+      yield Buffer.from('layers');
+      if (!isWhole) throw new Error('the engine has died');
+    }
+    await expect(images.writeStream('image.tar', tar(false), ['broken'])).rejects.toThrow('engine has died');
+    await images.writeStream('image.tar', tar(true), ['whole', 'image=a']);
+    const finished = (await images.snapshots()).filter(({ tags }) => !tags.includes('skep-unfinished'));
+    expect(finished.map(({ tags }) => tags)).toEqual([['whole', 'image=a']]);
+    expect(await readText(images, finished[0]?.id ?? '', 'image.tar')).toBe('layers');
+  }));
+
+test('the check finds a pack that is gone, without reading the data', () =>
+  inFolder(async (store) => {
+    await store.write({ a: Buffer.from('1') }, ['x']);
+    await store.check(0);
+    const data = join(cell.root, 'store/data');
+    const pack = readdirSync(data, { recursive: true, withFileTypes: true }).find((one) => one.isFile());
+    rmSync(join(pack?.parentPath ?? '', pack?.name ?? ''));
+    await expect(store.check(0)).rejects.toThrow();
+  }));
+
+test('a full target says so, and keeps what it had', async () => {
+  const disk = smallDisk(16);
+  onTestFinished(() => disk.close());
+  await inFolder(async (store) => {
+    const id = await store.write({ a: Buffer.from('kept') }, ['x']);
+    await expect(store.write({ a: randomBytes(20 * 2 ** 20) }, ['x'])).rejects.toThrow('store is full');
+    expect((await store.snapshots()).map((one) => one.id)).toEqual([id]);
+    expect(await readText(store, id, 'a')).toBe('kept');
+  }, disk.path);
+}, 300_000);
