@@ -1,6 +1,6 @@
 /** The repositories of the store and of the images, with the restic of the search path. */
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { resticFileRepositories } from '../../../src/agent/host/restic-files.ts';
@@ -83,11 +83,9 @@ test('a stream that breaks off gets no tags', () =>
 
 test('the check finds a pack that is gone, without reading the data', () =>
   inFolder(async (store) => {
-    await store.write({ a: Buffer.from('1') }, ['x']);
+    await store.write({ a: randomBytes(100_000) }, ['x']);
     await store.check(0);
-    const data = join(cell.root, 'store/data');
-    const pack = readdirSync(data, { recursive: true, withFileTypes: true }).find((one) => one.isFile());
-    rmSync(join(pack?.parentPath ?? '', pack?.name ?? ''));
+    execFileSync('find', [join(cell.root, 'store/data'), '-type', 'f', '-size', '+90k', '-delete']);
     await expect(store.check(0)).rejects.toThrow();
   }));
 
