@@ -90,6 +90,39 @@ describe('a backup', () => {
     },
   );
 
+  test('stays against the rule while a backup of the cluster names it', async () => {
+    const [named, , newest] = [await backUp(), await backUp(), await backUp()].map(({ backup }) => backup.id);
+    await serve({ action: 'tidyBackups', volume, repository, keep: { last: 1 }, spared: [named ?? ''] });
+    expect(await listed()).toEqual([newest, named]);
+  });
+
+  test.each([false, true])('of two volumes holds one moment of both (snapshots: %s)', async (isOn) => {
+    cell.canSnapshot = isOn;
+    const other = { ...volume, id: 'w', name: 'dumps', data: 'other' };
+    await directories().begin({ ...other, id: other.data, volumeId: other.id });
+    await directories().stamp(other.data, { isComplete: true } as never);
+    let pauses = 0;
+    cell.lastWrite = () => {
+      write('ledger', `data ${++pauses}`);
+      fs.writeFileSync(join(directories().pathOf(other.data), 'ledger'), `dumps ${pauses}`);
+    };
+    const parts = [volume, other].map((one) => ({
+      volume: one,
+      repository: { ...repository, target: cheapRepository(join(cell.root, 'backups', one.id)) },
+      mayCreate: false,
+      writers: [],
+    }));
+    const made = JSON.parse(
+      `${await serve({ action: 'backUpTogether', parts, pauseLimitMs: 170_000 })}`,
+    ) as Made[];
+    const held = parts.map((part, place) =>
+      shell(
+        `RESTIC_PASSWORD=${cheapPassword} restic --no-cache -r ${part.repository.target} dump ${made[place]?.backup.id} /data/ledger`,
+      ),
+    );
+    expect([held, pauses, await sets()]).toEqual([['data 1', 'dumps 1'], 1, ['now', 'other']]);
+  });
+
   test('holds files on another device, as overlayfs and subvolumes of btrfs have them, and so does an export', async () => {
     const inner = join(cell.data, 'inner');
     fs.mkdirSync(inner);

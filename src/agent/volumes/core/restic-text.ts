@@ -168,7 +168,7 @@ const failures = [
     'ResourceNotFound',
     'holds no repository. Is its disk mounted?',
   ],
-  [/no space left|quota exceeded/i, 'InsufficientResources', 'is full'],
+  [/no space left|quota exceeded/i, 'InsufficientResources', 'is full: it has no space left'],
   [/read-only file system/, 'InvalidRequest', `is read-only. ${readOnlyPlaces}`],
 ] as const;
 

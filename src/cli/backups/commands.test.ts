@@ -1,0 +1,82 @@
+/** What the commands and a Compose file do with the backups of the cluster, against the real handlers. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { startApiServer } from '../../../test/kit/api-server.ts';
+import { knowingCell } from '../../../test/kit/applications/application-world.ts';
+import { clusterRecords } from '../../../test/kit/builders.ts';
+import { runCli } from '../../../test/kit/cli/cli-run.ts';
+import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
+import type { ClusterBackup } from '../../model/cluster-backup.ts';
+import { backupDefaults } from '../../model/volume-backup.ts';
+import { put } from '../../server/write.ts';
+import { clusterBackupKey } from '../../store/core/keys.ts';
+import { dueBackups, setBackups } from '../applications/backups.ts';
+import type { Cli } from '../cli.ts';
+
+vi.setConfig({ testTimeout: 60_000 });
+
+const now = Date.now();
+const settings = {
+  v: 1,
+  ...backupDefaults,
+  target: '/all',
+  since: now,
+  owner: 'o',
+  repository: 'r',
+} as const;
+const last = { id: '4f2a91c0', at: now, oldestAt: now, volumes: 1, images: 0, bytes: 1, gaps: [] };
+
+async function cluster() {
+  const api = await startApiServer();
+  onTestFinished(() => api.close());
+  const raw = volumeTexts(
+    ...['shop/data', 'shop/cache.0', 'shop/cache.1'].map((name) => buildVolume(name, 'a')),
+  );
+  const records = clusterRecords({ cells: [knowingCell('a')], raw });
+  await api.seed({
+    puts: [put(clusterBackupKey, settings), ...records.map(([key, value]) => ({ key, value }))],
+  });
+  const off = () =>
+    [...api.replica.state.volumes.all.values()]
+      .flatMap(({ value }) => (value.noBackup ? value.name : []))
+      .sort();
+  return { api, off, skep: (words: string) => runCli(words.split(' '), { server: api.socketPath }) };
+}
+
+const gap = { kind: 'volume', name: 'shop/data', text: 'volume shop/data has no backup' } as const;
+
+test.each<[string, Partial<ClusterBackup>, string | undefined, number, string]>([
+  ['is whole', { last }, undefined, 0, 'Backup 4f2a91c0 holds the store, 1 volume'],
+  ['lacks a volume', { last: { ...last, gaps: [gap] } }, undefined, 9, gap.text],
+  [
+    'fails its check',
+    { last, checked: { at: now, faults: ['the store: a pack is gone'] } },
+    undefined,
+    9,
+    'a pack is gone',
+  ],
+  ['fails', { last }, 'the target is full', 1, 'the backup failed: the target is full'],
+])('`backup now` says that the backup %s', async (_name, facts, failure, code, text) => {
+  const { api, skep } = await cluster();
+  const run = skep('backup now');
+  const { id } = await vi.waitUntil(() => api.replica.state.clusterBackup?.value.run, 50_000);
+  await api.seed({
+    puts: [put(clusterBackupKey, { ...settings, ...facts, ended: { id, since: now, at: now, failure } })],
+  });
+  expect([await run.code, run.err.text]).toEqual([code, expect.stringContaining(text)]);
+});
+
+test('`status` names the volumes without a backup', async () => {
+  const run = (await cluster()).skep('status');
+  await run.code;
+  expect(run.out.text).toMatch(/^Backup +a loss of all hosts would cost .*shop\/data.* have no backup$/m);
+});
+
+test('--off and --on of a volume, and `backup: off` of one for each instance', async () => {
+  const { api, off, skep } = await cluster();
+  expect([await skep('volume backup shop/data --off').code, off()]).toEqual([0, ['data']]);
+  expect([await skep('volume backup shop/data --on').code, off()]).toEqual([0, []]);
+  const cli = { client: api.client, signal: api.signal, note: () => undefined } as unknown as Cli;
+  const due = () => dueBackups(cli, 'shop', [{ volume: 'cache', settings: 'off' }]);
+  expect(await setBackups(cli, 'shop', await due())).toBe(0);
+  expect([off(), await due()]).toEqual([['cache.0', 'cache.1'], []]);
+});
