@@ -13,15 +13,19 @@ import {
 } from '../../model/backup-manifest.ts';
 import type { Caller } from '../../model/identity.ts';
 import type { CellId } from '../../model/ids.ts';
+import { scheduleSpecSchema } from '../../model/schedule.ts';
+import { inlineDefinition } from '../../store/core/definitions.ts';
 import {
   actualKey,
   clusterBackupKey,
+  definitionKey,
   desiredKey,
   keyringKey,
   pushedImageKey,
   root,
 } from '../../store/core/keys.ts';
 import { restoredValue } from '../../store/core/restored-orders.ts';
+import { scheduleKey } from '../schedules/records.ts';
 import { lossChecks, lossOf } from './core/problems.ts';
 
 const hour = 3_600_000;
@@ -175,6 +179,43 @@ describe('a backup', () => {
       counts.push(world.target.all.get(`${target}/images`)?.snapshots.length);
     }
     expect(counts).toEqual([3, 2]);
+  });
+
+  test('holds the images of a schedule and of the last rollback, and does not miss an earlier one that is gone', async () => {
+    const world = await shop();
+    const [gone, earlier, current, job] = [
+      await push(world, 'old:1', 'a'),
+      await push(world, 'app:1', 'b'),
+      await push(world, 'app:2', 'c'),
+      await push(world, 'job:1', 'd'),
+    ];
+    world.images.delete(`b ${gone}`);
+    for (const [guid, image] of Object.entries({ web: earlier, worker: gone })) {
+      const before = buildDesired({ guid, image });
+      await world.put(definitionKey(before.guid, 1), inlineDefinition(before));
+      await runLrp(world, { guid, image: current, generation: 2 });
+    }
+    const spec = scheduleSpecSchema.parse({
+      cron: 'daily',
+      job: { kind: 'image', task: { image: 'job:1' } },
+    });
+    await world.put(scheduleKey('night'), {
+      v: 1,
+      name: 'night',
+      ...spec,
+      changedAt: 0,
+      changedBy: '',
+      doneUntil: 0,
+      runs: [],
+    });
+    await world.backUpTo();
+    await world.backUpNow();
+    expect((await world.manifests())[0]?.images.flatMap(({ names }) => names)).toEqual([
+      earlier,
+      current,
+      job,
+    ]);
+    expect(codes(world)).toEqual([]);
   });
 
   test('names what it cannot cover, in the plan and in the manifest', async () => {

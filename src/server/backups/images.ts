@@ -27,34 +27,39 @@ import { repositoryIn, snapshotsAt, type Target } from './target.ts';
 
 const answerDeadlineMs = 15_000;
 
-function* imagesOfLrps(state: ClusterState): Generator<void, string[]> {
-  const images = new Set<string>();
+/** By name, as cells ask for it: whether something needs it now. Otherwise only a rollback does. */
+type Needs = ReadonlyMap<string, boolean>;
+
+function* imagesOfLrps(state: ClusterState): Generator<void, { now: string[]; earlier: string[] }> {
+  const images = { now: [] as string[], earlier: [] as string[] };
   for (const { value: lrp } of state.desired.values()) {
     yield;
     if (lrp.removedAt !== undefined || lrp.rehearsal !== undefined) continue;
+    images.now.push(...imagesToRun(lrp));
     const before = historyOf(state, lrp).find(({ number, failed }) => number < lrp.generation && !failed);
-    for (const image of [lrp, before].flatMap((one) => (one ? imagesToRun(one) : []))) images.add(image);
+    if (before !== undefined) images.earlier.push(...imagesToRun(before));
   }
-  return [...images];
+  return images;
 }
 
-/** Those of services, of schedules and of the last rollback, as cells ask for them. */
-export async function neededImages(context: ApiContext, signal: AbortSignal): Promise<string[]> {
+/** Those of services, of schedules and of the last rollback. */
+export async function neededImages(context: ApiContext, signal: AbortSignal): Promise<Needs> {
   const { state } = context.replica;
-  const images = await inSlices(imagesOfLrps(state), context.clock, signal);
-  // The rollback of an application brings back a service that was removed, and `skep up` one that is down.
-  for (const { value: application } of [...state.applications.values()]) {
-    for (const { number } of application.history.slice(0, 2)) {
+  const { now, earlier } = await inSlices(imagesOfLrps(state), context.clock, signal);
+  // The rollback of an application brings back a service that was removed, or all of them after `skep down`.
+  for (const { value: application } of state.applications.values()) {
+    for (const { number } of application.history.filter(({ outcome }) => outcome !== 'failed').slice(0, 2)) {
       const { services, digests } = await readRevision(context, application, number, signal);
-      images.push(...services.flatMap(({ lrp }) => imagesToRun({ ...lrp, imageDigest: digests[lrp.guid] })));
+      earlier.push(...services.flatMap(({ lrp }) => imagesToRun({ ...lrp, imageDigest: digests[lrp.guid] })));
     }
   }
   const pushes = await scheduledPushes(context, signal);
   for (const { value } of state.schedules.values()) {
     const pushed = pushes.find(({ schedule }) => schedule === value.name);
-    if (value.job.kind === 'image') images.push(...(pushed ? [pushed.image] : imagesToRun(value.job.task)));
+    if (value.job.kind === 'image') now.push(...(pushed ? [pushed.image] : imagesToRun(value.job.task)));
   }
-  return [...new Set(images)].sort();
+  const current = new Set(now);
+  return new Map([...now, ...earlier].sort().map((name) => [name, current.has(name)]));
 }
 
 /** An image that no registry has, under one name. */
@@ -71,11 +76,11 @@ export interface OwnImage {
  */
 export async function ownImages(
   context: ApiContext,
-  names: readonly string[],
+  needs: Needs,
   before: readonly ManifestImage[],
   signal: AbortSignal,
 ): Promise<OwnImage[]> {
-  const cells = [...context.replica.state.cells.keys()];
+  const [cells, names] = [[...context.replica.state.cells.keys()], [...needs.keys()]];
   const own: OwnImage[] = [];
   for (let at = 0; at < names.length; at += askedCopiesMax) {
     const some = names.slice(at, at + askedCopiesMax);
@@ -117,6 +122,7 @@ export async function backUpImages(
   context: ApiContext,
   target: Target,
   own: readonly OwnImage[],
+  needs: Needs,
   signal: AbortSignal,
 ): Promise<{ images: ManifestImage[]; gaps: Gap[] }> {
   const result = { images: [] as ManifestImage[], gaps: [] as Gap[] };
@@ -137,9 +143,10 @@ export async function backUpImages(
     }
     const snapshot = snapshotOf(snapshots, id);
     const name = shortName(names[0] ?? id);
-    if (snapshot === undefined)
+    if (snapshot !== undefined) result.images.push({ id, names, ...factsOf(snapshot) });
+    // No backup can help a rollback whose image is gone already, and `image.lost-earlier` tells of that.
+    else if (same.some((one) => needs.get(one.name) === true || one.holders.length > 0))
       result.gaps.push({ kind: 'image', name, text: `image ${name} has no backup: ${failure}` });
-    else result.images.push({ id, names, ...factsOf(snapshot) });
   }
   return result;
 }

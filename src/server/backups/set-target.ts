@@ -18,7 +18,6 @@ import {
 import { parseTarget, targetKey } from '../../model/backup-target.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { ClusterBackup, ClusterBackupKeys } from '../../model/cluster-backup.ts';
-import type { CellId } from '../../model/ids.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
@@ -96,8 +95,8 @@ async function tryTarget(
   }
 }
 
-/** Throws when the home of a volume cannot use the target. Returns warnings, and a cell that the target is on. */
-async function tryFromCells(context: ApiContext, call: Call, { target, login }: Found) {
+/** Throws when the home of a volume cannot use the target. Returns warnings, and a host that the target is on. */
+async function tryFromCells(context: ApiContext, call: Call, { target, login, isLocal }: Found) {
   const { state } = context.replica;
   const repository = repositoryAt(target, imagesPath, login, randomName(context.rng));
   const homes = new Set(
@@ -106,12 +105,14 @@ async function tryFromCells(context: ApiContext, call: Call, { target, login }: 
   const warnings = [...homes].flatMap((home) =>
     home && !state.cells.has(home) ? `${home} is away, so nobody has tried the target from there` : [],
   );
-  let localTo: CellId | undefined;
+  // A cell tells only while the target is empty.
+  const old = state.clusterBackup?.value;
+  let localTo = isLocal ? context.server : old?.target === target ? old.localTo : undefined;
   const waiting = [...state.cells].flatMap(([cellId, { value }]) => (value.rootless ? [] : cellId)).values();
   const tryInTurn = async (): Promise<void> => {
     for (const cellId of waiting) {
       try {
-        if ((await listing(context, cellId, repository, call)).isLocal) localTo = cellId;
+        if ((await listing(context, cellId, repository, call)).isLocal) localTo ??= cellId;
       } catch (error) {
         // The password is wrong on purpose, so this refusal shows that the cell has got there.
         if (hasCode(error, 'ResourceExists')) continue;
@@ -130,7 +131,7 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
   const found = await tryTarget(context, call, body);
   const fromCells = await tryFromCells(context, call, found);
   const { state } = context.replica;
-  const localTo = found.isLocal ? context.server : fromCells.localTo;
+  const { localTo } = fromCells;
   const images = await ownImages(context, await neededImages(context, call.signal), [], call.signal);
   const old = state.clusterBackup?.value.target;
   return {
@@ -247,7 +248,7 @@ export async function setTarget(context: ApiContext, call: Call, wish: Wish): Pr
     wish.takeOver === true ? randomName(context.rng) : usualOwner(context.replica.state, clusterId);
   if (wish.takeOver !== true) refuseForeign(wish.target, snapshots, owner, clusterId);
   const lock = await lockToSet(context, call, wish.passphrase, found.holds !== 'empty');
-  const fromCells = await tryFromCells(context, call, found);
+  const { localTo } = await tryFromCells(context, call, found);
 
   const keys = await makeKeys(context, call, found, wish.passphrase);
   const target = { ...keys, target: wish.target };
@@ -259,7 +260,6 @@ export async function setTarget(context: ApiContext, call: Call, wish: Wish): Pr
     await context.backupLock?.setPassphrase(lock, passphraseLine(context, call, 'set'), call);
   const sealed = await sealedPut(context, clusterBackupKeysKey, JSON.stringify(keys), signal);
   const repository = derive(keys.seed, 'id').slice(0, 16);
-  const localTo = found.isLocal ? context.server : fromCells.localTo;
   await write(context, call, [clusterBackupKey], ([record]) => {
     const now = decodeRecord('clusterBackup', record);
     if (now?.since !== old?.since)

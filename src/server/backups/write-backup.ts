@@ -38,7 +38,7 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
   // A damaged backup must not keep the next one from being made.
   const before = newest && (await readManifest(context, target, newest.id, signal).catch(() => undefined));
   const own = await ownImages(context, needed, before?.images ?? [], signal);
-  const images = await backUpImages(context, target, own, signal);
+  const images = await backUpImages(context, target, own, needed, signal);
   const contents: Contents = {
     release: context.version,
     clusterId: context.clusterId,
