@@ -1,95 +1,33 @@
 /** Backups of the whole cluster, from the request to what a restore finds in the target. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
-import { BackupWorld, login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
-import { mountOf, nfs } from '../../../test/kit/volumes/volume-play.ts';
-import { SkepError } from '../../base/core/errors.ts';
-import { claimTarget } from '../../base/file-repository.ts';
 import {
-  manifestText,
-  parseManifest,
-  repositoryAt,
-  repositoryOfVolume,
-} from '../../model/backup-manifest.ts';
-import type { Caller } from '../../model/identity.ts';
+  backedUp,
+  backUpVolume,
+  codes,
+  data,
+  digest,
+  expectWhole,
+  full,
+  hour,
+  loss,
+  ownTarget,
+  push,
+  runLrp,
+  shop,
+  store,
+} from '../../../test/kit/volumes/backed-up-shop.ts';
+import { BackupWorld, login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
+import { nfs } from '../../../test/kit/volumes/volume-play.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { manifestText, parseManifest } from '../../model/backup-manifest.ts';
 import type { CellId } from '../../model/ids.ts';
 import { scheduleSpecSchema } from '../../model/schedule.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';
-import {
-  actualKey,
-  clusterBackupKey,
-  definitionKey,
-  desiredKey,
-  keyringKey,
-  pushedImageKey,
-  root,
-} from '../../store/core/keys.ts';
+import { actualKey, clusterBackupKey, definitionKey, root } from '../../store/core/keys.ts';
 import { restoredValue } from '../../store/core/restored-orders.ts';
 import { scheduleKey } from '../schedules/records.ts';
-import { lossChecks, lossOf } from './core/problems.ts';
-
-const hour = 3_600_000;
-const store = `${target}/store`;
-const data = { domain: 'default', name: 'data' };
-const digest = (char: string): string => `sha256:${char.repeat(64)}`;
-const full = new SkepError('InsufficientResources', 'the target is full');
-
-const runLrp = (world: BackupWorld, change: Parameters<typeof buildDesired>[0]) => {
-  const lrp = buildDesired(change);
-  return world.put(desiredKey(lrp.guid), lrp);
-};
-
-/** `db` mounts `data` and `dumps` on a. `queue` is on b. */
-async function shop(): Promise<BackupWorld> {
-  const world = await new BackupWorld().begin();
-  for (const [name, home] of Object.entries({ data: 'a', dumps: 'a', queue: 'b' }))
-    await world.addVolume(name, home);
-  await runLrp(world, { guid: 'db', mounts: [mountOf('data'), mountOf('dumps')] });
-  return world;
-}
-
-async function backedUp(settings: Parameters<BackupWorld['backUpTo']>[0] = {}): Promise<BackupWorld> {
-  const world = await shop();
-  await world.backUpTo(settings);
-  expect(await world.backUpNow()).toBeUndefined();
-  return world;
-}
-
-async function push(world: BackupWorld, tag: string, char: string, cell = 'b'): Promise<string> {
-  const [id, exact] = [digest(char), `${tag}@${digest(char)}`];
-  const record = JSON.stringify({ v: 1, image: tag, id, platform: 'linux/x64', cells: [cell] });
-  for (const name of [tag, exact]) await world.server.put(pushedImageKey(name), record);
-  world.images.set(`${cell} ${exact}`, { id, isFromRegistry: false });
-  return exact;
-}
-
-const ownTarget = (world: BackupWorld, more: object = {}) =>
-  world.call('setVolumeBackup', {
-    params: data,
-    body: { target: '/own/data', password: 'own', schedule: 'never', ...more },
-  });
-
-async function backUpVolume(world: BackupWorld) {
-  await world.clock.advance(1_000);
-  const { jobId } = await world.call('startVolumeBackup', { params: data, body: {} });
-  await world.clock.advanceUntil(() => world.volume('data')?.ended?.['backup']?.id === jobId, hour);
-  return world.volume('data')?.ended?.['backup'];
-}
-
-const codes = (world: BackupWorld): string[] => world.problems().map(({ code }) => code);
-const loss = (world: BackupWorld): string => lossOf(world.state, world.clock.now()).text;
-
-/** Each volume and image that a kept backup names is there, and opens with what the manifest says. */
-async function expectWhole(world: BackupWorld): Promise<void> {
-  for (const { volumes, images, imagesPassword } of await world.manifests()) {
-    for (const volume of volumes) {
-      const found = await world.target.open(repositoryOfVolume(target, login, volume)).snapshots();
-      expect(found.map(({ id }) => id)).toContain(volume.backup.id);
-    }
-    const found = await world.target.open(repositoryAt(target, 'images', login, imagesPassword)).snapshots();
-    expect(found.map(({ id }) => id)).toEqual(expect.arrayContaining(images.map(({ snapshot }) => snapshot)));
-  }
-}
+import { lossChecks } from './core/problems.ts';
 
 describe('a backup', () => {
   test('holds every volume, each with its own password, and those mounted together from one pause', async () => {
@@ -192,7 +130,7 @@ describe('a backup', () => {
     world.images.delete(`b ${gone}`);
     for (const [guid, image] of Object.entries({ web: earlier, worker: gone })) {
       const before = buildDesired({ guid, image });
-      await world.put(definitionKey(before.guid, 1), inlineDefinition(before));
+      await world.put(definitionKey(before.guid, 1), inlineDefinition(before, 'ann'));
       await runLrp(world, { guid, image: current, generation: 2 });
     }
     const spec = scheduleSpecSchema.parse({
@@ -386,132 +324,6 @@ describe('a problem', () => {
     } as never);
     await world.backUpNow();
     expect(world.problems()).toMatchObject([{ code: 'backup.damaged', text: expect.stringContaining(text) }]);
-  });
-});
-
-describe('another owner', () => {
-  const restore = (world: BackupWorld) =>
-    claimTarget(world.target.open(repositoryAt(target, 'store', login, passphrase)), {
-      id: 'new',
-      clusterId: 'one',
-    });
-
-  test('ends all writes and removals, also in the own target of a volume, until somebody takes it back', async () => {
-    const world = await backedUp();
-    await ownTarget(world);
-    await restore(world);
-    world.target.changes.length = 0;
-    expect(await world.backUpNow()).toContain('another cluster owns');
-    expect(await backUpVolume(world)).toMatchObject({
-      outcome: 'failed',
-      text: expect.stringContaining('another cluster owns'),
-    });
-    await expect(world.backUpTo()).rejects.toThrow('holds the backups of another copy of this cluster');
-    await expect(world.backUpTo({ takeOver: true, passphrase: undefined })).rejects.toThrow(
-      'needs the passphrase',
-    );
-    expect(world.target.changes).toEqual([]);
-    expect(codes(world)).toEqual(['backup.foreign']);
-    await world.backUpTo({ takeOver: true });
-    expect(await world.backUpNow()).toBeUndefined();
-    expect(codes(world)).toEqual([]);
-  });
-
-  test('who comes in the middle of a run gets no manifest and loses no backup', async () => {
-    const world = await backedUp({ keep: { last: 1 } });
-    world.beforeAsk = () => restore(world);
-    world.asks.length = 0;
-    expect(await world.backUpNow()).toContain('another cluster owns');
-    expect(world.asks.filter(({ action }) => action === 'tidyBackups')).toEqual([]);
-    expect(await world.manifests()).toHaveLength(1);
-  });
-});
-
-describe('the target', () => {
-  test.each<[string, object, string]>([
-    ['a wrong passphrase', { passphrase: 'some other five words' }, 'not the passphrase of the backups'],
-    ['no passphrase', { passphrase: undefined }, 'needs the passphrase'],
-    ['the right passphrase', {}, 'holds the backups of cluster one'],
-    ['a wrong schedule', { schedule: 'often', takeOver: true }, 'is no schedule'],
-    ['no login', { s3: undefined }, 'needs an access key'],
-  ])('of another cluster stays as it is with %s', async (_name, change, text) => {
-    const { target: shared } = await backedUp();
-    shared.changes.length = 0;
-    const other = await new BackupWorld(shared, 'other').begin();
-    await expect(other.backUpTo(change)).rejects.toThrow(text);
-    expect([shared.changes, other.record]).toEqual([[], undefined]);
-  });
-
-  test('refuses another passphrase than that of the cluster', async () => {
-    const world = await shop();
-    const lock = { publicKey: 'k'.repeat(43), salt: 's'.repeat(22) };
-    await world.server.put(keyringKey, JSON.stringify({ v: 1, keys: [], passphrase: lock }));
-    await expect(world.backUpTo()).rejects.toThrow('not the passphrase of this cluster');
-    expect(world.target.changes).toEqual([]);
-  });
-
-  test.each([`key ${store}`, `write ${store}`, `create ${target}/images`])(
-    'is completed after a failure at "%s"',
-    async (step) => {
-      const world = await shop();
-      world.target.trouble = (what) => {
-        if (what === step) throw full;
-      };
-      await expect(world.backUpTo()).rejects.toThrow('is full');
-      expect(world.record).toBeUndefined();
-      world.target.trouble = () => undefined;
-      await world.backUpTo();
-      expect(await world.backUpNow()).toBeUndefined();
-    },
-  );
-
-  test('is refused when the home of a volume cannot use it, or when it is a directory of one host among several', async () => {
-    const world = await shop();
-    world.beforeAsk = (_ask, cellId) => {
-      if (cellId === 'b') throw new Error('no route to host');
-    };
-    await expect(world.backUpTo()).rejects.toThrow('cell b cannot use the target: no route to host');
-    world.target.isLocal = true;
-    await expect(world.backUpTo({ target: '/backups/all', s3: undefined })).rejects.toThrow(
-      'other hosts do not reach',
-    );
-    expect(world.target.changes).toEqual([]);
-  });
-
-  test('needs the role console', async () => {
-    const world = await shop();
-    const admin = { kind: 'user', name: 'ann', roles: ['admin'] } as unknown as Caller;
-    await expect(
-      world.call('setClusterBackup', { body: { target, ...login, passphrase } }, admin),
-    ).rejects.toThrow('may not enter');
-    await expect(world.call('planClusterBackup', { body: { target, ...login } }, admin)).rejects.toThrow(
-      'may not enter',
-    );
-  });
-
-  test('keeps its backups while it is off, and the passphrase brings them all back into use', async () => {
-    const world = await backedUp();
-    await world.call('removeClusterBackup', {});
-    await world.clock.advance(24 * hour);
-    expect([world.volume('data')?.backup, (await world.manifests()).length]).toEqual([undefined, 1]);
-    await world.backUpTo();
-    expect(await world.backUpNow()).toBeUndefined();
-    expect((await world.call('listVolumeBackups', { params: data, body: {} })).rows).toHaveLength(2);
-  });
-
-  test('gets a new passphrase with the secrets, and never loses it', async () => {
-    const world = await backedUp();
-    const next = 'n'.repeat(43);
-    const lock = { publicKey: next, salt: 's'.repeat(22) };
-    await expect(world.call('setBackupPassphrase', { body: { lock: null } })).rejects.toThrow(
-      'only the passphrase opens',
-    );
-    await expect(world.call('setBackupPassphrase', { body: { lock } })).rejects.toThrow('fits the lock');
-    await expect(world.call('setBackupPassphrase', { body: { lock, passphrase } })).rejects.toThrow(
-      'fits the lock',
-    );
-    await world.call('setBackupPassphrase', { body: { lock, passphrase: next } });
-    expect(world.target.all.get(store)?.passwords).toEqual([expect.not.stringContaining(passphrase), next]);
   });
 });
 
