@@ -29,26 +29,35 @@ import { explainSwitch } from './explain.ts';
 import { inMesh, prepareMesh } from './mesh/enter.ts';
 import { startMesh } from './mesh/start.ts';
 import { addressProblems, untilOwnAddress } from './own-address.ts';
-import { outliveSystemErrors, raisePriority, watchStalls } from './process.ts';
+import { exitWithin, outliveSystemErrors, raisePriority, watchStalls } from './process.ts';
 import { askToReload, type LiveSettings, reloadOnSignal } from './reload.ts';
 import { untilRemounted } from './remount.ts';
 import { type RestartNotice, restartNotice } from './restart-notice.ts';
 import { hostRole, type StartServer } from './role.ts';
 import { repairServing, withClusterOverrides } from './serving-file.ts';
 
-/** Runs until SIGTERM or SIGINT; the exit status. */
+/** etcd may take 20 s of it. systemd kills the agent after 60 s. */
+const stopDeadlineMs = 40_000;
+/** For the last bytes of sockets and of the log, when all parts have ended. */
+const lingerMs = 500;
+
+/** Runs until SIGTERM or SIGINT; the exit status. The process ends soon afterwards. */
 export async function runAgent(configPath: string | undefined, flags: ConfigOverrides): Promise<number> {
   // A disk that hangs blocks one thread for each file that it reads or writes. Looking up names and making keys need
   // threads, too.
   process.env['UV_THREADPOOL_SIZE'] ??= '16';
   const stop = new AbortController();
   const restart = restartNotice();
+  let log: Log | undefined;
   for (const name of ['SIGTERM', 'SIGINT'] as const) {
     const end = (): void => stop.abort(new SkepError('Cancelled', `the agent got ${name}`));
-    process.once(name, () => void restart.mayEnd().then(end));
+    process.once(name, () => {
+      exitWithin(stopDeadlineMs, 1, log);
+      void restart.mayEnd().then(end);
+    });
   }
   const load = (): AgentConfig => readAgentConfig(configPath, flags);
-  let log: Log | undefined;
+  let status = 0;
   let settings: LiveSettings | undefined;
   try {
     const written = load();
@@ -73,14 +82,13 @@ export async function runAgent(configPath: string | undefined, flags: ConfigOver
       await explain.close();
     }
     log.info('agent.stopped');
-    return 0;
   } catch (error) {
-    if (stop.signal.aborted && error === stop.signal.reason) return 0;
-    return fail(error, log);
-  } finally {
-    restart.close();
-    settings?.close();
+    if (!stop.signal.aborted || error !== stop.signal.reason) status = fail(error, log);
   }
+  restart.close();
+  settings?.close();
+  exitWithin(lingerMs, status, log);
+  return status;
 }
 
 /** `skep agent --reload`; the exit status. */
@@ -157,6 +165,8 @@ async function run(
     const remounted = untilRemounted({ ...context, dataDir: config.dataDir, signal: until });
     await Promise.race([cell, server.failed, remounted.then(() => restart.announce())]);
   } finally {
+    // Also without a signal: systemd starts the next agent only when this one has ended.
+    exitWithin(stopDeadlineMs, 1, log);
     ending.abort(new SkepError('Cancelled', 'the agent is ending'));
     await Promise.allSettled([cell, stalls, watching, meshing, server.stop()]);
     await listener?.close();

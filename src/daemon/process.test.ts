@@ -9,7 +9,7 @@ async function outcome(fault: string): Promise<{ code: number; logged: string }>
   const program = `
     import { connect } from 'node:net';
     import { pinoLog } from '${at('../base/node/pino-log.ts')}';
-    import { outliveSystemErrors } from '${at('./process.ts')}';
+    import { exitWithin, outliveSystemErrors } from '${at('./process.ts')}';
     outliveSystemErrors(pinoLog('info'));
     setTimeout(() => process.exit(7), 300);
     ${fault}`;
@@ -41,4 +41,10 @@ test('a fault of the program ends the agent, and the log says where it was', asy
   const seen = await outcome('undefined.x;');
   expect(seen.code).toBe(1);
   expect(seen.logged).toMatch(/"reason":"Cannot read properties.*"stack":".*\[eval1\].*"agent.crashed"/);
+});
+
+test('a stop that hangs ends at its deadline, and the log says what was open', async () => {
+  const seen = await outcome("exitWithin(0, 1, pinoLog('info'));");
+  expect(seen.code).toBe(1);
+  expect(seen.logged).toMatch(/"open":.*"Timeout".*"agent.exit_forced"/);
 });

@@ -72,3 +72,18 @@ function usedMs(): number {
   const { user, system } = process.cpuUsage();
   return Math.round((user + system) / 1_000);
 }
+
+/**
+ * Ends the process if it still runs after this time, and logs what holds it. Node waits for every open socket, and gRPC
+ * does not close one that still connects to a silent server. The kernel gives that up only after two minutes.
+ */
+export function exitWithin(ms: number, status: number, log: Log | undefined): void {
+  const exit = (): void => {
+    log?.[status === 0 ? 'info' : 'warn']('agent.exit_forced', {
+      waitedMs: ms,
+      open: [...new Set(process.getActiveResourcesInfo())],
+    });
+    process.exit(status);
+  };
+  setTimeout(exit, ms).unref();
+}

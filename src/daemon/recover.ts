@@ -7,8 +7,10 @@
 import { existsSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
+import { withDeadline } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { randomName } from '../base/core/rng.ts';
+import { spanOf } from '../base/core/words.ts';
 import { syncTree } from '../base/durable.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
@@ -19,6 +21,8 @@ import { eventKey, root } from '../store/core/keys.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { recoveryPlan, stampOf } from './core/restoring.ts';
 import { endLeftEtcd, etcdDirectoryOf, holdServer, unfinished, withEtcd } from './new-store.ts';
+
+const minuteMs = 60_000;
 
 export interface RecoverRequest {
   readonly config: AgentConfig;
@@ -47,16 +51,22 @@ export async function recover({ config, signal, confirm, say }: RecoverRequest):
       });
     }
     await confirm();
-    if (await endLeftEtcd(config, folder)) say('The etcd that the agent left running was ended.');
+    const step = stepper(signal, say);
+    if (await step('looking for a running etcd', minuteMs, () => endLeftEtcd(config, folder)))
+      say('The etcd that the agent left running was ended.');
     const copiedTo = `${folder}.before-recover-${stampOf(systemClock.now())}`;
-    await cp(folder, copiedTo, { recursive: true, errorOnExist: true, force: false });
-    await syncTree(copiedTo, signal);
+    await step('copying the store', 10 * minuteMs, async (inner) => {
+      await cp(folder, copiedTo, { recursive: true, errorOnExist: true, force: false });
+      await syncTree(copiedTo, inner);
+    });
     const how = {
       dataDir: folder,
       initialClusterState: 'existing',
       clusterToken: randomName(systemRng),
       forceNewCluster: true,
     } as const;
+    // Its start, each request and its stop have deadlines of their own, and etcd must not be left running.
+    say('Starting etcd without the other servers ...');
     const told = await withEtcd(config, how, signal, (bbs) => settle(bbs, config, signal)).catch(
       (error: unknown) => {
         const next = `Then type the command again. A copy of the old data is in ${copiedTo}`;
@@ -67,6 +77,18 @@ export async function recover({ config, signal, confirm, say }: RecoverRequest):
   } finally {
     lock.close();
   }
+}
+
+/** Each step says what it does, and fails when it takes too long. */
+function stepper(signal: AbortSignal, say: RecoverRequest['say']) {
+  return <T>(doing: string, deadlineMs: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> => {
+    say(`${doing.charAt(0).toUpperCase()}${doing.slice(1)} ...`);
+    const late = (): SkepError =>
+      new SkepError('Timeout', `${doing} has not ended after ${spanOf(deadlineMs)}; the store is unchanged`, {
+        hint: 'the usual cause is a disk that does not answer: look for disk errors with dmesg',
+      });
+    return withDeadline(systemClock, deadlineMs, signal, late, work);
+  };
 }
 
 async function settle(

@@ -31,6 +31,7 @@ export const slowFiles: readonly string[] = [
   'test/e2e/mesh/',
   'test/e2e/plan',
   'test/e2e/quorum/host-rm',
+  'test/e2e/quorum/last-server',
   'test/e2e/quorum/restore-rotation',
   'test/e2e/quorum/tls-servers',
   'test/e2e/quorum/topologies',
