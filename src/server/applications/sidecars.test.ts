@@ -329,7 +329,7 @@ test('a request that takes a sidecar for an LRP learns its name', async () => {
   });
 });
 
-test('with pull_policy always, each apply takes the newest image of a service and of a sidecar', async () => {
+test('with pull_policy always, each apply and each restart takes the newest image of a service and of a sidecar', async () => {
   const { world, sidecar } = await begin();
   const always = { image: vpn.image, pull: 'always' } as const;
   const spec = buildShop([buildService('web', { ...always, sidecars: [{ ...vpn, ...always }] })]);
@@ -338,6 +338,15 @@ test('with pull_policy always, each apply takes the newest image of a service an
   world.registry.set(vpn.image, { digest: digest('b') });
   await world.up(spec);
   expect([world.lrp('web')?.imageDigest, sidecar()?.imageDigest]).toEqual([digest('b'), digest('b')]);
+
+  const { generation } = world.lrp('web') ?? {};
+  world.registry.set(vpn.image, { digest: digest('c') });
   const { notes } = await world.call('restart', { body: { lrps: [{ guid: 'shop_web' }] } });
-  expect(notes?.join()).toContain('To take the newest one: skep up');
+  await world.pass(30_000);
+  expect(notes?.[0]).toContain(`shop_web takes a newer ${vpn.image}`);
+  const pins = { imageDigest: digest('c'), sidecars: [{ imageDigest: digest('c') }] };
+  expect(world.lrp('web')).toMatchObject({ generation, ...pins });
+  const { definitions } = await world.call('listDefinitions', { params: { guid: 'shop_web' } });
+  expect(definitions[0]).toMatchObject({ number: generation, ...pins });
+  expect((await world.plan(spec)).services.map(({ action }) => action)).toEqual(['keep']);
 });

@@ -17,7 +17,7 @@ interface Work extends OfApplication {
   readonly sidecars?: readonly Sidecar[] | null | undefined;
 }
 
-/** In a Compose file, `always` means that each `skep up` pins the newest image. Elsewhere it keeps the name. */
+/** In a Compose file, `always` means that each `skep up` and each restart pins the newest image. Elsewhere it keeps the name. */
 export const asPinnedByUp = <T extends Pick<Sidecar, 'pull'>>(container: T): T =>
   container.pull === 'always' ? { ...container, pull: undefined } : container;
 

@@ -6,7 +6,6 @@ import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp, indexesText, isWanted, wantedInstances } from '../../model/desired-lrp.ts';
 import { instanceName } from '../../model/ids.ts';
 import { endRollout, type Rollout, watchEndOf } from '../../model/rollout.ts';
-import { containersOf } from '../../model/sidecar-use.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
@@ -16,6 +15,7 @@ import { currentState, type Handler, type HandlerInput } from '../context.ts';
 import { livingLrp } from '../lrps/lrps.ts';
 import { leftDataWarning, mountedDataLeft } from '../volumes/data-places.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
+import { newestImages } from './newest-images.ts';
 import { goesOn, openRollout } from './update-request.ts';
 
 type Wish = HandlerInput<'restart'>['body']['lrps'][number];
@@ -26,11 +26,13 @@ const restart: Handler<'restart'> = async (context, { body }, call) => {
   refuseOldServers(state);
   const { lrps, atOnce, timeoutMs } = body;
   refuseTwice(lrps);
+  const restarted = lrps.flatMap(({ guid }) => state.desired.get(guid)?.value ?? []);
+  const newest = await newestImages(context, restarted, call.signal);
   const keys = lrps.flatMap(({ guid }) => [desiredKey(guid), rolloutKey(guid)]);
   const { revision, result } = await write(context, call, keys, (records) => {
     const at = context.clock.now();
     const restarts: Rollout[] = [];
-    const lines: Put[] = [];
+    const others: Put[] = [];
     for (const [place, wish] of lrps.entries()) {
       const desired = livingLrp(state, wish.guid, records[2 * place]);
       refuseSecond(state, records[2 * place + 1]);
@@ -46,27 +48,21 @@ const restart: Handler<'restart'> = async (context, { body }, call) => {
         ...(before === undefined ? {} : { after: { guid: before.guid, id: before.id } }),
       });
       const message = describe(wish, desired, atOnce);
-      lines.push(putEvent(context, call, { type: 'lrp.changed', subject: wish.guid, message }));
+      others.push(
+        putEvent(context, call, { type: 'lrp.changed', subject: wish.guid, message }),
+        ...newest.putsFor(desired, at),
+      );
     }
-    return { puts: [...restarts.map((one) => put(rolloutKey(one.guid), one)), ...lines], result: restarts };
+    return { puts: [...restarts.map((one) => put(rolloutKey(one.guid), one)), ...others], result: restarts };
   });
-  const restarted = lrps.flatMap(({ guid }) => state.desired.get(guid)?.value ?? []);
-  const notes = restarted.flatMap((lrp) => [
-    ...mountedDataLeft(state, lrp, lrp).map(leftDataWarning),
-    ...pinNotes(lrp),
-  ]);
+  const left = restarted.flatMap((lrp) => mountedDataLeft(state, lrp, lrp));
+  const notes = [...left.map(leftDataWarning), ...newest.notes];
   return {
     revision,
     restarts: result.map(({ guid, id }) => ({ guid, id })),
     ...(notes.length > 0 && { notes }),
   };
 };
-
-/** `skep up` pins the image of a service with `pull_policy: always`, so a restart pulls no newer one. */
-const pinNotes = (lrp: DesiredLrp): string[] =>
-  containersOf<Pick<DesiredLrp, 'image' | 'pull' | 'imageDigest'>>(lrp)
-    .filter(({ pull, imageDigest }) => pull === 'always' && imageDigest !== undefined)
-    .map(({ image }) => `${lrp.guid} keeps its version of ${image}. To take the newest one: skep up`);
 
 function describe({ indexes }: Wish, desired: DesiredLrp, atOnce: number): string {
   const count = new Set(indexes).size || wantedInstances(desired);
