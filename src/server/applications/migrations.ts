@@ -12,6 +12,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 import {
   completedRun,
   isForgotten,
+  isRecovering,
   runsOf,
   volumesOfApplication,
   wentBackBefore,
@@ -70,11 +71,12 @@ function afterStoreRestore(
   });
   const [last] = runsOf(state, lrp.guid);
   const knownAt = completedAt(state, lrp);
-  if (last !== undefined && isForgotten(state, last, now) && last.at > knownAt)
+  const isUnknown = last !== undefined && last.at > knownAt;
+  if (isUnknown && (isForgotten(state, last, now) || isRecovering(state, lrp, now)))
     return repeats(
       last.hasCompleted
-        ? 'it has completed before the store was restored, but Skep cannot be sure that this run still counts'
-        : 'it has begun before the store was restored, and no cell saw it complete',
+        ? 'it has completed, but after the restore of the store Skep cannot be sure that this run still counts'
+        : 'the store was restored, and no cell saw its last run complete',
     );
   const unheard = Object.entries(state.roster?.value.cells ?? {}).flatMap(([cellId, { awaitedSince }]) =>
     awaitedSince !== undefined && !state.cells.has(cellId as CellId) ? cellId : [],

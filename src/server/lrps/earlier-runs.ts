@@ -34,6 +34,13 @@ export const isForgotten = ({ restored }: ClusterState, run: Run, now: Millis): 
   run.restoredAt !== restored.value.at &&
   mayBeForgotten(restored.value, run.at, now);
 
+/**
+ * The advice after a restore may take an application down, and the store then forgets its runs once more. So for a day,
+ * the notes of the cells also count for runs that the store has known.
+ */
+export const isRecovering = ({ restored }: ClusterState, lrp: DesiredLrp, now: Millis): boolean =>
+  lrp.completes === 'must' && now < (restored?.value.keepUntil ?? 0);
+
 export const volumesOfApplication = ({ volumes }: ClusterState, domain: string): Volume[] =>
   [...volumes.all.values()].flatMap(({ value }) => (value.domain === domain ? value : []));
 
@@ -48,7 +55,7 @@ const hasNewValues = (state: ClusterState, lrp: DesiredLrp): boolean =>
     return (version?.at ?? Infinity) > (state.restored?.value.at ?? 0);
   });
 
-/** The forgotten run that has done exactly this work, on the data that the application still has. */
+/** The run from before the restore that has done exactly this work, on the data that the application still has. */
 export function completedRun(
   state: ClusterState,
   lrp: DesiredLrp,
@@ -56,8 +63,9 @@ export function completedRun(
   now: Millis,
 ): Run | undefined {
   const run = runsOf(state, lrp.guid).find((one) => one.index === index && one.hash === hashOf(lrp));
-  if (run?.hasCompleted !== true || !isForgotten(state, run, now) || hasNewValues(state, lrp))
-    return undefined;
+  if (run?.hasCompleted !== true || hasNewValues(state, lrp)) return undefined;
+  const isBeforeRestore = run.at <= (state.restored?.value.at ?? 0);
+  if (!isForgotten(state, run, now) && !(isBeforeRestore && isRecovering(state, lrp, now))) return undefined;
   const lacksIt = (volume: Volume) =>
     wentBackBefore(volume, run.at) || (volume.epoch === 1 && volume.createdAt > run.at);
   return volumesOfApplication(state, lrp.domain).some(lacksIt) ? undefined : run;

@@ -83,6 +83,36 @@ test('the plan says that it has completed, a commit repeats nothing, and a resta
   expect(shop.writes.migrations).toEqual([...eachOnce, 'migrate:2', 'migrate:3']);
 });
 
+test.each([
+  ['the backup knows of it', false],
+  ['a cell has reported it since the restore', true],
+])('the advice for a missed rename repeats none when %s', async (_when, isForgotten) => {
+  const shop = await Shop.open();
+  await shop.stage.advance(isForgotten ? 0 : 6 * 60_000);
+  await shop.restore(isForgotten ? await migrateAndSave(shop, 'COMPLETED') : await shop.save());
+  await shop.up();
+  await shop.settle();
+  const before = [...shop.writes.migrations];
+  await shop.down();
+  await shop.rename('shop/data', 'shop/orders');
+  shop.file.places.db = 'orders';
+  expect((await shop.up()).warnings.join()).toContain('does not run again');
+  await shop.settle();
+  expect([shop.instance('migrate')?.state, shop.writes.migrations]).toEqual(['COMPLETED', before]);
+});
+
+test('after a run on an empty volume, the plan warns before it runs on the real one', async () => {
+  const shop = await Shop.open();
+  await shop.restore(await shop.save());
+  for (const volume of ['empty', 'data']) {
+    await shop.down();
+    shop.file.places.db = volume;
+    shop.writes.agreeToLeave('db');
+    expect((await shop.up()).warnings.join()).toContain('migrate may RUN AGAIN');
+    await shop.settle();
+  }
+});
+
 test.each(['has failed', 'ran on a cell that is away', 'has another secret'])(
   'a commit waits for a person when the forgotten run %s',
   async (doubt) => {

@@ -130,14 +130,14 @@ export class Shop {
     }
   }
 
-  /** As with Compose, the next `up` runs every service anew. */
+  /** As with Compose, the next `up` runs every service anew. After a restore, its plan must say so. */
   async down(): Promise<void> {
     // The next `up` completes a paused update. Only the plan of that update has named the data which it leaves.
     for (const { value } of this.state.rollouts.values())
       if (phaseOf(value) === 'paused') this.writes.agreeToLeave(value.guid.slice('shop_'.length));
     await this.ask('removeApplication', { params });
     await this.settle();
-    this.writes.agreeToRepeat();
+    if (this.state.restored === undefined) this.writes.agreeToRepeat();
   }
 
   /** Commits the file, and lets Skep follow the repository or resume that. */
