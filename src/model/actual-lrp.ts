@@ -18,6 +18,7 @@ import {
 } from './ids.ts';
 import { type ImageDirectories, imageDataSchema } from './image-data.ts';
 import { type MoveCause, moveCauseSchema, moveText } from './move-cause.ts';
+import { type Preparation, preparationSchema } from './preparation.ts';
 import { refusalCauseSchema } from './refusal-cause.ts';
 import { crashBackoffMs, nextCrashCount } from './restart-policy.ts';
 import { protocolSchema } from './service.ts';
@@ -121,6 +122,8 @@ export const actualLrpSchema = z.object({
   routable: z.boolean(),
   /** Since when clients are to turn away from it, because it stops soon. */
   turnedAwayAt: z.number().optional(),
+  /** In a drain it must stop before its replacement starts. Before that, this cell gets what the replacement needs. */
+  preparation: preparationSchema.optional(),
   /** Output of a check that fails now. */
   checkOutput: z.string().optional(),
   /** The sidecars with `completes: may` that have exited with status 0. */
@@ -381,9 +384,13 @@ export function turnAway(lrp: ActualLrp, now: Millis): ActualMove {
   return moved(lrp, { routable: false, turnedAwayAt: now }, now);
 }
 
+export function withPreparation(lrp: ActualLrp, preparation: Preparation, now: Millis): ActualLrp {
+  return { ...lrp, preparation, updatedAt: now, modificationIndex: lrp.modificationIndex + 1 };
+}
+
 /** It need not stop after all, so clients may use it again. */
 export function welcomeBack(lrp: ActualLrp, now: Millis): ActualLrp {
-  const { turnedAwayAt, ...rest } = withPresence(lrp, 'ORDINARY', now);
+  const { turnedAwayAt, preparation: _preparation, ...rest } = withPresence(lrp, 'ORDINARY', now);
   return turnedAwayAt === undefined ? rest : { ...rest, routable: true };
 }
 

@@ -364,7 +364,7 @@ export const capabilities = {
     cells: 'preparations',
     what: 'preparing a start before the old instance stops',
     format: 1,
-    fields: { rollout: ['turns.preparation'], definition: ['failed.neverRan'] },
+    fields: { rollout: ['turns.preparation'], actual: ['preparation'], definition: ['failed.neverRan'] },
   },
   // An older cell would run the command without them.
   execOptions: { cells: 'exec-options', what: '-e and -w of skep exec', format: 1 },

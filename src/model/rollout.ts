@@ -6,6 +6,7 @@ import { z } from 'zod';
 import type { ActualLrp } from './actual-lrp.ts';
 import { definitionNumberSchema } from './definition.ts';
 import { type CellId, cellIdSchema, processGuidSchema, taskGuidSchema } from './ids.ts';
+import { preparationSchema } from './preparation.ts';
 
 export const rolloutAtOnceMax = 50;
 /** One record must stay well below the size that the store accepts in one write. */
@@ -130,9 +131,7 @@ export const rolloutSchema = z.object({
       /** It had no place when its turn began. So it may have none with the new definition either. */
       hadNone: z.boolean().optional(),
       /** The old instance must stop first. Before that, this cell gets what the replacement needs. */
-      preparation: z
-        .object({ cellId: cellIdSchema, isDone: z.boolean().optional(), failure: z.string().optional() })
-        .optional(),
+      preparation: preparationSchema.optional(),
     }),
   ),
   /** Since when no replacement has found a place, although nothing else is stopping. */

@@ -21,12 +21,15 @@ export const call: { readonly actor: string; readonly signal: AbortSignal } = {
 export class Scenario extends Stage {
   #lrps = 0;
 
-  static async open(options: { readonly servers?: number; readonly cells?: number } = {}): Promise<Scenario> {
-    const { servers = 3, cells = 3 } = options;
+  static async open(
+    options: { readonly servers?: number; readonly cells?: number; readonly hasApplications?: boolean } = {},
+  ): Promise<Scenario> {
+    const { servers = 3, cells = 3, hasApplications = false } = options;
     const scenario = new Scenario({
       rng: seededRng(7),
       servers,
       cells,
+      hasApplications,
       alike: true,
       duplicates: 0,
       lostAnswers: 0,

@@ -245,6 +245,18 @@ describe('the service runs on', () => {
     expect(instanceOf(scenario)).toBe(before);
   });
 
+  test('when its cell has lost the image before a restart', async () => {
+    const scenario = await volumeScenario();
+    await scenario.run();
+    const before = instanceOf(scenario);
+    vi.spyOn(scenario.home.engine, 'heldImage').mockResolvedValue(undefined);
+    vi.spyOn(scenario.home.engine, 'ensureImage').mockRejectedValue(new Error('manifest unknown'));
+    const body = routes.restart.body.parse({ lrps: [{ guid: db.guid }] });
+    await scenario.must((context, call) => operations.restart(context, { body }, call));
+    await scenario.stage.advance(10_000);
+    expect(instanceOf(scenario)).toBe(before);
+  });
+
   test('while its cell pulls the image of an update, and when that fails', async () => {
     const scenario = await volumeScenario();
     await scenario.run();

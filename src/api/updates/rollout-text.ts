@@ -23,7 +23,7 @@ export function needOf({ phase, problem }: Pick<RolloutView, 'phase' | 'problem'
 }
 
 export const preparingText = (cells: readonly string[]): string =>
-  `the old version runs on until the image is on ${cells.join(', ')}`;
+  `the old instance runs on until the image is on ${cells.join(', ')}`;
 
 /** One sentence. '' when it has ended as somebody wished. */
 export function rolloutText(guid: string, rollout: RolloutView): string {
@@ -49,8 +49,6 @@ export function rolloutText(guid: string, rollout: RolloutView): string {
       if (from === undefined) return `${name} has stopped${because}: ${count}`;
       return `${name} has failed${because}. The LRP is back at definition ${from}. What differs: skep diff ${guid} ${from} ${to}`;
     default:
-      if (rollout.preparingOn)
-        return `${name} is in progress: ${preparingText(rollout.preparingOn)}. ${watch}`;
-      return `${name} is in progress: ${count}. ${from === undefined ? `To end it: skep restart --stop ${guid}` : watch}`;
+      return `${name} is in progress: ${rollout.preparingOn ? preparingText(rollout.preparingOn) : count}. ${from === undefined ? `To end it: skep restart --stop ${guid}` : watch}`;
   }
 }

@@ -100,6 +100,7 @@ function linesOf(decision: Decision): Line[] {
       return [taskLine('task.rejected', decision, `needs another place: ${because}`)];
     // The event log already has the line that explains these: a new LRP, a crash, a removal or a completion.
     case 'create':
+    case 'prepare':
     case 'turnAway':
     case 'welcomeBack':
     case 'bind':

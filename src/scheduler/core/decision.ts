@@ -9,6 +9,7 @@ import type { Definition } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { MoveCause } from '../../model/move-cause.ts';
+import type { Preparation } from '../../model/preparation.ts';
 import type { Rebalance, RequestedMove } from '../../model/rebalance.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import type { Task } from '../../model/task.ts';
@@ -52,6 +53,8 @@ export type LrpDecision = Because &
      * suspect already has that new record, so only its slot changes.
      */
     | { readonly kind: 'evacuate'; readonly record: Actual }
+    /** It must stop before its replacement starts, so the leader lets the next cell prepare. */
+    | { readonly kind: 'prepare'; readonly record: Actual; readonly preparation: Preparation }
     /** Its replacement is ready. Clients turn away from the old instance before it stops. */
     | { readonly kind: 'turnAway'; readonly record: Actual }
     /** Nothing replaces the instance after all, so clients may use it again. */

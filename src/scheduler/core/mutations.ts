@@ -20,6 +20,7 @@ import {
   unclaim,
   welcomeBack,
   withDefinition,
+  withPreparation,
   withPresence,
 } from '../../model/actual-lrp.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -100,6 +101,8 @@ const handlers: Handlers = {
     const fresh = { key: record.key, value: encode('actual', replacement(record.value, now, unique())) };
     return { compare, puts: [moved, fresh] };
   },
+  prepare: ({ record, preparation }, { now }) =>
+    rewrite(record, withPreparation(record.value, preparation, now)),
   turnAway: ({ record }, { now }) => rewrite(record, next(turnAway(record.value, now))),
   welcomeBack: ({ record }, { now }) => rewrite(record, welcomeBack(record.value, now)),
   bind: ({ record }, { now }) => rewrite(record, bind(record.value, now)),

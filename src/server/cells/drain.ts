@@ -81,7 +81,7 @@ function progressOf(mine: ActualLrp, other: ActualLrp | undefined): Pick<DrainRo
     case undefined:
       return { state: 'waiting' };
     case 'UNCLAIMED': {
-      const message = other?.placementError?.message;
+      const message = preparationText(mine) ?? other.placementError?.message;
       return { state: 'waiting', ...(message === undefined ? {} : { why: message }) };
     }
     case 'CLAIMED':
@@ -98,6 +98,12 @@ function progressOf(mine: ActualLrp, other: ActualLrp | undefined): Pick<DrainRo
         why: other?.checkOutput ?? 'its readiness check has not passed yet',
       };
   }
+}
+
+function preparationText({ preparation }: ActualLrp): string | undefined {
+  if (preparation?.failure !== undefined)
+    return `${preparation.cellId} cannot start it: ${preparation.failure}`;
+  return preparation && `${preparation.cellId} gets its images first`;
 }
 
 export const drainHandlers = { getDrain };

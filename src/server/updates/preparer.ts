@@ -1,8 +1,9 @@
-/** Prepares the cells that the brain has named in the turns of updates, and stores the result there. */
+/** Prepares the cells that the brain has named in rollouts and drains, and stores the result beside each name. */
 import { messageOf } from '../../base/core/errors.ts';
-import type { CellId } from '../../model/ids.ts';
-import { markOf, openPreparations, type Rollout, withPrepared } from '../../model/rollout.ts';
-import { rolloutKey } from '../../store/core/keys.ts';
+import { withPreparation } from '../../model/actual-lrp.ts';
+import { markOf, openPreparations, withPrepared } from '../../model/rollout.ts';
+import type { Put, StoredRecord } from '../../store/bbs.ts';
+import { type NextStart, startsAfterDrains } from '../../store/core/next-starts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop } from '../leader-loop.ts';
@@ -12,25 +13,38 @@ import { prepareCell } from './prepare-cell.ts';
 /** Each one holds a stream to a cell. The others wait. */
 const atOnce = 64;
 
+interface Request extends NextStart {
+  readonly id: string;
+  /** The record that asks. */
+  readonly key: string;
+  /** That record with the result. Undefined: it no longer asks. */
+  answer(record: StoredRecord | undefined, failure: string | undefined, now: number): Put | undefined;
+}
+
 export const preparer = leaderLoop({
   name: 'preparations',
   everyMs: 5_000,
   debounceMs: 10,
   maxDelayMs: 200,
-  isNeeded: ({ rollouts }) => rollouts.size > 0,
-  wakesOn: ({ lrps }, { rollouts }) => [...lrps.keys()].some((guid) => rollouts.has(guid)),
+  isNeeded: ({ rollouts, cellSpecs, claimsByCell }) =>
+    rollouts.size > 0 ||
+    [...cellSpecs.values()].some(({ value }) => value.drain !== undefined && claimsByCell.has(value.cellId)),
+  wakesOn: ({ lrps, assignments }, { rollouts, cellSpecs }) =>
+    [...lrps.keys()].some((guid) => rollouts.has(guid)) ||
+    [...assignments.keys()].some((cellId) => cellSpecs.get(cellId)?.value.drain !== undefined),
   begin(context, { call, wake }) {
     const running = new Map<string, AbortController>();
     return async () => {
-      const wanted = new Map(wantedIn(context.replica.state));
-      for (const [key, stop] of running) if (!wanted.has(key)) stop.abort();
-      for (const [key, { rollout, cellId }] of wanted) {
-        if (running.has(key) || running.size >= atOnce) continue;
+      const { state } = context.replica;
+      const wanted = new Map([...ofRollouts(state), ...ofDrains(state)].map((one) => [one.id, one]));
+      for (const [id, stop] of running) if (!wanted.has(id)) stop.abort();
+      for (const [id, request] of wanted) {
+        if (running.has(id) || running.size >= atOnce) continue;
         const stop = new AbortController();
         const signal = AbortSignal.any([call.signal, stop.signal]);
-        running.set(key, stop);
-        prepare(context, { ...call, signal }, rollout, cellId)
-          .finally(() => running.delete(key))
+        running.set(id, stop);
+        prepare(context, { ...call, signal }, request)
+          .finally(() => running.delete(id))
           .then(wake, (error: unknown) => {
             if (!signal.aborted) context.log.warn('update.not_prepared', { reason: messageOf(error) });
           });
@@ -39,19 +53,45 @@ export const preparer = leaderLoop({
   },
 });
 
-const wantedIn = ({ rollouts }: ClusterState): (readonly [string, { rollout: Rollout; cellId: CellId }])[] =>
-  [...rollouts.values()].flatMap(({ value: rollout }) =>
-    openPreparations(rollout).map((cellId) => [`${markOf(rollout)} ${cellId}`, { rollout, cellId }] as const),
-  );
+const ofRollouts = ({ rollouts, desired }: ClusterState): Request[] =>
+  [...rollouts.values()].flatMap(({ key, value: asked }) => {
+    const lrp = desired.get(asked.guid)?.value;
+    if (lrp === undefined) return [];
+    return openPreparations(asked).map((cellId) => ({
+      id: `${markOf(asked)} ${cellId}`,
+      key,
+      cellId,
+      lrp,
+      answer(record, failure, now) {
+        const rollout = decodeRecord('rollout', record);
+        const isOpen =
+          rollout && markOf(rollout) === markOf(asked) && openPreparations(rollout).includes(cellId);
+        return isOpen ? put(key, withPrepared(rollout, cellId, failure, now)) : undefined;
+      },
+    }));
+  });
 
-async function prepare(context: ApiContext, call: Call, asked: Rollout, cellId: CellId): Promise<void> {
-  const lrp = context.replica.state.desired.get(asked.guid)?.value;
-  const failure = lrp && (await prepareCell(context, cellId, lrp, call.signal));
-  const key = rolloutKey(asked.guid);
+const ofDrains = (state: ClusterState): Request[] =>
+  startsAfterDrains(state).map(({ old: { key, value: asked }, cellId, lrp }) => ({
+    id: `${asked.instanceGuid} ${cellId}`,
+    key,
+    cellId,
+    lrp,
+    answer(record, failure, now) {
+      const old = decodeRecord('actual', record);
+      const isOpen = old?.instanceGuid === asked.instanceGuid && old?.preparation?.cellId === cellId;
+      return isOpen ? put(key, withPreparation(old, { cellId, isDone: true, failure }, now)) : undefined;
+    },
+  }));
+
+async function prepare(
+  context: ApiContext,
+  call: Call,
+  { key, cellId, lrp, answer }: Request,
+): Promise<void> {
+  const failure = await prepareCell(context, cellId, lrp, call.signal);
   await write(context, call, [key], ([record]) => {
-    const rollout = decodeRecord('rollout', record);
-    const isOpen = rollout && markOf(rollout) === markOf(asked) && openPreparations(rollout).includes(cellId);
-    const puts = isOpen ? [put(key, withPrepared(rollout, cellId, failure, context.clock.now()))] : [];
-    return { puts, result: undefined };
+    const answered = answer(record, failure, context.clock.now());
+    return { puts: answered === undefined ? [] : [answered], result: undefined };
   });
 }

@@ -1,10 +1,12 @@
 /** What a cell will start once an instance that runs now has stopped. The cell prepares for it before that stop. */
+import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { openPreparations } from '../../model/rollout.ts';
 import type { Volume } from '../../model/volume.ts';
-import { lrpAt } from './definitions.ts';
+import { lrpAt, lrpToStart } from './definitions.ts';
 import type { ClusterState } from './state.ts';
+import type { Versioned } from './versioned.ts';
 import { mountersOf } from './volumes.ts';
 
 export interface NextStart {
@@ -32,6 +34,24 @@ function homeAfterJob({ job, home }: Volume): CellId | undefined {
   return job?.kind === 'undo' ? home : undefined;
 }
 
+interface StartAfterDrain extends NextStart {
+  /** The instance that waits for it. */
+  readonly old: Versioned<ActualLrp>;
+}
+
+/** What cells still prepare for the instances of drained cells. */
+export function startsAfterDrains(state: ClusterState): StartAfterDrain[] {
+  const drained = [...state.cellSpecs.values()].filter(({ value }) => value.drain !== undefined);
+  const claims = drained.flatMap(({ value }) => [...(state.claimsByCell.get(value.cellId)?.values() ?? [])]);
+  return claims.flatMap(({ record: old }) => {
+    const { guid, index, preparation } = old.value;
+    const desired = state.desired.get(guid)?.value;
+    if (desired === undefined || preparation === undefined || preparation.isDone) return [];
+    const next = state.actual.get(guid)?.get(index)?.ordinary?.value;
+    return { old, cellId: preparation.cellId, lrp: lrpToStart(state, desired, index, next) };
+  });
+}
+
 /** The LRPs for which a cell may get images although it has no instance of that definition yet. */
 export function nextStartsOn(state: ClusterState, cellId: CellId): DesiredLrp[] {
   const updated = [...state.rollouts.values()]
@@ -40,5 +60,6 @@ export function nextStartsOn(state: ClusterState, cellId: CellId): DesiredLrp[] 
   const moved = [...state.volumes.all.values()]
     .filter(({ value }) => homeAfterJob(value) === cellId)
     .flatMap(({ value }) => startsAfterJob(state, value));
-  return [...updated, ...moved.map(({ lrp }) => lrp)];
+  const drained = startsAfterDrains(state).filter((start) => start.cellId === cellId);
+  return [...updated, ...[...moved, ...drained].map(({ lrp }) => lrp)];
 }

@@ -79,6 +79,7 @@ function aboutOf(decision: Decision): Readonly<Record<string, unknown>> {
     case 'suspect':
     case 'evacuate':
     case 'remind':
+    case 'prepare':
     case 'turnAway':
     case 'welcomeBack':
     case 'bind':

@@ -7,7 +7,9 @@
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import { takesOver } from '../../../model/instance-problem.ts';
+import { isPrepared } from '../../../model/preparation.ts';
 import { isOutdated, type Rollout } from '../../../model/rollout.ts';
+import { isOpen } from '../../../store/core/claims.ts';
 import { lrpToStart } from '../../../store/core/definitions.ts';
 import { cellSpecKey, rebalanceKey, rolloutKey } from '../../../store/core/keys.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
@@ -15,7 +17,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 import type { ActualSlots, Versioned } from '../../../store/core/versioned.ts';
 import { isLost } from '../cell-watch.ts';
 import { cutShort, drainOf } from '../drain.ts';
-import { refusalInsteadOf } from '../plan/plan-cells.ts';
+import { cellInsteadOf } from '../plan/plan-cells.ts';
 import { moveOf } from '../rebalance-step.ts';
 import { lrpToPlace, writtenAlone } from '../volumes/storage.ts';
 import {
@@ -27,7 +29,7 @@ import {
   stopGently,
 } from './replacement.ts';
 import { turnOf } from './rollout.ts';
-import { mayStopNow } from './stop-first.ts';
+import { canPrepare, mayStopNow } from './stop-first.ts';
 
 /** What the evacuating record of a wanted index needs. */
 export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp): ReplacementHealth {
@@ -58,10 +60,12 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   if (drain !== undefined) {
     const cut = cutShort(drain, cellId, now);
     if (cut === undefined) {
-      const isInTheWay = drain.upkeep?.isStopping === true || keepsItsVolume(state, slots, desired);
-      return isInTheWay
-        ? stopGently(moment, record, { code: 'drained', cellId })
-        : { dueAt: drain.deadlineAt };
+      const step =
+        drain.upkeep?.isStopping === true
+          ? stopGently(moment, record, { code: 'drained', cellId })
+          : handOverVolume(moment, record, ordinary?.value, desired);
+      const dueAt = Math.min(step.dueAt ?? Infinity, drain.deadlineAt ?? Infinity);
+      return step.decision !== undefined || dueAt === Infinity ? step : { dueAt };
     }
     const because = { ...cut, isUnreplaced: true };
     return { decision: { kind: 'retire', record, because, drainedBy: state.cellSpecs.get(cellId) } };
@@ -107,16 +111,34 @@ function leavingLostCell(
   return { decision: { kind: 'delete', record: suspect, because: { ...because, cellId }, lostCell: cellId } };
 }
 
-/** Whether the replacement has a place, and waits only for the old instance to let go of a volume. */
-function keepsItsVolume(
-  state: ClusterState,
-  { ordinary, evacuating }: ActualSlots,
+const prepareAgainMs = 60_000;
+
+/**
+ * In a drain, the replacement may wait only for the old instance to let go of a volume. That one stops when the next
+ * cell is prepared. After a failure the cell tries again, because somebody may have mended the cause.
+ */
+function handOverVolume(
+  moment: Moment,
+  record: Versioned<ActualLrp>,
+  next: ActualLrp | undefined,
   desired: DesiredLrp,
-): boolean {
-  const next = ordinary?.value;
-  if (evacuating === undefined || next?.placementError?.cause?.code !== 'volume-in-use') return false;
+): ReplacementHealth {
+  const { state, now } = moment;
+  const { cellId: from, preparation, turnedAwayAt, updatedAt } = record.value;
+  if (from === undefined || next?.placementError?.cause?.code !== 'volume-in-use') return {};
   const work = lrpToPlace(state, lrpToStart(state, desired, next.index, next), next.index, next.home);
-  return refusalInsteadOf(state, evacuating.value, work) === undefined;
+  const to = cellInsteadOf(state, record.value, work);
+  if (to === undefined) return {};
+  const because = { code: 'drained', cellId: from } as const;
+  const isCurrent =
+    preparation !== undefined && (preparation.cellId === to || isOpen(state, preparation.cellId));
+  if (turnedAwayAt !== undefined || !canPrepare(state, to) || (isCurrent && isPrepared(preparation)))
+    return stopGently(moment, record, because);
+  if (isCurrent && preparation.isDone !== true) return {};
+  if (isCurrent && now < updatedAt + prepareAgainMs) return { dueAt: updatedAt + prepareAgainMs };
+  // People still read the last reason while the cell tries again.
+  const failure = preparation?.cellId === to ? preparation.failure : undefined;
+  return { decision: { kind: 'prepare', record, because, preparation: { cellId: to, failure } } };
 }
 
 /**

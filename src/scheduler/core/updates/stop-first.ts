@@ -3,7 +3,9 @@
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import { type DesiredLrp, wantedInstances } from '../../../model/desired-lrp.ts';
+import type { CellId } from '../../../model/ids.ts';
 import { cellWithData } from '../../../model/image-data.ts';
+import { isPrepared } from '../../../model/preparation.ts';
 import type { Rollout } from '../../../model/rollout.ts';
 import { allMounts } from '../../../model/volume-use.ts';
 import { isOpen } from '../../../store/core/claims.ts';
@@ -57,18 +59,21 @@ export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp):
   return (!isAlone || isAllowed || runsOnce(state, old)) && fits();
 }
 
+/** Whether the servers and this cell know preparations. */
+export function canPrepare(state: ClusterState, cellId: CellId | undefined): boolean {
+  const { preparations } = capabilities;
+  const cell = cellId && state.cells.get(cellId)?.value;
+  return cellKnows(cell, preparations) && olderServer(state, preparations) === undefined;
+}
+
 /**
- * Whether the old instance runs on, because no cell has all that its replacement needs yet. A restart needs nothing new,
- * and the return from a failed update must not wait.
+ * Whether the old instance runs on, because no cell has all that its replacement needs yet. A rollback does not wait
+ * with a failed instance that serves nobody.
  */
 export function awaitsPreparation({ state, rollout }: Work, old: ActualLrp): boolean {
-  const { change, turns } = rollout;
-  if (change === undefined || change.back !== undefined || old.turnedAwayAt !== undefined) return false;
-  const cell = old.cellId && state.cells.get(old.cellId)?.value;
-  const { preparations } = capabilities;
-  if (!cellKnows(cell, preparations) || olderServer(state, preparations) !== undefined) return false;
-  const { isDone, failure } = turns.find(({ index }) => index === old.index)?.preparation ?? {};
-  return isDone !== true || failure !== undefined;
+  const isUseless = rollout.change?.back !== undefined && !old.routable;
+  if (isUseless || old.turnedAwayAt !== undefined || !canPrepare(state, old.cellId)) return false;
+  return !isPrepared(rollout.turns.find(({ index }) => index === old.index)?.preparation);
 }
 
 export const mayStopNow = (work: Work, old: ActualLrp): boolean =>

@@ -56,10 +56,30 @@ describe.each([
 
 test('a definition has run when only its second instance is not prepared', () => {
   const play = wait(answer(waiting({ noOverlap: true }, 9, ['c1', 'c1'])));
-  finish(answer(play, 'the disk is full'));
+  finish(answer(wait(answer(play, 'the disk is full'))));
   expect([running(play), problem(play)?.code, failedOf(play)?.neverRan]).toEqual([
     [1, 1],
     'unprepared',
     undefined,
   ]);
+});
+
+describe('a rollback', () => {
+  /** The first of two instances is new and ready, and the second cannot be replaced. */
+  function returning(): LrpPlay {
+    const play = wait(answer(waiting({ noOverlap: true }, 9, ['c1', 'c1'])));
+    return wait(answer(play, 'the disk is full'));
+  }
+
+  test('lets a ready instance serve until the cell has the earlier image', () => {
+    const play = returning();
+    expect([running(play), play.ready]).toEqual([[2, 1], 2]);
+    finish(answer(play));
+    expect(running(play)).toEqual([1, 1]);
+  });
+
+  test('pauses when the cell cannot get it', () => {
+    const play = wait(answer(returning(), 'manifest unknown'));
+    expect([play.ready, play.rollout?.change?.pause?.problem?.code]).toEqual([2, 'unprepared']);
+  });
 });
