@@ -11,7 +11,7 @@ import { dataPlaces } from '../../model/data-places.ts';
 import type { Defined } from '../../model/definition.ts';
 import { type DesiredLrp, definitionOf } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
-import { imageToRun } from '../../model/image-name.ts';
+import { imagesToRun, imageToRun } from '../../model/image-name.ts';
 import { changedFields } from '../../model/same-meaning.ts';
 import { withoutVersions } from '../../model/secret-use.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
@@ -64,8 +64,12 @@ export function withLaterWriters(
     const desired = lrpNamed(state, lrp);
     if (writer.restoredAt === restoredAt || desired === undefined || desired.createdAt > restoredAt)
       return [];
-    if (writerOf(volume, writer)?.definition === writer.definition) return [];
     const written = [{ name: undefined, image: writer.image }, ...(writer.sidecars ?? [])];
+    // A restart with `pull_policy: always` changes the images of a definition.
+    const noted = lrpAt(state, desired, writer.definition);
+    const hasItsImages =
+      noted === undefined || written.every(({ image }) => imagesToRun(noted).includes(image));
+    if (writerOf(volume, writer)?.definition === writer.definition && hasItsImages) return [];
     const stored = writerOf(volume, { lrp, lrpEpoch: desired.epoch });
     const history = historyOf(state, desired).filter(({ at }) => at <= restoredAt);
     const wanted = history.find(({ number }) => number === desired.generation) ?? history[0];

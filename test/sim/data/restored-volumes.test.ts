@@ -170,3 +170,17 @@ test('an update pauses, and the commit that continues it names the data which it
     text: expect.stringContaining('shop/data'),
   });
 });
+
+test('the older image waits when a restart has pulled a newer one since the backup', async () => {
+  const shop = await Shop.open();
+  shop.file.pull = 'always';
+  await shop.up();
+  await shop.settle();
+  const backup = await shop.save();
+  shop.stage.cluster.world.images['db:1'] = { digest: `sha256:${'f'.repeat(64)}` };
+  for (const service of ['db', 'vpn']) await shop.restart(service);
+  await shop.settle();
+  await shop.restore(backup);
+  await shop.stage.advance(70_000);
+  expect(problemsOf(shop).map(({ code }) => code)).toEqual(['volume.newer', 'volume.newer']);
+});

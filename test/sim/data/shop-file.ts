@@ -11,6 +11,7 @@ export interface ShopFile {
   /** The name of the volume, or of the directory in `/srv`. */
   readonly places: Record<Database, string>;
   readonly versions: Record<Database | 'migrate', number>;
+  pull?: 'always';
 }
 
 export const firstFile = (): ShopFile => ({
@@ -48,10 +49,11 @@ const service = (name: string, lrp: object) => ({
   update: { steadyMs: 500, watchMs: 500, timeoutMs: 50_000, stopFirst: true, noOverlap: true },
 });
 
-export function specOf({ places, versions }: ShopFile): ApplicationInput {
+export function specOf({ places, versions, pull }: ShopFile): ApplicationInput {
   const path = '/data';
   const database = (name: Database, mount: object = { kind: 'volume', volume: places[name] }) => ({
     image: `db:${versions[name]}`,
+    ...(pull && { pull }),
     mounts: [{ ...mount, path }],
   });
   const secrets = [{ name: 'shop_password' }];

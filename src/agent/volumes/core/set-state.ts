@@ -53,9 +53,9 @@ export function writersWith(
   { writtenBy: writers = [] }: SetLabel,
   writer: DiskWriter,
 ): DiskWriter[] | undefined {
-  // The definition stands for the images of its sidecars.
-  const keys = ['lrp', 'lrpEpoch', 'definition', 'image', 'restoredAt'] as const;
-  if (writers.some((one) => keys.every((key) => one[key] === writer[key]))) return undefined;
+  const textOf = ({ lrp, lrpEpoch, definition, image, restoredAt, sidecars = [] }: DiskWriter): string =>
+    [lrp, lrpEpoch, definition, restoredAt, image, ...sidecars.map((one) => one.image)].join(' ');
+  if (writers.some((one) => textOf(one) === textOf(writer))) return undefined;
   return [...writers.filter(({ lrp }) => lrp !== writer.lrp), writer].slice(-diskWritersMax);
 }
 
