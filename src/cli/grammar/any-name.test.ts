@@ -102,6 +102,7 @@ test.each([
   ['pause web', 3, 'skep stop shop_web stops its instances'],
   ['events --app shpo', 3, 'did you mean "shop"'],
   ['down --plan -y', 11, 'removes  shop_web'],
+  ['ui --plain -o json', 0, 'Ask the list itself, such as: skep ps -o json'],
 ])('skep %s changes nothing, and says what would', async (line, status, said) => {
   const before = state().revision;
   const { code, out, err } = await skep(line);

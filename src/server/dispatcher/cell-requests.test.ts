@@ -5,7 +5,7 @@ import { cell, cellRequests, crashed, other, presence, web } from '../../../test
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
 import { silentLog } from '../../base/log.ts';
-import { wordsOf } from '../../model/capabilities.ts';
+import { allCapabilities, cellKnows, cellWords, wordsOf } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { rolloutRecords } from '../../model/rollout.ts';
@@ -29,6 +29,15 @@ describe('presence', () => {
     await s().clock.advance(2);
     expect(s().replica.state.cells.has(cell)).toBe(false);
     expect(await s().ask('heartbeat', { leaseId, revision })).toBe('ResourceNotFound');
+  });
+
+  test('keeps the values that programs of release 0.2.0 compare', async () => {
+    const words = cellWords(wordsOf('cells'));
+    await answerCellRequest(s().contextOf(), 'register', { presence: { ...presence, ...words } });
+    await s().clock.settle();
+    const stored = s().replica.state.cells.get(cell)?.value;
+    expect([stored?.writtenIn, stored?.knows?.length, stored?.alsoKnows?.length]).toEqual([3, 3, 21]);
+    expect(allCapabilities.filter((one) => !cellKnows(stored, one))).toEqual([]);
   });
 
   test('that an older request wrote again under its own lease is to be registered again', async () => {

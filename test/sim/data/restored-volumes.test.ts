@@ -184,3 +184,16 @@ test('the older image waits when a restart has pulled a newer one since the back
   await shop.stage.advance(70_000);
   expect(problemsOf(shop).map(({ code }) => code)).toEqual(['volume.newer', 'volume.newer']);
 });
+
+test('an apply says that it waits for the unknown writer of a host directory', async () => {
+  const shop = await Shop.open();
+  await shop.down();
+  const backup = await shop.save();
+  await shop.up();
+  await shop.settle();
+  await shop.restore(backup);
+  await shop.up();
+  await shop.stage.until(() => shop.instance('files')?.state === 'CLAIMED', 5_000);
+  const view = await shop.ask('getApplication', { params: { name: 'shop' } });
+  expect(JSON.stringify(view)).toContain('a container that the restored store does not know still has');
+});

@@ -150,6 +150,10 @@ test.each([
   expect(proposalFor(image, '/data')?.before).toEqual(command && expect.stringContaining(command));
 });
 
+test('Redis gets no dump for a volume that its image does not save into', () => {
+  expect(proposalFor('redis:7', '/conf')).toBeUndefined();
+});
+
 test('a viewer does not see the commands', () => {
   expect(JSON.stringify(withoutValues({ rows: [volumeWith({ before: 'dump -phunter2' })] }))).not.toContain(
     'hunter2',
