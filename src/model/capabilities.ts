@@ -103,6 +103,13 @@ export const capabilities = {
     format: 1,
     fields: { presence: ['runs'] },
   },
+  // The cell reports them again. Without them, a restored definition starts on data that a later one has used.
+  lastStarts: {
+    servers: 'last-starts',
+    what: 'the last starts of LRPs',
+    format: 1,
+    fields: { presence: ['lastStarts'] },
+  },
   moreFound: { what: 'long lists of sets', format: 1, fields: { presence: ['volumeDisk.moreFound'] } },
   boundAddresses: {
     what: 'containers that are bound to their addresses',

@@ -9,6 +9,7 @@ import { hostProblemSchema } from './host-problem.ts';
 import { type CellId, cellIdSchema } from './ids.ts';
 import { keptSummarySchema } from './image-data.ts';
 import { recipientSchema } from './keyring.ts';
+import { lastStartSchema, lastStartsMax } from './last-start.ts';
 import { runSchema, runsMax } from './one-shot-run.ts';
 import { addressReportSchema, publicAddressesMax } from './public-address.ts';
 import { volumeDiskSchema } from './volume-disk.ts';
@@ -77,6 +78,8 @@ export const cellPresenceSchema = z.object({
   keptData: keptSummarySchema.optional(),
   /** Its last runs of one-shot instances. Clients do not get them. */
   runs: z.array(runSchema).max(runsMax).optional(),
+  /** How its LRPs with mounts have started last. Clients do not get them. */
+  lastStarts: z.array(lastStartSchema).max(lastStartsMax).optional(),
   /** GPUs (`gpu`) and named devices. `problem`: why some that should be there do not count. Absent: none. */
   devices: z
     .array(z.object({ name: z.string(), count: z.number().int().min(0), problem: z.string().optional() }))
@@ -188,5 +191,6 @@ export const serverSchema = z.object({
 });
 export type ServerRecord = Readonly<z.infer<typeof serverSchema>>;
 
-/** With the hash of a definition, somebody could guess a password in it. */
-export const withoutRuns = ({ runs: _runs, ...presence }: CellPresence): CellPresence => presence;
+/** Only servers need these notes. With the hash of a definition, somebody could guess a password in it. */
+export const withoutNotes = ({ runs: _runs, lastStarts: _starts, ...presence }: CellPresence): CellPresence =>
+  presence;

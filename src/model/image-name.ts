@@ -68,3 +68,6 @@ export function imageToRun({ image, imageDigest }: Named): string {
 
 /** The same for all containers of an instance, the main one first. */
 export const imagesToRun = (work: WithSidecars<Named>): string[] => containersOf<Named>(work).map(imageToRun);
+
+/** For advice: an image that is named by its digest gets no more updates. One without a tag keeps it. */
+export const withoutDigest = (image: string): string => image.replace(/(:[\w.-]+)@sha256:\w+$/, '$1');

@@ -3,7 +3,7 @@
 import type { CellView, LrpView } from '../api/endpoints.ts';
 import type { InstanceView, TaskView } from '../api/lrps/row-shapes.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
-import { withoutRuns } from '../model/cell.ts';
+import { withoutNotes } from '../model/cell.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { devicesOf } from '../model/devices.ts';
 import type { CellId } from '../model/ids.ts';
@@ -120,7 +120,7 @@ export function cellView(state: ClusterState, cellId: CellId): CellView | undefi
   for (const { slot } of claims?.values() ?? []) if (slot === 'evacuating') evacuating += 1;
   const spec = state.cellSpecs.get(cellId)?.value;
   return {
-    presence: withoutRuns(presence),
+    presence: withoutNotes(presence),
     used: withOverhead(used, presence.overheadMemoryMb ?? 0),
     ...(usedDevices.length === 0 ? {} : { usedDevices }),
     instances: claims?.size ?? 0,

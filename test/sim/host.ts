@@ -5,10 +5,10 @@
 
 import { type Cell, startCell } from '../../src/agent/cell.ts';
 import type { ContainerSpec } from '../../src/agent/runtime.ts';
+import { noNotes } from '../../src/agent/workloads/run-notes.ts';
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
 import type { CellPresence } from '../../src/model/cell.ts';
 import { type CellId, cellIdSchema } from '../../src/model/ids.ts';
-import type { Run } from '../../src/model/one-shot-run.ts';
 import type { Resources } from '../../src/model/resources.ts';
 import { fakeMeter } from '../kit/cells/fake-meter.ts';
 import { type FakeRuntime, fakeRuntime } from '../kit/cells/fake-runtime.ts';
@@ -57,7 +57,7 @@ export class SimHost {
   readonly #options: HostOptions;
   #agent: Agent | undefined;
   #secrets = new SimSecretDirectory();
-  #runNotes: readonly Run[] = [];
+  #runNotes = noNotes;
   #runs = 0;
   /** Engine calls that the agent may still do before it dies. */
   #callsLeft = Number.POSITIVE_INFINITY;
@@ -120,8 +120,8 @@ export class SimHost {
       secretFolder: this.#secrets,
       runFile: {
         read: () => this.#runNotes,
-        write: async (runs) => {
-          if (process.isAlive) this.#runNotes = runs;
+        write: async (notes) => {
+          if (process.isAlive) this.#runNotes = notes;
         },
       },
       stepHost: this.steps.hostFor(gate),

@@ -1,26 +1,31 @@
-/** The last runs of one-shot instances on this host: `runs.json` in the directory of the agent. */
+/** The last runs and starts on this host: `runs.json` in the directory of the agent. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { messageOf } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
 import type { Log } from '../../base/log.ts';
+import { lastStartSchema, lastStartsMax } from '../../model/last-start.ts';
 import { runSchema, runsMax } from '../../model/one-shot-run.ts';
-import type { RunFile } from '../workloads/run-notes.ts';
+import { noNotes, type RunFile } from '../workloads/run-notes.ts';
 
-const schema = z.object({ v: z.literal(1), runs: z.array(runSchema).max(runsMax) });
+const schema = z.object({
+  v: z.literal(1),
+  runs: z.array(runSchema).max(runsMax),
+  lastStarts: z.array(lastStartSchema).max(lastStartsMax).default([]),
+});
 
 export function runFile(dataDir: string, log: Log): RunFile {
   const path = join(dataDir, 'runs.json');
   return {
     read() {
       try {
-        return existsSync(path) ? schema.parse(JSON.parse(readFileSync(path, 'utf8'))).runs : [];
+        return existsSync(path) ? schema.parse(JSON.parse(readFileSync(path, 'utf8'))) : noNotes;
       } catch (error) {
         log.warn('instance.runs_unread', { path, reason: messageOf(error) });
-        return [];
+        return noNotes;
       }
     },
-    write: (runs) => writeDurably(path, `${JSON.stringify({ v: 1, runs })}\n`),
+    write: (notes) => writeDurably(path, `${JSON.stringify({ v: 1, ...notes })}\n`),
   };
 }

@@ -8,6 +8,7 @@ import type { Mount } from '../../model/mount.ts';
 import { isSameVolume, type VolumeUse, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { Assigned } from '../core/assignments.ts';
 import type { ContainerIdentity, ContainerMount, ContainerSpec, MountedSet } from '../core/container.ts';
+import { requireConsent, requireNoStrayWriter } from './after-restore.ts';
 import { driverOf, inTheWay } from './core/mounts.ts';
 import { fill, undoFill } from './fill.ts';
 import { requireGranted } from './granted-directories.ts';
@@ -17,7 +18,6 @@ import type { ImageMounting, MountingCell, Starting } from './image-mounts.ts';
 import { addImageMounts } from './image-mounts.ts';
 import { compareWriters, MountWait, onDisk, openVolume } from './open.ts';
 import { requireOwners } from './remapped.ts';
-import { requireNoStrayWriter } from './stray-writer.ts';
 
 const firstLookMs = 100;
 const lastLookMs = 3_000;
@@ -96,6 +96,7 @@ export class CellMounts {
   async #try(starting: Starting, start: () => Promise<void>, isFirst: boolean): Promise<void> {
     const { volumes, creations, config } = this.#options.cell();
     const { user, instanceGuid, work, signal } = starting;
+    await requireConsent(this.#options.cell(), this.#options.assigned(), starting);
     const place = user.kind === 'lrp' ? { index: user.index, cellId: config.cellId } : {};
     const uses = volumesOf(work, place).map((use) => ({ ...use, record: this.#recordOf(use) }));
     const inTurns = async (): Promise<void> => {

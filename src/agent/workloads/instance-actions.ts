@@ -289,7 +289,10 @@ export class InstanceActions {
     const part = partOf(instance, sidecar);
     this.#at(instance, 'starting', sidecar);
     if (sidecar === undefined && instance.desired?.completes === 'must')
-      await this.#cell.runs.note(instance.assigned, false);
+      await this.#cell.runs.noteRun(instance.assigned, false);
+    const { assigned } = instance;
+    if (assigned && sidecar === startOrder(assigned.desired)[0]?.name)
+      await this.#cell.runs.noteStart(assigned);
     await runtime.start(id, { signal });
     sawContainer(part, await runtime.inspect(id, { signal }));
     this.#cell.imageVolumes.saw(part.container);
@@ -379,7 +382,7 @@ export class InstanceActions {
     sidecar: string | undefined,
   ): Promise<void> {
     if (sidecar === undefined && endingOf(instance.desired, cause) === 'completed')
-      await this.#cell.runs.note(instance.assigned, true, cause.endedAt);
+      await this.#cell.runs.noteRun(instance.assigned, true, cause.endedAt);
     this.#crashed(instance, said, cause, sidecar);
   }
 

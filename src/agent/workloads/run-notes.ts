@@ -1,18 +1,25 @@
-/** The notes of this cell on its one-shot instances. model/one-shot-run.ts says why it keeps them. */
+/** What this cell notes for a restored store: the runs of one-shot instances, and the last starts of LRPs with mounts. */
 import type { AssignedLrp } from '../../api/cells/cell-protocol.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';
+import { type LastStart, withStart } from '../../model/last-start.ts';
 import { type Run, withRun } from '../../model/one-shot-run.ts';
 import type { Assigned } from '../core/assignments.ts';
 import { limit } from '../limit.ts';
 
+export interface Notes {
+  readonly runs: readonly Run[];
+  readonly lastStarts: readonly LastStart[];
+}
+export const noNotes: Notes = { runs: [], lastStarts: [] };
+
 export interface RunFile {
   /** Never throws. A file that cannot be read has no notes. */
-  read(): readonly Run[];
-  write(runs: readonly Run[]): Promise<void>;
+  read(): Notes;
+  write(notes: Notes): Promise<void>;
 }
 
 interface Options {
@@ -28,20 +35,24 @@ interface Options {
 export class RunNotes {
   readonly #options: Options;
   readonly #writes = limit(1);
-  #runs: readonly Run[];
+  #notes: Notes;
 
   constructor(options: Options) {
     this.#options = options;
-    this.#runs = options.runFile?.read() ?? [];
+    this.#notes = options.runFile?.read() ?? noNotes;
   }
 
-  forPresence(): Pick<CellPresence, 'runs'> {
-    return this.#runs.length === 0 ? {} : { runs: [...this.#runs] };
+  forPresence(): Pick<CellPresence, 'runs' | 'lastStarts'> {
+    const { runs, lastStarts } = this.#notes;
+    return {
+      ...(runs.length > 0 && { runs: [...runs] }),
+      ...(lastStarts.length > 0 && { lastStarts: [...lastStarts] }),
+    };
   }
 
   /** What to report of an instance without a container, in place of a start. Undefined: it may start. */
   earlierEnd({ actual, run }: AssignedLrp): { reason: string; cause: KnownCause } | undefined {
-    const own = this.#runs.find((one) => one.instanceGuid === actual.instanceGuid && one.hasCompleted);
+    const own = this.#notes.runs.find((one) => one.instanceGuid === actual.instanceGuid && one.hasCompleted);
     const endedAt = own?.at ?? run?.completedAt;
     if (endedAt !== undefined)
       return {
@@ -52,21 +63,33 @@ export class RunNotes {
     return { reason: 'It may have run before the store was restored', cause: { code: 'vanished' } };
   }
 
-  /** A full disk loses the note, and holds up no instance. */
-  async note(
+  /** Call it before the first container of an instance starts. */
+  async noteStart(assigned: AssignedLrp): Promise<void> {
+    const times = { at: this.#options.clock.now(), restoredAt: this.#options.assigned().restoredAt };
+    const lastStarts = withStart(this.#notes.lastStarts, assigned.desired, times);
+    if (lastStarts !== this.#notes.lastStarts) await this.#save(assigned.actual.guid, { lastStarts });
+  }
+
+  async noteRun(
     assigned: AssignedLrp | undefined,
     hasCompleted: boolean,
     at = this.#options.clock.now(),
   ): Promise<void> {
     if (assigned?.run === undefined) return;
-    const { runFile, log, signal } = this.#options;
     const { guid, index, instanceGuid = '' } = assigned.actual;
     const { restoredAt } = this.#options.assigned();
     const { hash } = assigned.run;
-    this.#runs = withRun(this.#runs, { guid, index, instanceGuid, hash, hasCompleted, at, restoredAt });
+    const runs = withRun(this.#notes.runs, { guid, index, instanceGuid, hash, hasCompleted, at, restoredAt });
+    await this.#save(guid, { runs });
+  }
+
+  /** A full disk loses the note, and holds up no instance. */
+  async #save(guid: string, change: Partial<Notes>): Promise<void> {
+    const { runFile, log, signal } = this.#options;
+    this.#notes = { ...this.#notes, ...change };
     this.#options.onChange();
     await this.#writes
-      .run(async () => await runFile?.write(this.#runs), signal)
+      .run(async () => await runFile?.write(this.#notes), signal)
       .catch((error: unknown) => log.warn('instance.run_not_noted', { of: guid, reason: messageOf(error) }));
   }
 }

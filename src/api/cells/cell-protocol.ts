@@ -81,6 +81,8 @@ export const cellRequests = {
    * of `revision`, because an older `register` arrived later. Then the cell must register again.
    */
   heartbeat: { params: z.object({ leaseId: z.string(), revision: z.number() }), result: z.object({}) },
+  /** After a restore of the store. `ResourceConflict`: the instance must wait, and the message says why. */
+  mayStart: { params: z.object(instanceRef), result: z.object({}) },
   /** The instance runs, or something about it changed. `ActualLRPCannotBeStarted`: the cell must stop it. */
   started: {
     params: z.object({
@@ -220,6 +222,8 @@ export const assignedLrpSchema = z.object({
   secretsStamp: z.string().optional(),
   /** Only with `completes`. */
   run: runOrderSchema.optional(),
+  /** Its definition may be older than its data, so the cell asks `mayStart` first. */
+  asksFirst: z.boolean().optional(),
 });
 export type AssignedLrp = z.infer<typeof assignedLrpSchema>;
 

@@ -44,7 +44,7 @@ export const lrpViewSchema = z.object({
 export type LrpView = z.infer<typeof lrpViewSchema>;
 
 export const cellViewSchema = z.object({
-  presence: cellPresenceSchema.omit({ runs: true }),
+  presence: cellPresenceSchema.omit({ runs: true, lastStarts: true }),
   used: resourcesSchema,
   /** How many of its GPUs (`gpu`) and named devices are reserved, and by whom. Absent: none. */
   usedDevices: z.array(z.object({ name: z.string(), count: z.number().int(), by: z.string() })).optional(),

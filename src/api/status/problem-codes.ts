@@ -49,6 +49,12 @@ const kinds = {
     warning: 'LRPs need a look',
     means: 'no instance is ready (error), or some are not ready or have crashed lately',
   },
+  'lrp.older': {
+    ...lrp,
+    error: 'LRPs are older than their data',
+    means:
+      'since the backup of the store it has used another mount, or a later image on a host directory. It does not start',
+  },
   'update.waiting': {
     ...lrp,
     warning: 'updates wait for you',

@@ -11,8 +11,8 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import {
   completedRun,
+  isDayOfRestore,
   isForgotten,
-  isRecovering,
   runsOf,
   volumesOfApplication,
   wentBackBefore,
@@ -72,7 +72,7 @@ function afterStoreRestore(
   const [last] = runsOf(state, lrp.guid);
   const knownAt = completedAt(state, lrp);
   const isUnknown = last !== undefined && last.at > knownAt;
-  if (isUnknown && (isForgotten(state, last, now) || isRecovering(state, lrp, now)))
+  if (isUnknown && (isForgotten(state, last, now) || isDayOfRestore(state, lrp, now)))
     return repeats(
       last.hasCompleted
         ? 'it has completed, but after the restore of the store Skep cannot be sure that this run still counts'

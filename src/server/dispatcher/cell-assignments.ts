@@ -12,6 +12,7 @@ import { secretsStamp } from '../../store/core/secrets.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import { directoryGrantsFor } from '../limits/core/directory-grants.ts';
 import { runOrderFor } from '../lrps/earlier-runs.ts';
+import { mustAskFirst } from '../lrps/missed-starts.ts';
 import { volumesFor } from '../volumes/cell-view.ts';
 import {
   type AssignmentDifference,
@@ -174,6 +175,7 @@ function claimItem(state: ClusterState, ref: ActualRef, sent: SentAssignments): 
     actual: record.value,
     desired,
     ...(run && { run }),
+    ...(mustAskFirst(state, desired, record.value) && { asksFirst: true }),
     ...(stamp === undefined ? {} : { secretsStamp: stamp }),
   };
   return { id, key: record.key, revision: record.revision, lrp };

@@ -178,7 +178,7 @@ function whyEnds(
   if (context.replica.state.strayEnds.has(ref.guid)) return 'its LRP was removed';
   const slot: Slot<ActualLrp> = slotOf('actual', ordinary);
   const isHere = slot !== 'corrupt' && slot?.value.cellId === context.cellId;
-  if (isHere && waitsForStray(context.replica.state, slot.value, ref.definition))
+  if (isHere && waitsForStray(context.replica.state, slot.value, ref.definition, context.clock.now()))
     return 'its replacement waits for its volume';
   const isEnding = before?.instances.some((one) => one.isEnding && one.instanceGuid === ref.instanceGuid);
   if (isEnding !== true && !isSurplus(context, ref, ordinary)) return undefined;

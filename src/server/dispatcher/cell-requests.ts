@@ -19,6 +19,7 @@ import { eventKey, presenceKey } from '../../store/core/keys.ts';
 import { mayBeCut } from '../../store/core/older-hosts.ts';
 import { type CellContext, slotOf } from '../cell-report.ts';
 import { sourcesForCell } from '../images/registry-sources.ts';
+import { refuseMissedStart } from '../lrps/missed-starts.ts';
 import { certificateForCell } from '../routes/https/sealed.ts';
 import { requestsForCell } from '../routes/open-requests.ts';
 import { valueForCell } from '../secrets/values.ts';
@@ -77,6 +78,7 @@ const handlers: Handlers = {
   openRequests: requestsForCell,
   sources: sourcesForCell,
   sink: (context, params) => targetOf(context, params, context.signal),
+  mayStart: (context, params) => refuseMissedStart(context, params).then(empty),
   openVolume,
   reportVolumes,
   confirm: confirmClaims,

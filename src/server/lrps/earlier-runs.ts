@@ -29,7 +29,11 @@ export const runsOf = ({ cells }: ClusterState, guid: string): Run[] =>
     .flatMap(({ value }) => value.runs?.filter((run) => run.guid === guid) ?? [])
     .sort((a, b) => b.restoredAt - a.restoredAt || b.at - a.at);
 
-export const isForgotten = ({ restored }: ClusterState, run: Run, now: Millis): boolean =>
+export const isForgotten = (
+  { restored }: ClusterState,
+  run: Pick<Run, 'at' | 'restoredAt'>,
+  now: Millis,
+): boolean =>
   restored !== undefined &&
   run.restoredAt !== restored.value.at &&
   mayBeForgotten(restored.value, run.at, now);
@@ -38,7 +42,7 @@ export const isForgotten = ({ restored }: ClusterState, run: Run, now: Millis): 
  * The advice after a restore may take an application down, and the store then forgets its runs once more. So for a day,
  * the notes of the cells also count for runs that the store has known.
  */
-export const isRecovering = ({ restored }: ClusterState, lrp: DesiredLrp, now: Millis): boolean =>
+export const isDayOfRestore = ({ restored }: ClusterState, lrp: DesiredLrp, now: Millis): boolean =>
   lrp.completes === 'must' && now < (restored?.value.keepUntil ?? 0);
 
 export const volumesOfApplication = ({ volumes }: ClusterState, domain: string): Volume[] =>
@@ -65,7 +69,8 @@ export function completedRun(
   const run = runsOf(state, lrp.guid).find((one) => one.index === index && one.hash === hashOf(lrp));
   if (run?.hasCompleted !== true || hasNewValues(state, lrp)) return undefined;
   const isBeforeRestore = run.at <= (state.restored?.value.at ?? 0);
-  if (!isForgotten(state, run, now) && !(isBeforeRestore && isRecovering(state, lrp, now))) return undefined;
+  if (!isForgotten(state, run, now) && !(isBeforeRestore && isDayOfRestore(state, lrp, now)))
+    return undefined;
   const lacksIt = (volume: Volume) =>
     wentBackBefore(volume, run.at) || (volume.epoch === 1 && volume.createdAt > run.at);
   return volumesOfApplication(state, lrp.domain).some(lacksIt) ? undefined : run;

@@ -4,7 +4,7 @@
  */
 
 import { withoutValues } from '../../api/lrps/hidden-values.ts';
-import { withoutRuns } from '../../model/cell.ts';
+import { withoutNotes } from '../../model/cell.ts';
 import { shownUrl } from '../../model/step-tree.ts';
 import {
   eventPrefix,
@@ -115,7 +115,7 @@ function recordAt(
       return state.tasks.get(key.guid);
     case 'presence': {
       const record = state.cells.get(key.cellId);
-      return record && { ...record, value: withoutRuns(record.value) };
+      return record && { ...record, value: withoutNotes(record.value) };
     }
     case 'cellSpec':
       return state.cellSpecs.get(key.cellId);

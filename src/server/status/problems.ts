@@ -12,6 +12,7 @@ import type { ApiContext } from '../context.ts';
 import { followProblems } from '../follow/core/problems.ts';
 import { upkeepProblems } from '../hosts/problems.ts';
 import { watchProblems } from '../images/watch/view.ts';
+import { missedStartProblems } from '../lrps/missed-starts.ts';
 import {
   callbackProblems,
   instanceProblems,
@@ -66,6 +67,7 @@ function allProblems(
       cells.map(({ cellId }) => ({ cellId, percent: figures?.ofHost(cellId)?.diskPercent ?? 0 })),
     ),
     ...placementProblems(state),
+    ...missedStartProblems(state, now),
     ...updateProblems(state),
     ...watchProblems(state, now),
     ...followProblems(state, now),

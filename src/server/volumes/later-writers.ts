@@ -11,7 +11,7 @@ import { dataPlaces } from '../../model/data-places.ts';
 import type { Defined } from '../../model/definition.ts';
 import { type DesiredLrp, definitionOf } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
-import { imagesToRun, imageToRun } from '../../model/image-name.ts';
+import { imagesToRun, imageToRun, withoutDigest } from '../../model/image-name.ts';
 import { changedFields } from '../../model/same-meaning.ts';
 import { withoutVersions } from '../../model/secret-use.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
@@ -21,6 +21,7 @@ import { historyOf, lrpAt, lrpOf } from '../../store/core/definitions.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
+import { missedStart } from '../lrps/missed-starts.ts';
 import { writerOf } from './core/volume-snapshots.ts';
 
 type LaterWriter = NonNullable<Volume['laterWriters']>[number];
@@ -111,8 +112,7 @@ export function olderTaskProblem(
 
 function problemOf(volume: Volume, later: LaterWriter): VolumeProblem {
   const lrp = withSidecarName(later.lrp, later.sidecar);
-  // An image that is named by its digest gets no more updates.
-  const name = later.image.replace(/(:[\w.-]+)@sha256:\w+$/, '$1');
+  const name = withoutDigest(later.image);
   const restore = {
     text: 'return to older data',
     command: ['volume', 'restore', volumeText(volume)],
@@ -142,15 +142,16 @@ export function waitsForStray(
   state: ClusterState,
   actual: ActualLrp,
   definition: string | undefined,
+  now: Millis,
 ): boolean {
   const lrp = lrpOf(state, actual);
-  if (actual.state !== 'CLAIMED' || lrp === undefined) return false;
+  if (actual.state !== 'CLAIMED' || lrp === undefined || missedStart(state, lrp, now)) return false;
   const volumes = volumesOf(lrp, actual).flatMap((use) =>
     use.mount.readOnly === true ? [] : (volumeOf(state, use) ?? []),
   );
   if (volumes.some((volume) => olderImageProblem(state, volume, lrp))) return false;
   const isSame = definition === definitionOf(lrp);
-  // No disk knows which image has written to a directory of the host.
+  // A cell of release 0.2.0 has not noted which image has written to a directory of the host.
   const writesToHost = dataPlaces(lrp).some(({ kind, isWritten }) => kind === 'host' && isWritten);
   if (writesToHost && (isSame || isChosenAnew(state, lrp))) return true;
   if (volumes.length > 0 && isCreatedAnew(state, lrp)) return true;

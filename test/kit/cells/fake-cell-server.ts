@@ -329,6 +329,7 @@ export class FakeServers {
       openRequests: ({ guid }) => ({ isOpen: guid === 'web', waitMs: 60_000 }),
       sources: () => ({}),
       sink: () => ({}),
+      mayStart: () => ({}),
       openVolume: () => ({}),
       reportVolumes: () => ({}),
     };

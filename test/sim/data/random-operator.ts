@@ -2,11 +2,8 @@
 
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
-import type { ProcessGuid } from '../../../src/model/ids.ts';
-import { allMounts, volumeIdOf, volumeText } from '../../../src/model/volume-use.ts';
+import { volumeIdOf, volumeText } from '../../../src/model/volume-use.ts';
 import { foundSets, laterSet, latestSet, renamedSet } from '../../../src/server/volumes/found.ts';
-import { lrpAt } from '../../../src/store/core/definitions.ts';
-import { activeRollout } from '../../../src/store/core/rollouts.ts';
 import type { Shop } from './shop.ts';
 import { type Database, databases } from './shop-file.ts';
 
@@ -55,7 +52,6 @@ export class RandomOperator {
   async #bringAllUp(): Promise<void> {
     const shop = this.#shop;
     const isUp = (service: Database) => shop.instance(service)?.state === 'RUNNING';
-    if (!isUp('files')) await this.#type('restart as advised', () => shop.restart('files'));
     await shop.stage.until(() => databases.every(isUp), 120_000);
     await shop.settle();
   }
@@ -176,25 +172,10 @@ export class RandomOperator {
       }
   }
 
-  /** The command says that definitions go back. So a service may get the volume or directory that it mounted then. */
   async #restore(): Promise<void> {
     const shop = this.#shop;
     if (this.#backup === undefined) return;
     await shop.stage.cluster.restore(this.#backup);
-    await shop.stage.until(() => shop.state.restored !== undefined, 5_000);
-    for (const service of databases) {
-      const guid = `shop_${service}` as ProcessGuid;
-      const [desired, { change } = {}] = [
-        shop.state.desired.get(guid)?.value,
-        activeRollout(shop.state, guid),
-      ];
-      const before = desired && change && lrpAt(shop.state, desired, change.from);
-      const mounts = [desired, before].flatMap((lrp) => allMounts(lrp ?? {}));
-      const names = mounts.map((mount) =>
-        mount.kind === 'volume' ? mount.volume : mount.source.slice('/srv/'.length),
-      );
-      if (names.some((name) => name !== shop.file.places[service])) shop.writes.agreeToLeave(service);
-    }
     await shop.stage.advance(4_000);
   }
 

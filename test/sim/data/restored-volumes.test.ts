@@ -1,5 +1,8 @@
 /** The disks are ahead of a restored store. The checker of writes watches each case, too. */
-import { expect, test } from 'vitest';
+
+import { describe, expect, test } from 'vitest';
+import { missedStartProblems } from '../../../src/server/lrps/missed-starts.ts';
+import { foundSets } from '../../../src/server/volumes/found.ts';
 import { allVolumeProblems, oldCopyNotes } from '../../../src/server/volumes/problems.ts';
 import { Shop } from './shop.ts';
 
@@ -127,21 +130,49 @@ test('a move from before the restore does not continue', async () => {
   expect(shop.volume('shop/data')).toMatchObject({ home, ended: { move: { outcome: 'cancelled' } } });
 });
 
-test.each(['up', 'restart'])(
-  'an instance waits for the unknown writer of its host directory until `skep %s`',
-  async (way) => {
+describe.each([
+  ['a later image on a host directory', 'files', 'skep update shop_files --image db:2'],
+  ['another host directory', 'files', 'has written to host directory /srv/other at /data'],
+  ['another volume', 'db', 'has written to volume shop/other at /data'],
+] as const)('a service that has used %s since the backup', (change, service, said) => {
+  const missed = (shop: Shop) => missedStartProblems(shop.state, shop.stage.now);
+
+  async function restored(): Promise<Shop> {
     const shop = await Shop.open();
     const backup = await shop.save();
-    shop.file.versions.files = 2;
+    if (change.includes('image')) shop.file.versions[service] = 2;
+    else shop.file.places[service] = 'other';
     await shop.up();
     await shop.settle();
     await shop.restore(backup);
-    await shop.stage.advance(40_000);
-    expect(shop.instance('files')?.state).toBe('CLAIMED');
-    await (way === 'up' ? shop.up() : shop.restart('files'));
-    await shop.stage.until(() => shop.instance('files')?.state === 'RUNNING', 45_000);
-  },
-);
+    return shop;
+  }
+
+  test('waits, also without its newer container and after a restart, until the change is repeated', async () => {
+    const shop = await restored();
+    for (const { engine } of shop.stage.cluster.hosts)
+      for (const { id, spec } of engine.running())
+        if (spec.identity.guid === `shop_${service}`) engine.vanish(id);
+    await shop.restart(service);
+    await shop.stage.advance(70_000);
+    expect(shop.instance(service)?.state).toBe('CLAIMED');
+    expect(missed(shop).map(({ text, hint }) => `${text}; ${hint}`)).toEqual([expect.stringContaining(said)]);
+    if (service === 'db') await shop.use('shop/other', foundSets(shop.state)[0]?.id);
+    await shop.settle();
+    await shop.up();
+    await shop.stage.until(() => shop.instance(service)?.state === 'RUNNING', 90_000);
+    expect(missed(shop)).toEqual([]);
+  });
+
+  test('leaves its newer container running', async () => {
+    const shop = await restored();
+    await shop.restart(service);
+    await shop.stage.advance(70_000);
+    const running = shop.stage.cluster.hosts.flatMap(({ engine }) => engine.running());
+    expect(running.filter(({ spec }) => spec.identity.guid === `shop_${service}`)).toHaveLength(1);
+    expect(shop.instance(service)?.state).toBe('CLAIMED');
+  });
+});
 
 test('a service that the backup lacks takes its data over from its unknown container', async () => {
   const shop = await Shop.open();

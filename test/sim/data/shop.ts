@@ -4,7 +4,6 @@ import type { ApplicationPlan } from '../../../src/api/applications/application-
 import { type RouteOutput, routes } from '../../../src/api/endpoints.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
-import { phaseOf } from '../../../src/model/rollout.ts';
 import type { Volume } from '../../../src/model/volume.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import { isApplying } from '../../../src/server/applications/records.ts';
@@ -132,9 +131,6 @@ export class Shop {
 
   /** As with Compose, the next `up` runs every service anew. After a restore, its plan must say so. */
   async down(): Promise<void> {
-    // The next `up` completes a paused update. Only the plan of that update has named the data which it leaves.
-    for (const { value } of this.state.rollouts.values())
-      if (phaseOf(value) === 'paused') this.writes.agreeToLeave(value.guid.slice('shop_'.length));
     await this.ask('removeApplication', { params });
     await this.settle();
     if (this.state.restored === undefined) this.writes.agreeToRepeat();

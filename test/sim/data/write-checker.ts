@@ -107,8 +107,7 @@ export class WriteChecker {
     const { fail } = this.#cluster;
     const version = /\d+/.exec(image)?.[0] ?? '';
     const format = directory.get('format') ?? version;
-    // Skep does not note which image has written to a directory of the host, and its manual says so.
-    if (service !== 'files' && Number(version) < Number(format))
+    if (Number(version) < Number(format))
       fail(`${service} starts db:${version} on the files of db:${format}`);
     directory.set('format', version);
     const own = [...this.#readable].filter((row) => serviceOf(row) === service);

@@ -1,4 +1,5 @@
-/** After a restore of the store, an unknown container may still write to the host directories of its index. */
+/** What an instance waits for after a restore of the store, besides its volumes. */
+import { messageOf } from '../../base/core/errors.ts';
 import { dataPlaces } from '../../model/data-places.ts';
 import { instanceName } from '../../model/ids.ts';
 import type { CellParts } from '../cell-parts.ts';
@@ -7,7 +8,22 @@ import type { ContainerIdentity } from '../core/container.ts';
 import type { Starting } from './image-mounts.ts';
 import { MountWait } from './open.ts';
 
-/** Throws `MountWait` while it runs. The servers decide when it stops. */
+/** Throws `MountWait` until a server has compared its definition with the last starts on all cells. */
+export async function requireConsent(
+  { links }: CellParts,
+  assigned: Assigned,
+  { instanceGuid, isRestart, signal }: Starting,
+): Promise<void> {
+  const { actual, asksFirst } = assigned.lrps.get(instanceGuid) ?? {};
+  // What replaces a crashed container must start without a server too.
+  if (asksFirst !== true || isRestart === true || actual?.instanceGuid === undefined) return;
+  const asked = { guid: actual.guid, index: actual.index, instanceGuid: actual.instanceGuid };
+  await links.request('mayStart', asked, { signal }).catch((error: unknown) => {
+    throw new MountWait(messageOf(error));
+  });
+}
+
+/** Throws `MountWait` while an unknown container of its index may write to its host directories. The servers stop that one. */
 export async function requireNoStrayWriter(
   cell: CellParts,
   assigned: Assigned,

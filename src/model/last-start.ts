@@ -1,0 +1,56 @@
+/** A cell notes with which mounts and images each LRP has started last, because a restored store may not know that. */
+import { z } from 'zod';
+import { containerOf, dataPlaces } from './data-places.ts';
+import type { DesiredLrp } from './desired-lrp.ts';
+import { processGuidSchema } from './ids.ts';
+import { imageToRun } from './image-name.ts';
+
+/** They are a part of the presence, which must stay small. */
+export const lastStartsMax = 64;
+const placesMax = 8;
+
+const writtenPlaceSchema = z.object({
+  /** Absent: the main container. */
+  sidecar: z.string().optional(),
+  path: z.string(),
+  /** As in `DataPlace`. */
+  source: z.string(),
+  /** The name of the volume. Absent: a directory of the host. */
+  volume: z.string().optional(),
+  image: z.string(),
+});
+export type WrittenPlace = Readonly<z.infer<typeof writtenPlaceSchema>>;
+
+export const lastStartSchema = z.object({
+  guid: processGuidSchema,
+  places: z.array(writtenPlaceSchema).max(placesMax),
+  /** By the clock of the cell. */
+  at: z.number(),
+  /** When the store that knew of it was restored. 0: never. */
+  restoredAt: z.number(),
+});
+export type LastStart = Readonly<z.infer<typeof lastStartSchema>>;
+
+/** The volumes and host directories that its containers write. */
+export const writtenPlaces = (lrp: DesiredLrp): WrittenPlace[] =>
+  dataPlaces(lrp)
+    .filter(({ isWritten }) => isWritten)
+    .map(({ sidecar, path, source }) => {
+      const mount = containerOf(lrp, sidecar).mounts?.find((one) => one.path === path);
+      const image = imageToRun(lrp.sidecars?.find(({ name }) => name === sidecar) ?? lrp);
+      return { sidecar, path, source, volume: mount?.kind === 'volume' ? mount.volume : undefined, image };
+    });
+
+/** The notes with this start, which comes last. The same list: there is nothing to note. */
+export function withStart(
+  starts: readonly LastStart[],
+  lrp: DesiredLrp,
+  times: Pick<LastStart, 'at' | 'restoredAt'>,
+): readonly LastStart[] {
+  // The runs of one-shot services have notes of their own.
+  if (lrp.completes === 'must' || lrp.rehearsal !== undefined) return starts;
+  const places = writtenPlaces(lrp).slice(0, placesMax);
+  const others = starts.filter(({ guid }) => guid !== lrp.guid);
+  if (places.length === 0 && others.length === starts.length) return starts;
+  return [...others, { guid: lrp.guid, places, ...times }].slice(-lastStartsMax);
+}
