@@ -10,6 +10,8 @@ import { capacityOf } from './core/capacity.ts';
 import { ownerText, rootlessOf } from './core/isolation.ts';
 import type { HostFacts } from './host.ts';
 import { presenceBySettings } from './presence.ts';
+import type { Container } from './runtime.ts';
+import { afterProblems } from './volumes/watchdog.ts';
 
 export function presenceOf(
   options: CellOptions,
@@ -17,13 +19,19 @@ export function presenceOf(
   facts: HostFacts,
   boot: { readonly bootId: string; readonly at: number },
   ofMounts: Pick<CellPresence, 'hostMounts' | 'volumeDisk'>,
+  running: () => readonly Container[],
 ): CellPresence {
   const { config, lacks, router, addresses } = options;
   const { capacity, reserveMemoryMb } = config;
   const serving = options.serverRole?.capability();
   const { ok, name, reason, volumeDrivers = [], runtimes = [], swarm } = cell.engine.status;
   const whole = capacityOf(facts, { ...capacity, reserveMemoryMb });
-  const troubles = [...(lacks?.troubles ?? []), ...cell.network.troubles, ...(cell.logs?.troubles ?? [])];
+  const troubles = [
+    ...(lacks?.troubles ?? []),
+    ...cell.network.troubles,
+    ...(cell.logs?.troubles ?? []),
+    ...afterProblems(options.watchdog, running),
+  ];
   return {
     v: 1,
     ...presenceBySettings(config),

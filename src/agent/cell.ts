@@ -364,6 +364,8 @@ class RunningCell implements Cell {
   #currentPresence(): CellPresence | undefined {
     if (this.#facts === undefined || !this.#engine.isKnown) return undefined;
     const boot = { bootId: this.#bootId, at: this.#startedAt };
-    return presenceOf(this.#options, this.#cell, this.#facts, boot, this.#volumes.said);
+    return presenceOf(this.#options, this.#cell, this.#facts, boot, this.#volumes.said, () =>
+      this.#running(),
+    );
   }
 }

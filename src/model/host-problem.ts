@@ -18,6 +18,8 @@ export const hostProblemCodes = [
   'log.lost',
   /** The cell cannot store the logs of its containers. `reason`: why. */
   'logs.unsaved',
+  /** The command after a backup has failed when the agent had died. `reason`: its LRP. */
+  'backup.after',
   /** `figure`: how many files the agent may open. */
   'files.open',
   /** `figure`: MiB that are available. */
@@ -60,6 +62,6 @@ export const hostProblemSchema = z.object({
 });
 export type HostProblem = Readonly<z.infer<typeof hostProblemSchema>>;
 
-/** It concerns services, routes or stored logs, and keeps no server from its work. */
+/** It concerns services, routes, backups or stored logs, and keeps no server from its work. */
 export const isOfCell = ({ code }: HostProblem): boolean =>
-  code.startsWith('network.') || code === 'logs.unsaved';
+  code.startsWith('network.') || code === 'logs.unsaved' || code === 'backup.after';

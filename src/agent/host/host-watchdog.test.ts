@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { silentLog } from '../../base/log.ts';
-import type { Duty } from '../volumes/watchdog.ts';
+import type { Container } from '../runtime.ts';
+import { afterProblems, type Duty } from '../volumes/watchdog.ts';
 import { hostWatchdog } from './host-watchdog.ts';
 import { secretDirectory } from './secret-directory.ts';
 
@@ -36,6 +37,8 @@ function host() {
     });
     return {
       arm: (duty: Duty) => watchdog.arm(duty, signal),
+      problems: (...ids: string[]) =>
+        afterProblems(watchdog, () => ids.map((id) => ({ id, identity: { guid: 'db' } }) as Container)),
       die: async () => child.kill() && (await once(child, 'exit')),
     };
   }
@@ -66,4 +69,19 @@ test('the next agent tries what is left before its own backup begins, and logs a
   await agent.die();
   await startAgent('echo status 3 >&2; false').arm(after('next'));
   expect(warn.mock.calls).toEqual([['volume.duty_failed', { reason: 'status 3' }]]);
+});
+
+test('a failure is a problem for every later agent, until the container is replaced or backed up again', async () => {
+  const { startAgent } = host();
+  const first = startAgent('false');
+  await first.arm(after('unlock'));
+  await first.die();
+  const problems = [{ code: 'backup.after', reason: 'db' }];
+  const second = startAgent('false');
+  await expect.poll(() => second.problems('c1'), patience).toEqual(problems);
+  const third = startAgent('false');
+  await expect.poll(() => third.problems('c1'), patience).toEqual(problems);
+  expect(third.problems('c2')).toEqual([]);
+  await third.arm(after('unlock'));
+  expect(third.problems('c1')).toEqual([]);
 });

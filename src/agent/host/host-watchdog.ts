@@ -43,25 +43,35 @@ export function hostWatchdog(options: Options): Watchdog {
     ...(await program()),
   ];
 
+  /** Their notes stay, so each later agent tries again and reports them too. */
+  const failed = new Map<string, Duty>();
+
   /** Its watchdog may have failed, or died with the agent. */
-  async function finish(id: string): Promise<void> {
+  async function finish(id: string, duty: Duty | undefined): Promise<void> {
     try {
-      await run('sh', await shellWords(id, 0)).finally(() => notes.remove(id));
+      await run('sh', await shellWords(id, 0));
     } catch (error) {
       log.warn('volume.duty_failed', {
         reason: (error as { stderr?: string }).stderr?.trim() || messageOf(error),
       });
+      if (duty?.kind === 'after') failed.set(id, duty);
     }
+    if (!failed.has(id)) notes.remove(id);
   }
 
-  const left = notes.owners().map((id) => ({
-    note: new TextDecoder().decode(notes.read(id, noteName)),
-    finished: finish(id),
-  }));
+  const left = notes.owners().map((id) => {
+    const duty = dutyIn(notes.read(id, noteName));
+    return { id, duty, finished: finish(id, duty) };
+  });
   return {
+    failedIn: () => [...failed.values()].flatMap(({ containerIds }) => containerIds),
     async arm(duty: Duty, signal) {
-      const earlier = left.filter(({ note }) => duty.containerIds.some((one) => note.includes(one)));
-      for (const { finished } of earlier) await Promise.race([finished, untilAborted(signal)]);
+      for (const earlier of left) {
+        if (!earlier.duty?.containerIds.some((one) => duty.containerIds.includes(one))) continue;
+        await Promise.race([earlier.finished, untilAborted(signal)]);
+        // This backup runs the command again, and reports its own failure.
+        if (isSameAfter(duty, earlier.duty) && failed.delete(earlier.id)) notes.remove(earlier.id);
+      }
       const id = randomUUID();
       notes.write(id, noteName, Buffer.from(JSON.stringify(duty)));
       const disarm = (): void => notes.remove(id);
@@ -77,6 +87,18 @@ export function hostWatchdog(options: Options): Watchdog {
     },
   };
 }
+
+/** Undefined: the note is gone or cut, because an agent died while it wrote or removed it. */
+function dutyIn(note: Uint8Array | undefined): Duty | undefined {
+  try {
+    return JSON.parse(new TextDecoder().decode(note)) as Duty;
+  } catch {
+    return undefined;
+  }
+}
+
+const isSameAfter = (a: Duty, b: Duty): boolean =>
+  a.kind === 'after' && b.kind === 'after' && a.volumeId === b.volumeId;
 
 /** systemd may kill every process of the agent's unit, so the shell gets a unit of its own. */
 async function startApart(id: string, words: readonly string[], { hasSystemd, log }: Options): Promise<void> {

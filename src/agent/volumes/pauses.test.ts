@@ -36,6 +36,7 @@ async function fixture() {
   }
   const duties = new Set<Duty>();
   const watchdog = {
+    failedIn: () => [],
     async arm(duty: Duty) {
       duties.add(duty);
       return () => void duties.delete(duty);

@@ -1,7 +1,8 @@
 /** The port to a process beside the agent. It ends a pause and runs the command after a backup when the agent cannot. */
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { Runtime } from '../runtime.ts';
+import type { HostProblem } from '../../model/host-problem.ts';
+import type { Container, Runtime } from '../runtime.ts';
 import { backupVariable, runBackupCommand } from './backups/command.ts';
 
 export type Duty =
@@ -20,6 +21,21 @@ export interface Watchdog {
    * same containers. Returns the function that takes the duty back.
    */
   arm(duty: Duty, signal: AbortSignal): Promise<() => void>;
+  /** The containers in which the command after a backup of an earlier agent has failed, until their next backup. */
+  failedIn(): readonly string[];
+}
+
+/** A new container has none of the locks of the old one, so only those count that still run. */
+export function afterProblems(
+  watchdog: Watchdog | undefined,
+  running: () => readonly Container[],
+): HostProblem[] {
+  const ids = watchdog?.failedIn() ?? [];
+  const failed = ids.length === 0 ? [] : running().filter(({ id }) => ids.includes(id));
+  return [...new Set(failed.map(({ identity }) => identity.guid))].map((reason) => ({
+    code: 'backup.after',
+    reason,
+  }));
 }
 
 interface Tools {

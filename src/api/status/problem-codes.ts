@@ -420,6 +420,12 @@ const kinds = {
     subject: 'host:directory',
     means: 'the cell cannot store the logs of containers',
   },
+  'backup.after': {
+    ...host,
+    subject: 'host:LRP',
+    means:
+      'the agent died in a backup, and the command of `--after` then failed. It ends with a restart or the next backup',
+  },
   'network.off': { ...host, means: 'services have no names and addresses there' },
   'host.other': {
     ...host,

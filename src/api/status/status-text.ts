@@ -112,6 +112,10 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
     what: `the cell cannot store the logs of containers in ${path}: ${reason}`,
     remedy: `lines wait in the container engine until that deletes them. See whether the disk is full: df -h ${path}`,
   }),
+  'backup.after': ({ reason }) => ({
+    what: `the agent died in a backup, and its --after command then failed. So ${reason} may still hold what --before has locked`,
+    remedy: `skep restart ${reason}`,
+  }),
   'files.open': ({ figure }) => ({
     what: `the agent has nearly all of the ${figure} files open that it may`,
     remedy: 'set LimitNOFILE=1048576: systemctl edit skep, then: systemctl restart skep',

@@ -17,6 +17,7 @@ const shortWords: Readonly<Record<HostProblemCode | 'host.other', string>> = {
   'disk.slow': 'disk slow',
   'log.lost': 'cannot write its log',
   'logs.unsaved': 'cannot store logs',
+  'backup.after': 'has an unfinished backup',
   'files.open': 'has too many open files',
   'memory.low': 'is low on memory',
   'network.off': 'has no service addresses',
@@ -35,7 +36,9 @@ const shortWords: Readonly<Record<HostProblemCode | 'host.other', string>> = {
 function partOf(code: keyof typeof shortWords, problem: HostProblem): string | number | undefined {
   if (code === 'host.other') return problem.code;
   if (code === 'network.port' || code === 'network.route-port') return problem.figure;
-  return code === 'network.restart' || code === 'network.old-address' ? problem.reason : problem.path;
+  return ['network.restart', 'network.old-address', 'backup.after'].includes(code)
+    ? problem.reason
+    : problem.path;
 }
 
 /** Hosts with the same trouble share a PROBLEM line. */
