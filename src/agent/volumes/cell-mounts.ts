@@ -108,9 +108,11 @@ export class CellMounts {
     };
     if (isFirst && uses.length > 0)
       starting.onWait('its volumes are being opened, or a copy is reading one of them');
-    // Always in the same order, so two containers never wait for each other.
-    const ids = [...new Set(uses.map(({ record }) => record.volumeId))].sort();
-    await ids.reduce((inner, id) => () => volumes.inTurn(id, signal, inner), inTurns)();
+    await volumes.leases.inTurn(
+      uses.map(({ record }) => record.volumeId),
+      signal,
+      inTurns,
+    );
   }
 
   #recordOf(use: VolumeUse): AssignedVolume {
