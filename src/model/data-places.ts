@@ -117,3 +117,7 @@ export function placeText(place: DataPlace): string {
       return `VOLUME ${pathIn(place)}`;
   }
 }
+
+/** A place outside volumes that only one container of an instance may have at a time. */
+export const writtenOnCell = (user: DataUser, location: DataLocation): DataPlace | undefined =>
+  dataPlaces(user, location).find(({ kind, isWritten }) => kind !== 'volume' && isWritten);

@@ -15,6 +15,7 @@ import { type FakeRuntime, fakeRuntime } from '../kit/cells/fake-runtime.ts';
 import { fakeEmulator } from '../kit/console/fake-emulator.ts';
 import type { SimDisk } from './disk.ts';
 import { type EngineWatch, gatedProber, gatedRuntime } from './engine-gate.ts';
+import type { SimImageVolumes } from './image-volumes.ts';
 import { SimProcess } from './process.ts';
 import { SimSecretDirectory } from './secret-directory.ts';
 import { SimSteps } from './steps.ts';
@@ -57,6 +58,8 @@ export class SimHost {
   readonly #options: HostOptions;
   #agent: Agent | undefined;
   #secrets = new SimSecretDirectory();
+  /** Set it before the agent starts. Absent: the engine makes no volumes for the `VOLUME`s of images. */
+  imageVolumes: SimImageVolumes | undefined;
   #runNotes = noNotes;
   #runs = 0;
   /** Engine calls that the agent may still do before it dies. */
@@ -98,6 +101,7 @@ export class SimHost {
     const watch = this.#options.watch(this, process, () => stop.signal.aborted);
     const done = (): void => this.#engineCallDone(process);
     const gate = { process, world: world.clock, rng, engine: this.engine, watch, info, done };
+    const runtime = gatedRuntime(gate);
     world.log.add(this.name, `agent ${process.name} starts`);
     const cell = startCell({
       config: {
@@ -113,7 +117,7 @@ export class SimHost {
         capacity,
         allowPrivileged: real !== undefined,
       },
-      runtime: gatedRuntime(gate),
+      ...(this.imageVolumes?.portsAround(runtime) ?? { runtime }),
       host: { facts: async () => ({ memoryMb: 65_536, diskMb: 1_000_000, os, arch }) },
       dial: (url, { signal }) => world.network.dial(process, this.name, url, signal),
       prober: gatedProber(gate),

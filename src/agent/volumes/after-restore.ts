@@ -1,6 +1,6 @@
 /** What an instance waits for after a restore of the store, besides its volumes. */
 import { messageOf } from '../../base/core/errors.ts';
-import { dataPlaces } from '../../model/data-places.ts';
+import { placeText, writtenOnCell } from '../../model/data-places.ts';
 import { instanceName } from '../../model/ids.ts';
 import type { CellParts } from '../cell-parts.ts';
 import type { Assigned } from '../core/assignments.ts';
@@ -23,14 +23,14 @@ export async function requireConsent(
   });
 }
 
-/** Throws `MountWait` while an unknown container of its index may write to its host directories. The servers stop that one. */
+/** Throws `MountWait` while an unknown container of its index may write to its host directories or `VOLUME`s. The servers stop that one. */
 export async function requireNoStrayWriter(
   cell: CellParts,
   assigned: Assigned,
   { user, work, signal }: Starting,
 ): Promise<void> {
   if (assigned.restoredAt === 0 || user.kind !== 'lrp') return;
-  const place = dataPlaces(work).find(({ kind, isWritten }) => kind === 'host' && isWritten);
+  const place = writtenOnCell(work, assigned.lrps.get(user.instanceGuid)?.actual ?? {});
   if (place === undefined) return;
   const only = ({ kind, guid, index, instanceGuid }: ContainerIdentity) =>
     kind === 'lrp' && guid === user.guid && index === user.index && !assigned.lrps.has(instanceGuid);
@@ -38,6 +38,6 @@ export async function requireNoStrayWriter(
   const strays = await cell.runtime.list({ clusterId, cellId, signal, only });
   if (!strays.some(({ state }) => state === 'running')) return;
   throw new MountWait(
-    `a container of ${instanceName(user.guid, user.index)} that the restored store does not know may still write to ${place.source}. If it was updated since the backup, repeat that update. Or start the restored definition: skep restart ${user.guid}`,
+    `a container of ${instanceName(user.guid, user.index)} that the restored store does not know may still write to ${placeText(place)}. If it was updated since the backup, repeat that update. Or start the restored definition: skep restart ${user.guid}`,
   );
 }

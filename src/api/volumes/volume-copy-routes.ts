@@ -41,7 +41,7 @@ export const volumeCopyRoutes = {
     body: z.strictObject({ cell: cellIdSchema }),
     response: z.object({ job: z.string(), from: cellIdSchema, volumes }),
   },
-  /** The host directories and `VOLUME`s that its users leave on its home when it gets another one. `expires`: the cell deletes that data after some days. */
+  /** The host directories, `VOLUME`s and backups that stay on its home when it gets another one. `expires`: the cell deletes that data after some days. */
   listDataBeside: {
     ...paths.listDataBeside,
     params: volumeParams,

@@ -228,12 +228,12 @@ function stepView(applying: Applying, step: Step): Step {
   return { ...step, text, ...(wanted > 0 && completed === wanted && { state: 'done' }) };
 }
 
-/** Its cell starts no second writer of a host directory. */
+/** Its cell starts no second writer of a host directory or a `VOLUME`. */
 const waitsForStray = (state: ClusterState, lrp: DesiredLrp): boolean =>
   state.strays.size > 0 &&
-  placesOnCells(state, lrp).some(({ kind, cellId, index }) => {
+  placesOnCells(state, lrp).some(({ cellId, index }) => {
     const strays = state.strays.get(cellId as CellId)?.value.instances ?? [];
-    return kind === 'host' && strays.some((one) => one.guid === lrp.guid && one.index === index);
+    return strays.some((one) => one.guid === lrp.guid && one.index === index);
   });
 
 /** What a step does or waits for. Nothing in it counts time, so a client prints it when it changes. */
@@ -256,7 +256,7 @@ function doingOf(applying: Applying, step: Step): string | undefined {
   const rollout = activeRollout(state, lrp.guid);
   if (rollout === undefined) {
     if (ready < wanted && waitsForStray(state, lrp))
-      return `${counted}; a container that the restored store does not know still has its host directory: skep why ${guid}`;
+      return `${counted}; a container that the restored store does not know still has its data: skep why ${guid}`;
     const isUp = step.action !== 'keep' && wanted > completed && ready + completed === wanted;
     const next = mustComplete(applying.revision, step, lrp) ? 'to complete' : 'to show that it stays up';
     const doing = isUp && lrp.completes !== 'must' ? `runs, but has yet ${next}` : counted;

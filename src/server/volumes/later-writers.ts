@@ -7,7 +7,7 @@ import type { DiskWriter } from '../../api/volumes/volume-protocol.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
 import { advice } from '../../base/core/advice.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { dataPlaces } from '../../model/data-places.ts';
+import { writtenOnCell } from '../../model/data-places.ts';
 import type { Defined } from '../../model/definition.ts';
 import { type DesiredLrp, definitionOf } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
@@ -151,9 +151,7 @@ export function waitsForStray(
   );
   if (volumes.some((volume) => olderImageProblem(state, volume, lrp))) return false;
   const isSame = definition === definitionOf(lrp);
-  // A cell of release 0.2.0 has not noted which image has written to a directory of the host.
-  const writesToHost = dataPlaces(lrp).some(({ kind, isWritten }) => kind === 'host' && isWritten);
-  if (writesToHost && (isSame || isChosenAnew(state, lrp))) return true;
+  if (writtenOnCell(lrp, actual) && (isSame || isChosenAnew(state, lrp))) return true;
   if (volumes.length > 0 && isCreatedAnew(state, lrp)) return true;
   // Without an entry, nobody has compared the images yet.
   const isCompared = (volume: Volume) => laterWritersOf(state, volume).some((one) => one.lrp === lrp.guid);

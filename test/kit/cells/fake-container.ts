@@ -52,6 +52,7 @@ export interface FakeContainer {
   readonly spec: ContainerSpec;
   state: Container['state'];
   isPaused?: boolean;
+  readonly imageVolumes?: NonNullable<Container['imageVolumes']>;
   exitCode: number | undefined;
   oomKilled: boolean;
   startedAt: number | undefined;

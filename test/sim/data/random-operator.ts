@@ -2,6 +2,7 @@
 
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
+import type { ProcessGuid } from '../../../src/model/ids.ts';
 import { volumeIdOf, volumeText } from '../../../src/model/volume-use.ts';
 import { foundSets, laterSet, latestSet, renamedSet } from '../../../src/server/volumes/found.ts';
 import type { Shop } from './shop.ts';
@@ -15,7 +16,7 @@ export class RandomOperator {
   #backup: Uint8Array | undefined;
   #names = 0;
 
-  readonly #commands: Readonly<Record<string, () => Promise<unknown>>> = {
+  readonly #commands: Record<string, () => Promise<unknown>> = {
     'update an image': () => this.#raise(this.#oneOf(databases)),
     'add a migration': () => this.#raise('migrate'),
     'mount other data': () => this.#mountOther(),
@@ -32,6 +33,12 @@ export class RandomOperator {
   constructor(shop: Shop, seed: number) {
     this.#shop = shop;
     this.#rng = seededRng(seed);
+    if (shop.file.cache === undefined) return;
+    this.#commands['restart the cache'] = () => shop.restart('cache');
+    this.#commands['update the cache'] = () => {
+      shop.file.cache = (shop.file.cache ?? 0) + 1;
+      return this.#deploy();
+    };
   }
 
   /** Some commands, a restore to a backup from their time, and the way back to the newest state. */
@@ -175,7 +182,13 @@ export class RandomOperator {
   async #restore(): Promise<void> {
     const shop = this.#shop;
     if (this.#backup === undefined) return;
+    const cacheNow = () => shop.state.desired.get('shop_cache' as ProcessGuid)?.value;
+    const before = cacheNow();
     await shop.stage.cluster.restore(this.#backup);
+    await shop.stage.until(() => shop.state.restored !== undefined, 5_000);
+    // The command says that definitions go back, and the data in a `VOLUME` belongs to one definition.
+    const after = cacheNow();
+    if (before?.epoch !== after?.epoch || before?.image !== after?.image) shop.writes.agreeToLeave('cache');
     await shop.stage.advance(4_000);
   }
 

@@ -228,3 +228,14 @@ test('an apply says that it waits for the unknown writer of a host directory', a
   const view = await shop.ask('getApplication', { params: { name: 'shop' } });
   expect(JSON.stringify(view)).toContain('a container that the restored store does not know still has');
 });
+
+test('an instance gets the data in the VOLUME of its unknown container', async () => {
+  const shop = await Shop.open(1, { hasCache: true });
+  const backup = await shop.save();
+  await shop.restart('cache');
+  await shop.settle();
+  const { reads } = shop.writes;
+  await shop.restore(backup);
+  await shop.stage.advance(70_000);
+  expect([shop.instance('cache')?.state, shop.writes.reads]).toEqual(['RUNNING', reads + 1]);
+});

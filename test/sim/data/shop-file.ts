@@ -1,4 +1,4 @@
-/** The application `shop`: three databases with their data in different places, and a migration. */
+/** The application `shop`: three databases with their data in different places, a migration, and perhaps a cache. */
 import type { ApplicationInput } from '../../../src/model/application.ts';
 import type { Images } from '../images.ts';
 
@@ -12,6 +12,8 @@ export interface ShopFile {
   readonly places: Record<Database, string>;
   readonly versions: Record<Database | 'migrate', number>;
   pull?: 'always';
+  /** The version of `cache`, which has its data in a `VOLUME` of its image. Absent: there is no such service. */
+  cache?: number;
 }
 
 export const firstFile = (): ShopFile => ({
@@ -28,6 +30,7 @@ export function shopImages(): Images {
   const images: Images = { tunnel: pinned(0) };
   for (let version = 1; version <= versionsMax; version++) {
     images[`db:${version}`] = pinned(version);
+    images[`cache:${version}`] = { ...pinned(version), volumes: ['/data'] };
     images[`migrate:${version}`] = { exits: { afterMs: 1_000, code: 0 } };
   }
   return images;
@@ -49,7 +52,7 @@ const service = (name: string, lrp: object) => ({
   update: { steadyMs: 500, watchMs: 500, timeoutMs: 50_000, stopFirst: true, noOverlap: true },
 });
 
-export function specOf({ places, versions, pull }: ShopFile): ApplicationInput {
+export function specOf({ places, versions, pull, cache }: ShopFile): ApplicationInput {
   const path = '/data';
   const database = (name: Database, mount: object = { kind: 'volume', volume: places[name] }) => ({
     image: `db:${versions[name]}`,
@@ -66,6 +69,7 @@ export function specOf({ places, versions, pull }: ShopFile): ApplicationInput {
         ...database('files', { kind: 'host', source: `/srv/${places.files}` }),
         placement: { sticky: true, constraints: ['node.id == c1'] },
       }),
+      ...(cache === undefined ? [] : [service('cache', { image: `cache:${cache}`, secrets })]),
       {
         ...service('migrate', { image: `migrate:${versions.migrate}`, completes: 'must', secrets }),
         dependsOn: [{ service: 'db', condition: 'healthy' }],

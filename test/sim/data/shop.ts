@@ -12,6 +12,7 @@ import { operations } from '../../../src/server/http/operations.ts';
 import type { ClusterState } from '../../../src/store/core/state.ts';
 import { volumeOf } from '../../../src/store/core/volumes.ts';
 import { FakeGit } from '../../kit/applications/fake-git.ts';
+import { SimImageVolumes } from '../image-volumes.ts';
 import { Stage } from '../stage.ts';
 import { saveStore } from '../store-backups.ts';
 import { firstFile, shopImages, specOf } from './shop-file.ts';
@@ -41,10 +42,12 @@ export class Shop {
     this.writes = new WriteChecker(this.stage.cluster);
   }
 
-  static async open(seed = 1): Promise<Shop> {
+  static async open(seed = 1, { hasCache = false } = {}): Promise<Shop> {
     const shop = new Shop(seed);
     const { cluster } = shop.stage;
     Object.assign(cluster.world.images, shopImages());
+    if (hasCache) shop.file.cache = 1;
+    for (const host of hasCache ? cluster.hosts : []) host.imageVolumes = new SimImageVolumes(host.engine);
     cluster.calm();
     cluster.start();
     await shop.stage.advance(3_000);
@@ -123,8 +126,8 @@ export class Shop {
   }
 
   #agreeTo({ services }: ApplicationPlan): void {
-    for (const { name, leavesData = [], mayRepeat, action } of services) {
-      if (leavesData.length > 0) this.writes.agreeToLeave(name);
+    for (const { name, leavesData = [], deletes, mayRepeat, action } of services) {
+      if (leavesData.length + deletes.length > 0) this.writes.agreeToLeave(name);
       if (mayRepeat === true || (name === 'migrate' && action === 'repeat')) this.writes.agreeToRepeat();
     }
   }
@@ -132,6 +135,8 @@ export class Shop {
   /** As with Compose, the next `up` runs every service anew. After a restore, its plan must say so. */
   async down(): Promise<void> {
     await this.ask('removeApplication', { params });
+    // The command asks before it gives up the data in a `VOLUME`.
+    this.writes.agreeToLeave('cache');
     await this.settle();
     if (this.state.restored === undefined) this.writes.agreeToRepeat();
   }

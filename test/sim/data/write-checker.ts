@@ -61,7 +61,10 @@ export class WriteChecker {
 
   checkDisks(): void {
     const sets = this.#cluster.hosts.flatMap(({ disk }) => [...(disk?.folders.sets.values() ?? [])]);
-    const directories = [...sets.map(({ files }) => files), ...this.#hostDirectories.values()];
+    const ofImages = this.#cluster.hosts.flatMap(({ imageVolumes }) => [
+      ...(imageVolumes?.files.values() ?? []),
+    ]);
+    const directories = [...sets.map(({ files }) => files), ...ofImages, ...this.#hostDirectories.values()];
     const lost = [...this.#stored].filter((row) => !directories.some((one) => one.has(row)));
     if (lost[0] !== undefined)
       this.#cluster.fail(`${lost.length} rows of ${serviceOf(lost[0])} are on no disk`);
@@ -78,7 +81,7 @@ export class WriteChecker {
       const isDue = wroteAt === undefined || now - wroteAt >= writeEveryMs;
       if (isDue) this.#wroteAt.set(container, now);
       if (service === 'migrate' && wroteAt === undefined) this.#migrate(image);
-      const isDatabase = image.startsWith('db:') && args.length === 0;
+      const isDatabase = /^(db|cache):/.test(image) && args.length === 0;
       const directory = isDatabase ? this.#directoryOf(host, container) : undefined;
       if (directory === undefined) continue;
       if (open.has(directory)) fail(`${identity.guid} is a second database on the same files`);
@@ -93,7 +96,11 @@ export class WriteChecker {
     }
   }
 
-  #directoryOf({ name, disk }: SimHost, { spec }: FakeContainer): Directory | undefined {
+  #directoryOf(
+    { name, disk, imageVolumes }: SimHost,
+    { spec, imageVolumes: [own] = [] }: FakeContainer,
+  ): Directory | undefined {
+    if (own !== undefined) return imageVolumes?.files.get(own.name);
     const [mount] = spec.mounts ?? [];
     if (mount?.kind !== 'folder' || mount.isReadOnly) return undefined;
     const [set] = spec.identity.volumes ?? [];

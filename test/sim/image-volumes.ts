@@ -1,0 +1,72 @@
+/** The volumes that the engine of a simulated host makes for the `VOLUME`s of images, and the cell's notes on them. */
+import type { CellOptions } from '../../src/agent/cell.ts';
+import type { Runtime } from '../../src/agent/runtime.ts';
+import type { NotedVolume } from '../../src/agent/volumes/core/image-volumes.ts';
+import type { ImageFiles } from '../../src/agent/volumes/image-files.ts';
+import type { FakeRuntime } from '../kit/cells/fake-runtime.ts';
+
+const lacking = (): never => {
+  throw new Error('no simulated VOLUME lies below a volume');
+};
+
+export class SimImageVolumes {
+  /** The files of each, by its name. */
+  readonly files = new Map<string, Map<string, string>>();
+  readonly #engine: FakeRuntime;
+  #notes: readonly NotedVolume[] = [];
+
+  constructor(engine: FakeRuntime) {
+    this.#engine = engine;
+  }
+
+  portsAround(runtime: Runtime): Pick<CellOptions, 'runtime' | 'imageFiles'> {
+    const imageFiles: ImageFiles = {
+      readNotes: () => [...this.#notes],
+      writeNotes: async (notes) => {
+        this.#notes = notes;
+      },
+      markOf: async () => undefined,
+      hasMarks: async () => false,
+      lackedBy: async () => [],
+      mark: lacking,
+      copyIn: lacking,
+    };
+    return { runtime: this.#withVolumes(runtime), imageFiles };
+  }
+
+  #withVolumes(runtime: Runtime): Runtime {
+    const { containers } = this.#engine;
+    const remove = (name: string): boolean => {
+      const isUsed = [...containers.values()].some((one) =>
+        one.imageVolumes?.some((own) => own.name === name),
+      );
+      if (!isUsed) this.files.delete(name);
+      return !isUsed;
+    };
+    return {
+      ...runtime,
+      volumes: {
+        has: async (name) => this.files.has(name),
+        remove: async (name) => remove(name),
+        fill: lacking,
+      },
+      create: async (spec, how) => {
+        const { volumes = [] } = (await runtime.heldImage(spec.image, how)) ?? {};
+        const id = await runtime.create(spec, how);
+        const imageVolumes = volumes.map((target) => {
+          const given = spec.mounts?.find((mount) => mount.target === target);
+          const name = given?.kind === 'driver' ? given.name : `${id}${target}`;
+          this.files.set(name, this.files.get(name) ?? new Map());
+          return { name, target, source: `/engine/${name}` };
+        });
+        if (imageVolumes.length > 0) Object.assign(containers.get(id) ?? {}, { imageVolumes });
+        return id;
+      },
+      async remove(id, how) {
+        const { imageVolumes = [] } = containers.get(id) ?? {};
+        await runtime.remove(id, how);
+        if (how.keepsVolumes !== true) for (const { name } of imageVolumes) remove(name);
+      },
+    };
+  }
+}
