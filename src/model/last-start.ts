@@ -4,6 +4,7 @@ import { containerOf, dataPlaces } from './data-places.ts';
 import type { DesiredLrp } from './desired-lrp.ts';
 import { processGuidSchema } from './ids.ts';
 import { imageToRun } from './image-name.ts';
+import type { VolumeId } from './volume-use.ts';
 
 /** They are a part of the presence, which must stay small. */
 export const lastStartsMax = 64;
@@ -17,6 +18,8 @@ const writtenPlaceSchema = z.object({
   source: z.string(),
   /** The name of the volume. Absent: a directory of the host. */
   volume: z.string().optional(),
+  /** It stays the same in a rename. Absent: a directory of the host, or one volume for each instance. */
+  volumeId: z.string().optional(),
   image: z.string(),
 });
 export type WrittenPlace = Readonly<z.infer<typeof writtenPlaceSchema>>;
@@ -31,25 +34,30 @@ export const lastStartSchema = z.object({
 });
 export type LastStart = Readonly<z.infer<typeof lastStartSchema>>;
 
+type IdOf = (volume: VolumeId) => string | undefined;
+
 /** The volumes and host directories that its containers write. */
-export const writtenPlaces = (lrp: DesiredLrp): WrittenPlace[] =>
+export const writtenPlaces = (lrp: DesiredLrp, idOf: IdOf): WrittenPlace[] =>
   dataPlaces(lrp)
     .filter(({ isWritten }) => isWritten)
     .map(({ sidecar, path, source }) => {
       const mount = containerOf(lrp, sidecar).mounts?.find((one) => one.path === path);
       const image = imageToRun(lrp.sidecars?.find(({ name }) => name === sidecar) ?? lrp);
-      return { sidecar, path, source, volume: mount?.kind === 'volume' ? mount.volume : undefined, image };
+      const volume = mount?.kind === 'volume' ? mount.volume : undefined;
+      const volumeId = volume && idOf({ domain: lrp.domain, name: volume });
+      return { sidecar, path, source, volume, volumeId, image };
     });
 
 /** The notes with this start, which comes last. The same list: there is nothing to note. */
 export function withStart(
   starts: readonly LastStart[],
   lrp: DesiredLrp,
+  idOf: IdOf,
   times: Pick<LastStart, 'at' | 'restoredAt'>,
 ): readonly LastStart[] {
   // The runs of one-shot services have notes of their own.
   if (lrp.completes === 'must' || lrp.rehearsal !== undefined) return starts;
-  const places = writtenPlaces(lrp).slice(0, placesMax);
+  const places = writtenPlaces(lrp, idOf).slice(0, placesMax);
   const others = starts.filter(({ guid }) => guid !== lrp.guid);
   if (places.length === 0 && others.length === starts.length) return starts;
   return [...others, { guid: lrp.guid, places, ...times }].slice(-lastStartsMax);

@@ -7,6 +7,7 @@ import type { CellPresence } from '../../model/cell.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';
 import { type LastStart, withStart } from '../../model/last-start.ts';
 import { type Run, withRun } from '../../model/one-shot-run.ts';
+import { isSameVolume, type VolumeId } from '../../model/volume-use.ts';
 import type { Assigned } from '../core/assignments.ts';
 import { limit } from '../limit.ts';
 
@@ -65,8 +66,10 @@ export class RunNotes {
 
   /** Call it before the first container of an instance starts. */
   async noteStart(assigned: AssignedLrp): Promise<void> {
-    const times = { at: this.#options.clock.now(), restoredAt: this.#options.assigned().restoredAt };
-    const lastStarts = withStart(this.#notes.lastStarts, assigned.desired, times);
+    const { restoredAt, volumes } = this.#options.assigned();
+    const idOf = (id: VolumeId) => volumes.records.find((one) => isSameVolume(one, id))?.volumeId;
+    const times = { at: this.#options.clock.now(), restoredAt };
+    const lastStarts = withStart(this.#notes.lastStarts, assigned.desired, idOf, times);
     if (lastStarts !== this.#notes.lastStarts) await this.#save(assigned.actual.guid, { lastStarts });
   }
 

@@ -22,7 +22,6 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { CellContext } from '../cell-report.ts';
 import { recordsOf } from '../rows.ts';
-import { foundSets } from '../volumes/found.ts';
 import { isForgotten } from './earlier-runs.ts';
 
 interface MissedStart extends Advice {
@@ -45,8 +44,8 @@ const lastStarts = ({ cells }: ClusterState): LastStart[] =>
     .flatMap(({ value }) => value.lastStarts ?? [])
     .sort((a, b) => a.restoredAt - b.restoredAt || a.at - b.at);
 
-const sameMountIn = (lrp: DesiredLrp, place: WrittenPlace): WrittenPlace | undefined =>
-  writtenPlaces(lrp).find((one) => pathIn(one) === pathIn(place));
+const sameMountIn = (state: ClusterState, lrp: DesiredLrp, place: WrittenPlace): WrittenPlace | undefined =>
+  writtenPlaces(lrp, (id) => volumeOf(state, id)?.id).find((one) => pathIn(one) === pathIn(place));
 
 /** Why an instance with this definition must not start. Undefined: it may. */
 export function missedStart(
@@ -62,22 +61,20 @@ export function missedStart(
   if (history.some(({ at }) => at > last.at)) return undefined;
   const restored = history.flatMap(({ number }) => lrpAt(state, desired, number) ?? []);
   for (const used of last.places) {
-    const wanted = sameMountIn(lrp, used);
+    const wanted = sameMountIn(state, lrp, used);
     const goesBack = (field: 'source' | 'image'): boolean =>
       wanted?.[field] !== used[field] &&
-      restored.some((one) => sameMountIn(one, used)?.[field] === wanted?.[field]);
-    if (goesBack('source') && hasData(state, lrp, used)) return otherMount(lrp, used);
+      restored.some((one) => sameMountIn(state, one, used)?.[field] === wanted?.[field]);
+    if (goesBack('source') && !isRenamed(used, wanted)) return otherMount(lrp, used);
     if (wanted?.source === used.source && goesBack('image') && !hasLabel(state, lrp, used))
       return olderImage(lrp, used);
   }
   return undefined;
 }
 
-/** After a missed rename the volume has that data under its restored name, and its own problem says so. */
-const hasData = (state: ClusterState, { domain }: DesiredLrp, { volume: name }: WrittenPlace): boolean =>
-  name === undefined ||
-  volumeOf(state, { domain, name }) !== undefined ||
-  foundSets(state, { domain, name }).length > 0;
+/** The volume has that data under its restored name, and its own problem says so. */
+const isRenamed = (used: WrittenPlace, wanted: WrittenPlace | undefined): boolean =>
+  used.volumeId !== undefined && used.volumeId === wanted?.volumeId && used.volume !== wanted.volume;
 
 const hasLabel = (state: ClusterState, { domain }: DesiredLrp, { volume: name }: WrittenPlace): boolean =>
   name !== undefined && volumeOf(state, { domain, name })?.driver === undefined;
@@ -119,7 +116,7 @@ export async function refuseMissedStart(
   const isGathering = Object.values(state.roster?.value.cells ?? {}).some(
     (cell) => isAwaited(cell) && now < (cell.awaitedSince || now) + gatherMs,
   );
-  if (isGathering && writtenPlaces(lrp).length > 0)
+  if (isGathering && hasMounts(lrp))
     throw new SkepError(
       'ResourceConflict',
       'the store was just restored, and some cells have not connected yet',
