@@ -53,9 +53,10 @@ export class SimImageVolumes {
       create: async (spec, how) => {
         const { volumes = [] } = (await runtime.heldImage(spec.image, how)) ?? {};
         const id = await runtime.create(spec, how);
-        const imageVolumes = volumes.map((target) => {
+        const imageVolumes = volumes.flatMap((target) => {
           const given = spec.mounts?.find((mount) => mount.target === target);
-          const name = given?.kind === 'driver' ? given.name : `${id}${target}`;
+          if (given !== undefined && given.kind !== 'driver') return [];
+          const name = given?.name ?? `${id}${target}`;
           this.files.set(name, this.files.get(name) ?? new Map());
           return { name, target, source: `/engine/${name}` };
         });

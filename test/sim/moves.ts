@@ -99,8 +99,9 @@ function movedFault(
     case 'CLAIMED → UNCLAIMED':
     case 'RUNNING → UNCLAIMED':
       if (after.crashCount !== before.crashCount) return undefined;
-      // A sticky index that was told to stop and has keeps a record, which knows where its volume is.
-      if (before.retire !== undefined && after.home === before.cellId) return undefined;
+      // An instance with data on its cell keeps a record when it has stopped, which names that cell.
+      if (before.retire !== undefined && (after.home ?? after.imageData?.cellId) === before.cellId)
+        return undefined;
       if (before.crashReason !== after.crashReason || isLost) return undefined;
       if (after.crashCount === 1 && now - before.since > defaults.crashResetAfterMs) return undefined;
       return now - before.since > defaults.claimDeadlineMs ? undefined : `${move} for no reason`;

@@ -50,7 +50,10 @@ export class RandomOperator {
     if (this.#isTrue(0.3)) await this.#typeAny();
     // Unknown containers stop within a minute, and kept rehearsals end.
     await this.#shop.stage.advance(65_000);
-    for (const service of withVolumes) await this.#type('choose the data', () => this.#chooseNewest(service));
+    // An apply gives the `VOLUME` of the cache this volume, once it knows the image.
+    const ofCache = this.#shop.file.cache === undefined ? [] : ['shop/cache-data.0'];
+    for (const text of [...withVolumes.map((service) => this.#volumeOf(service)), ...ofCache])
+      await this.#type('choose the data', () => this.#chooseNewest(text));
     await this.#type('deploy', () => this.#deploy());
     await this.#bringAllUp();
   }
@@ -193,7 +196,7 @@ export class RandomOperator {
   }
 
   /** Repeats a rename that the store has forgotten, and chooses the data that the disks have used last. */
-  async #chooseNewest(service: Database): Promise<void> {
+  async #chooseNewest(text: string): Promise<void> {
     const shop = this.#shop;
     const volumes = [...shop.state.volumes.all.values()];
     for (const { value: stored } of volumes) {
@@ -203,7 +206,6 @@ export class RandomOperator {
       await shop.rename(volumeText(set), set.labelled);
       await shop.settle();
     }
-    const text = this.#volumeOf(service);
     const volume = shop.volume(text);
     const newest = latestSet(foundSets(shop.state, volumeIdOf(text)).filter(({ hasCounted }) => hasCounted));
     if (newest && (volume === undefined || volume.isNew === true || laterSet(shop.state, volume)))

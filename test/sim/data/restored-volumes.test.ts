@@ -35,7 +35,6 @@ test('the end of an old rehearsal keeps a volume that has become a real one', as
   await shop.promote(shop.keptRehearsal ?? '', 'new');
   await shop.settle();
   const set = shop.volume('shop/new')?.data;
-  shop.writes.agreeToLeave('db');
   await shop.restore(backup);
   await shop.stage.advance(90_000);
   await shop.settle();
