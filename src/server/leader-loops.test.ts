@@ -3,7 +3,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { FakeSender } from '../../test/kit/alerts/fake-sender.ts';
 import { buildService, buildShop, knowingCell } from '../../test/kit/applications/application-world.ts';
-import { buildDesired, buildTask } from '../../test/kit/builders.ts';
+import { buildCell, buildDesired, buildTask } from '../../test/kit/builders.ts';
 import { CellRequests } from '../../test/kit/cells/cell-requests.ts';
 import { testVault } from '../../test/kit/secrets/vault.ts';
 import { routes } from '../api/endpoints.ts';
@@ -71,12 +71,15 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const times = { at: 0, since: -600_000, phase: 'preparing' } as const;
     return seed(context, call, rehearsalKey(names), { v: 1, ...names, ...times, ...none });
   },
-  // Its LRP is gone, so there is nothing to get.
-  preparations: (context, call) => {
-    const { guid } = buildDesired();
+  // The cell is too old to prepare, so nobody asks it.
+  async preparations(context, call) {
+    const lrp = buildDesired();
+    const { guid } = lrp;
+    await seed(context, call, desiredKey(guid), lrp);
+    await seed(context, call, presenceKey('a' as CellId), buildCell('a'));
     const turns = [{ index: 0, since: 0, preparation: { cellId: 'a' as CellId } }];
     const policy = { kind: 'update', by: 'ann', at: 0, atOnce: 1, timeoutMs: 1_000 } as const;
-    return seed(context, call, rolloutKey(guid), { v: 1, guid, id: 'r1', ...policy, turns });
+    await seed(context, call, rolloutKey(guid), { v: 1, guid, id: 'r1', ...policy, turns });
   },
   // No route needs it, so it is deleted.
   certificates: (context, call) =>
