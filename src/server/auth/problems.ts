@@ -50,26 +50,31 @@ export function absenceProblems(listed: Listed, trust: TrustNow, now: Millis): F
   if (found === undefined && !isRefused) return [];
   const why = whyNoReturn(listed, trust, now);
   const leftMs = returnEndOf(record) - now;
-  const ways = advice(
-    { text: why !== undefined && isRefused ? 'start that host, and add it again' : 'start that host' },
-    {
-      text: 'remove it, if it is gone for good',
-      command: ['host', 'rm', name, '--no-uninstall'],
-      loses: 'its place in the cluster',
-    },
-  );
-  const add = `${addAgain(name)} adds it again, and keeps its data`;
   const away = `${name} is away, and its certificate ${found?.words ?? 'is no longer valid'}`;
-  const about = { subject: name, ...ways };
-  if (why !== undefined) {
-    const short = isRefused ? `${name} is locked out` : `${name} will be locked out`;
-    const text = `${away}. ${isRefused ? 'It' : 'After that it'} cannot return by itself, because ${why}. ${add}`;
-    return [problem('certificate.lockout', { ...about, short, text })];
+  const add = `add it again, which keeps its data: ${addAgain(name)}`;
+  const orRemove = (text: string) => ({
+    subject: name,
+    ...advice(
+      { text },
+      {
+        text: 'remove it, if it is gone for good',
+        command: ['host', 'rm', name, '--no-uninstall'],
+        loses: 'its place in the cluster',
+      },
+    ),
+  });
+  if (why !== undefined && isRefused) {
+    const text = `${away}. It cannot return by itself, because ${why}`;
+    return [problem('certificate.lockout', { ...orRemove(add), short: `${name} is locked out`, text })];
   }
-  const text = `${away}. It may return by itself for another ${spanOf(leftMs)}. If it runs and does not return, ${add}`;
-  return leftMs < certificateLateMs.absence
-    ? [problem('certificate.lockout', { ...about, short: `${name} will be locked out`, text })]
-    : [problem('certificate.away', { ...about, short: away, text })];
+  const text =
+    why === undefined
+      ? `${away}. It may return by itself for another ${spanOf(leftMs)}`
+      : `${away}. After that it cannot return by itself, because ${why}`;
+  const draft = { ...orRemove(`start that host. If it stays away, ${add}`), text };
+  return why !== undefined || leftMs < certificateLateMs.absence
+    ? [problem('certificate.lockout', { ...draft, short: `${name} will be locked out` })]
+    : [problem('certificate.away', { ...draft, short: away })];
 }
 
 /** Access for a short time is announced in its last quarter. */
