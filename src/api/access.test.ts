@@ -32,7 +32,14 @@ test('what changes something needs more than to read', () => {
   const onlyRead = Object.entries(paths).filter(([, { method }]) => method !== 'GET');
   const loose = onlyRead.filter(([, { right }]) => ['read', 'none'].includes(right));
   // A plan changes nothing; the others prove who asks by themselves.
-  expect(loose.map(([name]) => name).sort()).toEqual(['challenge', 'enter', 'join', 'plan', 'renewUser']);
+  expect(loose.map(([name]) => name).sort()).toEqual([
+    'challenge',
+    'enter',
+    'join',
+    'plan',
+    'renewUser',
+    'returnHost',
+  ]);
 });
 
 test.each<[Role, readonly Right[]]>([

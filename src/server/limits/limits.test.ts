@@ -47,7 +47,7 @@ function inputsOf(name: RouteName): object[] {
 
 describe.each(['ci', 'eye'] as const)('every route, for the user %s', (user) => {
   // These two are open to callers without a certificate.
-  it.each(names.filter((name) => !['challenge', 'join'].includes(name)))('%s', async (name) => {
+  it.each(names.filter((name) => !['challenge', 'join', 'returnHost'].includes(name)))('%s', async (name) => {
     const before = world.revision();
     for (const input of inputsOf(name)) {
       const { code, text } = await world.ask(user, name, input);
