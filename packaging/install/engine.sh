@@ -95,7 +95,7 @@ LIVE_RESTORE='{ "live-restore": true }'
 keep_containers_running() {
   if [ -e "$DOCKER_SETTINGS" ] || [ -e "$DOCKER_DATA/swarm" ]; then return 0; fi
   echo "$LIVE_RESTORE" >"$WORK/daemon.json"
-  install -d -m 755 "${DOCKER_SETTINGS%/*}"
+  make_folder "${DOCKER_SETTINGS%/*}" 755
   made docker-settings "$DOCKER_SETTINGS"
   write_file "$WORK/daemon.json" "$DOCKER_SETTINGS" 644
   note "containers survive a restart of Docker (live-restore in $DOCKER_SETTINGS); remove that before you use Swarm"

@@ -19,14 +19,14 @@ export async function withAbsentHosts(cli: Cli, plan: AddPlan, server: Remote | 
     cellsOf(server),
     askJson(server, z.array(certificateViewSchema), 'cert', 'ls'),
   ]);
-  const sight = {
+  const cluster = {
     seen: [...cells.present, ...servers.filter(votes).map((one) => one.server)],
     servers: servers.map((one) => one.server),
     certificates,
     now: cli.io.clock.now(),
   };
   const hosts = plan.hosts.map((host) =>
-    isNew(host) ? host : mendingOf(host, certificateIn(host.facts.certificate), sight),
+    isNew(host) ? host : mendingOf(host, certificateIn(host.facts.certificate), cluster),
   );
   return { ...plan, hosts };
 }

@@ -46,7 +46,7 @@ function inputsOf(name: RouteName): object[] {
 }
 
 describe.each(['ci', 'eye'] as const)('every route, for the user %s', (user) => {
-  // These two are open to callers without a certificate.
+  // These are open to callers without a certificate.
   it.each(names.filter((name) => !['challenge', 'join', 'returnHost'].includes(name)))('%s', async (name) => {
     const before = world.revision();
     for (const input of inputsOf(name)) {

@@ -71,6 +71,7 @@ test.each([
     for name in have find_engine podman_can_start; do eval "$name() { false; }"; done
     for name in change apt_install apt_try start_docker note made was_made; do eval "$name() { true; }"; done
     write_file() { cp "$1" "$2"; }
+    make_folder() { mkdir -p "$1"; }
     ${before}
     ready_engine
     ${after}

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type ClusterSight, type ListedCertificate, mendingOf } from './absent.ts';
+import { type ClusterHosts, type ListedCertificate, mendingOf } from './absent.ts';
 import { parseFacts } from './facts.ts';
 import { type AddPlan, type HostPlan, installWords } from './plan.ts';
 
@@ -14,7 +14,7 @@ const [valid, expired] = [200, 50].map((notAfter) => ({ serial: '1', notAfter })
 const row = (more: Partial<ListedCertificate> = {}): ListedCertificate[] => [
   { serial: '1', name: 'b', roles: ['cell'], notAfter: 200, authorityName: 'current', ...more },
 ];
-const sight = (more: Partial<ClusterSight>): ClusterSight => ({
+const cluster = (more: Partial<ClusterHosts>): ClusterHosts => ({
   seen: [],
   servers: [],
   certificates: row(),
@@ -46,18 +46,18 @@ test.each([
   ['a server cannot return', expired, { servers: ['b'] }, 'rejoin servers'],
   ['an earlier run was cut', undefined, { certificates: [] }, 'rejoin'],
 ])('%s', (_name, own, more, expected) => {
-  const { action, revokes = '' } = mendingOf(host, own, sight(more));
+  const { action, revokes = '' } = mendingOf(host, own, cluster(more));
   expect(`${action} ${revokes}`.trim()).toBe(expected);
 });
 
 test('it never takes the name of a host that runs', () => {
-  expect(() => mendingOf(host, expired, sight({ seen: ['b'] }))).toThrow('another host runs as b');
+  expect(() => mendingOf(host, expired, cluster({ seen: ['b'] }))).toThrow('another host runs as b');
 });
 
 test.each([
   ['', 'cell'],
   ['cell=no', 'server'],
 ])('with the facts %j it joins again as a %s', (text, role) => {
-  const plan = mendingOf({ ...host, facts: parseFacts(text) }, expired, sight({}));
+  const plan = mendingOf({ ...host, facts: parseFacts(text) }, expired, cluster({}));
   expect(installWords(plan, {} as AddPlan, 'a:1').join(' ')).toBe(`${role} --rejoin --join a:1 --token -`);
 });

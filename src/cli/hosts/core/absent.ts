@@ -11,7 +11,7 @@ export interface ListedCertificate {
   readonly authorityName: string;
 }
 
-export interface ClusterSight {
+export interface ClusterHosts {
   /** Cells that are present, and servers that vote. */
   readonly seen: readonly string[];
   readonly servers: readonly string[];
@@ -27,7 +27,7 @@ export interface ClusterSight {
 export function mendingOf(
   host: HostPlan,
   own: { readonly serial: string; readonly notAfter: number } | undefined,
-  { seen, servers, certificates, now }: ClusterSight,
+  { seen, servers, certificates, now }: ClusterHosts,
 ): HostPlan {
   const { name, destination, facts } = host;
   const ofName = certificates.filter((one) => one.name === name && one.roles.includes('cell'));
