@@ -80,6 +80,10 @@ export async function startApiServer({
       | 'addressesOf'
       | 'checkProvider'
       | 'log'
+      | 'mesh'
+      | 'monitor'
+      | 'reach'
+      | 'troubledHosts'
     >
   > = {}): Promise<ApiServer> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-api-'));

@@ -25,7 +25,7 @@ export const fixtureHosts = names.map((name, at) => ({
   endpoint: at < 2 ? `203.0.113.${at + 1}:7403` : undefined,
 }));
 
-export function pathMap({ paths = {}, hosts = {} }: MeshFixture = {}): PathMap {
+export function meshReports({ paths = {}, hosts = {} }: MeshFixture = {}): Map<string, HeardReport> {
   const peerOf = (from: CellId, peer: CellId): PeerReport => {
     const pair = [from, peer].sort().join(' ');
     const roundTripMs = pair === 'h1 h2' ? 0.4 : 61;
@@ -49,5 +49,7 @@ export function pathMap({ paths = {}, hosts = {} }: MeshFixture = {}): PathMap {
     const peers = names.filter((peer) => peer !== name).map((peer) => peerOf(name, peer));
     return [name, { ageMs, report: { driver: 'kernel', local: [], peers, ...more } }];
   });
-  return new PathMap(fixtureHosts, new Map(reports));
+  return new Map(reports);
 }
+
+export const pathMap = (fixture?: MeshFixture): PathMap => new PathMap(fixtureHosts, meshReports(fixture));

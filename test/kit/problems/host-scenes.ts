@@ -1,0 +1,198 @@
+/** A state for each problem of hosts, servers, the mesh and the store. */
+import { vi } from 'vitest';
+import type { FoundProblem } from '../../../src/api/status/problem.ts';
+import { wordsOf } from '../../../src/model/capabilities.ts';
+import type { HostProblem } from '../../../src/model/host-problem.ts';
+import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
+import {
+  absenceProblems,
+  caProblems,
+  unrenewedProblems,
+  userProblems,
+} from '../../../src/server/auth/problems.ts';
+import { DiskTrends } from '../../../src/server/cells/disk-trends.ts';
+import { keyOf, leaderKey } from '../../../src/store/core/keys.ts';
+import { event, lostHosts, lrp, raw, route, running } from '../alerts/unhealthy-cluster.ts';
+import { buildCell, buildDrained } from '../builders.ts';
+import { fixtureHosts, type MeshFixture, meshReports, noAnswer } from '../mesh-paths.ts';
+import { fakeMembers } from '../store/fake-members.ts';
+import { cell, now, type Scene, type Scenes } from './scene.ts';
+
+const web = lrp('web', [running]);
+
+const reports = (trouble: HostProblem, ...advises: string[]): Scene => ({
+  records: [web, { cells: [cell('a'), cell('b')] }],
+  context: () => ({
+    troubledHosts: () => [{ host: 'a', troubles: [{ path: '/var', figure: 80, ...trouble }] }],
+  }),
+  advises,
+});
+
+const names = ['a', 'h1', 'h2', 'h3', 'h4'];
+const servers = names.map((server) =>
+  raw(keyOf('server', { server }), {
+    server,
+    apiAddress: `${server}.test:7400`,
+    memberId: `id-${server}`,
+    version: '0',
+    startedAt: 0,
+    knows: wordsOf('servers'),
+  }),
+);
+
+/** Five servers. @param change what the etcd of each one says. Undefined: it is silent */
+function ofServers(change: (server: string) => object | undefined = () => ({}), more: object = {}): Scene {
+  const context = () => {
+    const members = fakeMembers(...names);
+    const memberStatuses = async () =>
+      new Map(
+        [...(await members.statuses())].flatMap(([id, status], at) => {
+          const own = change(names[at] ?? '');
+          return own === undefined ? [] : [[id, { ...status, ...own }] as const];
+        }),
+      );
+    return { members, memberStatuses, ...more };
+  };
+  return { records: servers, context };
+}
+
+/** The members of the store miss the short deadline of `skep status`. */
+function lateOnce() {
+  const members = fakeMembers(...names);
+  return { members, memberStatuses: vi.fn(members.statuses).mockRejectedValueOnce(new Error('too late')) };
+}
+
+const meshHosts = fixtureHosts.map((host) =>
+  raw(keyOf('meshHost', host), { ...host, publicKey: `${'A'.repeat(43)}=`, range: '198.18.0.0/16' }),
+);
+const inMesh = (fixture: MeshFixture): Scene => ({
+  ...ofServers(undefined, { mesh: { reports: () => meshReports(fixture) } }),
+  records: [...servers, ...meshHosts],
+});
+
+function fillingDisk(): Scene {
+  const trends = new DiskTrends();
+  return {
+    context: () => ({ monitor: trends }),
+    prepare({ replica }) {
+      for (let diskPercent = 70; diskPercent < 85; diskPercent++)
+        trends.sample(replica.state, { ofHost: () => ({ diskPercent }) as never }, now);
+    },
+  };
+}
+
+const monitored = (found: FoundProblem[]): Scene => ({
+  context: () => ({ monitor: { problems: () => found } }),
+});
+
+const common = { v: 1 as const, createdAt: 0, createdBy: '', issuedAt: now, issuedBy: '' };
+const certificate = {
+  ...common,
+  name: 'b' as CellId,
+  serial: '1',
+  roles: [],
+  keyHash: '',
+  authority: 'ca',
+  notAfter: now,
+};
+const user = {
+  ...common,
+  name: 'ann' as CellId,
+  role: 'viewer' as const,
+  console: false,
+  expiresAt: now + 1,
+};
+
+/** The certificate of the lost host has expired. @param authority the one that the cluster trusts now */
+const awayFrom = (authority: string): Scene => ({
+  ...monitored(
+    absenceProblems(
+      { record: certificate, isMember: true },
+      { authorities: [authority], restoredAt: undefined },
+      now,
+    ),
+  ),
+  records: [lostHosts(['b'])],
+  advises: ['host rm b --no-uninstall'],
+});
+
+const unreached: Scene['prepare'] = ({ context }) =>
+  Object.assign(context.dispatcher, { unreached: () => new Map([['a', undefined]]) });
+
+export const hostScenes = {
+  'quorum.lost': {
+    ...ofServers((server) => (server === 'a' ? { leaderId: '0' } : undefined)),
+    advises: ['server recover'],
+  },
+  'leader.slow': ofServers(() => ({ keepsUp: false })),
+  'leader.none': { prepare: (api) => api.seed({ deletes: [leaderKey] }) },
+  'state.stale': { prepare: (api) => api.loseQuorum() },
+  'server.silent': {
+    ...ofServers((server) => (server === 'h4' ? undefined : {})),
+    advises: ['server remove h4'],
+  },
+  'server.agent': ofServers(undefined, { reach: async () => 'refused' }),
+  'servers.unknown': {
+    records: servers,
+    context: lateOnce,
+    advises: ['server ls'],
+  },
+  'store.full': { ...ofServers(() => ({ isFull: true })), advises: ['server defrag'] },
+  'store.backup': {
+    records: [...servers, event({ type: 'backup.failed', at: now, subject: 'a' })],
+    advises: ['backup save'],
+  },
+  'record.corrupt': {
+    prepare: (api) =>
+      api.seed({ puts: [{ key: keyOf('desired', { guid: 'web' as ProcessGuid }), value: '{' }] }),
+    advises: ['debug state FILE'],
+  },
+  'certificate.authority': { ...monitored(caProblems(now + 1, now)), advises: ['cert rotate-ca start'] },
+  'certificate.host': monitored(unrenewedProblems(certificate, now)),
+  'certificate.away': awayFrom('ca'),
+  'certificate.lockout': awayFrom('another ca'),
+  'certificate.user': {
+    ...monitored(userProblems(user, now)),
+    advises: ['user revoke ann', 'user add ann --role viewer --file FILE'],
+  },
+  'cells.none': { records: [{ cells: [] }] },
+  'cell.lost': { records: [lostHosts(['b'])], advises: ['cell forget b'] },
+  'zone.lost': { records: [lostHosts(['b', 'c', 'd'], ['a'])], advises: ['brain confirm-loss'] },
+  'cell.draining': { records: [web, { specs: [buildDrained('a')] }], advises: ['cell show a'] },
+  'host.upkeep': {
+    records: [{ specs: [buildDrained('a', { upkeep: { kind: 'reboot' } })] }],
+    advises: ['host reboot a', 'cell undrain a'],
+  },
+  'host.unreachable': { prepare: unreached, advises: ['doctor'] },
+  'engine.down': { records: [{ cells: [buildCell('a', { engine: { ok: false, name: 'docker' } })] }] },
+  'disk.usage': {
+    prepare: ({ figures }) => Object.assign(figures, { ofHost: () => ({ diskPercent: 99 }) }),
+    advises: ['image prune --cell a'],
+  },
+  'disk.filling': fillingDisk(),
+  'network.loopback': { records: [web, route('a.test', 'web'), { cells: [buildCell('a')] }] },
+  'mesh.host': inMesh({ hosts: { h3: { trouble: 'h4 has this key' } } }),
+  'mesh.port': inMesh({ paths: { 'h1 h2': noAnswer, 'h2 h3': noAnswer, 'h2 h4': noAnswer } }),
+  'mesh.path': inMesh({ paths: { 'h3 h4': noAnswer } }),
+  'mesh.mtu': inMesh({ paths: { 'h3>h1': { largestPacket: 1232 } } }),
+  'mesh.servers': { ...inMesh({}), advises: ['server remove h4'] },
+  'disk.full': reports({ code: 'disk.full' }),
+  'disk.files': reports({ code: 'disk.files' }),
+  'disk.readonly': reports({ code: 'disk.readonly' }),
+  'disk.failing': reports({ code: 'disk.failing' }),
+  'disk.slow': reports({ code: 'disk.slow' }),
+  'log.lost': reports({ code: 'log.lost' }),
+  'logs.unsaved': reports({ code: 'logs.unsaved' }),
+  'files.open': reports({ code: 'files.open' }),
+  'memory.low': reports({ code: 'memory.low' }, 'top'),
+  'network.off': reports({ code: 'network.off' }, 'doctor'),
+  'network.names': reports({ code: 'network.names' }),
+  'network.port': reports({ code: 'network.port' }),
+  'network.route-port': reports({ code: 'network.route-port' }, 'route edge HOST…'),
+  'network.proxy': reports({ code: 'network.proxy' }),
+  'network.restart': reports({ code: 'network.restart', reason: 'web' }, 'restart web'),
+  'network.docker': reports({ code: 'network.docker' }),
+  'network.address': reports({ code: 'network.address' }),
+  'network.old-address': reports({ code: 'network.old-address', reason: 'web' }, 'restart web'),
+  'host.other': reports({ code: 'fan.off' }),
+} satisfies Scenes;

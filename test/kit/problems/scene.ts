@@ -1,0 +1,61 @@
+/** A cluster that has a problem, with the commands that its hint advises there. */
+import { expect, onTestFinished, vi } from 'vitest';
+import { packFrame } from '../../../src/api/cells/stream-frames.ts';
+import type { ProblemCode } from '../../../src/api/status/problem-codes.ts';
+import { systemClock } from '../../../src/base/node/system-clock.ts';
+import { wordsOf } from '../../../src/model/capabilities.ts';
+import type { ApiContext } from '../../../src/server/context.ts';
+import { sealedPut } from '../../../src/server/routes/https/sealed.ts';
+import { backupKeysKey } from '../../../src/store/core/keys.ts';
+import { FakeSender } from '../alerts/fake-sender.ts';
+import { joined } from '../alerts/unhealthy-cluster.ts';
+import { type ApiServer, startApiServer } from '../api-server.ts';
+import { type ClusterRecords, clusterRecords } from '../builders.ts';
+import { testVault } from '../secrets/vault.ts';
+import { volumeCell } from '../volumes/volume-play.ts';
+
+export interface Scene {
+  /** Besides the leader and the cell `a`. */
+  readonly records?: readonly ClusterRecords[];
+  /** Parts of the server. */
+  readonly context?: () => Parameters<typeof startApiServer>[0];
+  /** What no record holds, such as reports of cells. */
+  readonly prepare?: (api: ApiServer) => unknown;
+  /** The words behind `skep`, in the order of the hint. Absent: it names no command. */
+  readonly advises?: readonly string[];
+}
+
+export type Scenes = Partial<Record<ProblemCode, Scene | readonly Scene[]>>;
+
+export const now = Date.now();
+export const backupTarget = '/backups';
+
+export const cell = (name: string, disk: object = {}) =>
+  volumeCell(name, {
+    address: '192.0.2.1',
+    knows: wordsOf('cells'),
+    volumeDisk: { folder: '/v', canSnapshot: false, ...disk },
+  });
+
+/** It ends with the test. */
+export async function startScene({ records = [], context, prepare }: Scene): Promise<ApiServer> {
+  const api = await startApiServer({ alertSender: new FakeSender(systemClock), ...context?.() });
+  onTestFinished(() => api.close());
+  const all = clusterRecords(joined([{ cells: [cell('a')] }, ...records]));
+  const password = await sealedPut(
+    { vault: testVault() } as ApiContext,
+    backupKeysKey('backup', { domain: 'default', name: 'data' }),
+    JSON.stringify({ target: backupTarget, keys: { password: 'password' } }),
+    api.signal,
+  );
+  await api.seed({ puts: [password, ...all.map(([key, value]) => ({ key, value }))] });
+  expect([...api.replica.state.corrupt]).toEqual([]);
+  await prepare?.(api);
+  return api;
+}
+
+/** Plays the cell for the next question of the server. */
+export async function answerCell({ opened }: ApiServer, answer: object): Promise<void> {
+  const { cell: socket } = await vi.waitUntil(() => opened.pop(), { timeout: 100_000, interval: 5 });
+  await socket.send(packFrame('stdout', Buffer.from(JSON.stringify(answer))));
+}

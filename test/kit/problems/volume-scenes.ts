@@ -1,0 +1,140 @@
+/** A state for each problem of volumes. */
+import type { CellId } from '../../../src/model/ids.ts';
+import type { Volume } from '../../../src/model/volume.ts';
+import { backupDefaults } from '../../../src/model/volume-backup.ts';
+import { keyOf } from '../../../src/store/core/keys.ts';
+import { lostHosts, lrp, raw, refused, running, update } from '../alerts/unhealthy-cluster.ts';
+import { buildVolume, mountOf, volumeTexts } from '../volumes/volume-play.ts';
+import { backupTarget, cell, now, type Scenes } from './scene.ts';
+
+const [a, b] = ['a', 'b'] as [CellId, CellId];
+const volume = (home: string, change: Partial<Volume> = {}) => ({
+  raw: volumeTexts(buildVolume('data', home, change)),
+});
+const copyOn = (cellId: string): Partial<Volume> => ({
+  sets: [{ id: 'copy', kind: 'standby', cellId: cellId as CellId, epoch: 1, at: now }],
+});
+const backup = { ...backupDefaults, target: backupTarget, since: now };
+const last = {
+  id: 'abcd1234',
+  at: now,
+  volume: 'default/data',
+  bytes: 1,
+  addedBytes: 1,
+  pauseMs: 0,
+  writers: [],
+};
+const mounts = [mountOf('data')];
+const db = lrp('db', [running], { mounts });
+
+export const lostHome = [
+  lostHosts(['b']),
+  lrp('db', [refused({ code: 'volume-home', cellId: b, wanted: ['data'] })], { mounts }),
+  volume('b', { ...copyOn('a'), backup }),
+];
+const waysOut = ['volume takeover data', 'volume restore data --cell a', 'volume rm --lost data'];
+
+const standby = (change: object) => [
+  { cells: [cell('a'), cell('b')] },
+  volume('a', { standby: { everyMs: 60_000, since: 0, ...change } as Volume['standby'] }),
+];
+const old = { id: 'old', volumeId: 'v', domain: 'default', name: 'data', epoch: 1, hasCounted: true };
+const withOldData = (change = {}) => ({ cells: [cell('a', { found: [{ ...old, ...change }] })] });
+const restored = raw(keyOf('restored', {}), { from: 'backup', at: now, asOf: 1, revision: 1, keepUntil: 0 });
+const writer = { lrp: 'db', lrpEpoch: 'epoch' };
+const rolledBack = update('db', { back: { at: now, problem: { code: 'crashed', text: 'db/0 crashed' } } });
+
+export const volumeScenes = {
+  'volume.takeover': { records: lostHome, advises: waysOut },
+  'volume.home': [
+    {
+      records: [lostHosts(['b', 'c']), volume('b', { ...copyOn('c'), backup })],
+      advises: waysOut.slice(1),
+    },
+    { records: [volume('b', { backup: { ...backup, localTo: b } })], advises: ['volume rm --lost data'] },
+    {
+      records: [
+        { cells: [cell('a', { missing: ['set-data'] }), cell('b')] },
+        volume('a', { ...copyOn('b'), backup }),
+      ],
+      advises: ['volume takeover data', 'volume restore data', 'volume rm --lost data'],
+    },
+    {
+      records: [{ cells: [cell('a', { freeMb: 0, totalMb: 9_000 }), cell('b')] }, volume('a')],
+      advises: ['volume move data CELL'],
+    },
+  ],
+  'volume.conflict': [
+    {
+      records: [withOldData(), volume('a', { isNew: true })],
+      advises: ['volume use data old', 'volume create data --empty'],
+    },
+    {
+      records: [restored, withOldData({ volumeId: 'id-data', epoch: 2 }), volume('a')],
+      advises: ['volume use data'],
+    },
+  ],
+  'volume.newer': {
+    records: [
+      db,
+      volume('a', {
+        backup,
+        laterWriters: [{ ...writer, image: 'db:2', older: ['busybox:latest'], at: now }],
+      }),
+    ],
+    advises: ['update db --image db:2', 'volume restore data'],
+  },
+  'volume.backup': {
+    records: [
+      volume('a', { backup, ended: { backup: { id: 'j', at: now, outcome: 'failed', text: 'full' } } }),
+    ],
+    advises: ['volume backup data'],
+  },
+  'volume.drill': {
+    records: [
+      db,
+      volume('a', {
+        backup: { ...backup, last },
+        lastDrill: { at: now, hasPassed: false, text: 'db crashed' },
+      }),
+    ],
+    advises: ['volume backup data --drill'],
+  },
+  'volume.times': {
+    records: [volume('a', { backup: { ...backup, schedule: '0 3 */2 * 1' } })],
+    advises: ['volume backup data --schedule 0 3 1-31/2 * 1', 'volume backup data --schedule 0 3 */2 * +1'],
+  },
+  'volume.backup-late': {
+    records: [volume('a', { backup: { ...backup, since: 0 } })],
+    advises: ['volume show data'],
+  },
+  'volume.backup-target': {
+    records: [volume('a', { backup: { ...backup, localTo: a } })],
+    advises: ['volume backup data --to TARGET'],
+  },
+  'volume.standby': [
+    { records: standby({ failed: { count: 1 } }), advises: ['volume standby data --now'] },
+    {
+      records: standby({ failed: { count: 1 }, pause: { at: now, ms: 9, ranOut: true } }),
+      advises: ['volume standby data --off'],
+    },
+  ],
+  'volume.incomplete': {
+    records: [
+      lrp(
+        'db',
+        [{ ...running, imageData: { cellId: a, folders: [{ path: '/data/db', place: 'joining' }] } }],
+        {
+          mounts,
+        },
+      ),
+      volume('a', { backup }),
+    ],
+    advises: ['restart db/0'],
+  },
+  'volume.changed': {
+    records: [db, rolledBack, volume('a', { backup, writers: [{ ...writer, definition: 2, update: 'u1' }] })],
+    advises: ['volume restore data'],
+  },
+  'volume.unknown': { records: [withOldData()], advises: ['volume use data old', 'volume rm data@old'] },
+} satisfies Scenes;
