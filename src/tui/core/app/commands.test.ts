@@ -184,7 +184,7 @@ describe('another context', () => {
     app.press('ctrl-]', 'q');
     command('ctx staging');
     expect(frameText(app.draw())).toContain('[ Cancel ]');
-    expect(frameText(app.draw())).toContain('runs on');
+    expect(frameText(app.draw())).toContain('Your console stays open on');
     app.press('enter');
     expect(app.model.dialogs).toEqual([]);
     expect(asked(app)).toEqual([]);

@@ -1,0 +1,37 @@
+/** A question with two buttons, for what the UI does itself. A change of the cluster gets an `actionDialog`. */
+import type { Page, Turn } from '../page.ts';
+import { wrap } from '../screen/text.ts';
+import { isEscape, notePage } from './ask-first.ts';
+import { drawBox, drawButtons } from './box.ts';
+
+interface Choice {
+  readonly title: string;
+  readonly text: string;
+  /** The button beside Cancel. */
+  readonly verb: string;
+  readonly danger: boolean;
+  readonly command: string;
+  chosen(page: Page): Turn;
+}
+
+const moves: readonly string[] = ['left', 'right', 'tab', 'shift-tab'];
+
+export function choiceDialog(choice: Choice, isOnVerb = false): Page {
+  const { title, text, verb, danger } = choice;
+  const page: Page = {
+    ...notePage(title, [{ text, role: 'text' }], (event) => {
+      const key = event.kind === 'key' ? event.key.name : '';
+      if (moves.includes(key)) return { page: choiceDialog(choice, !isOnVerb) };
+      if (key === 'enter' && isOnVerb) return choice.chosen(page);
+      return { page, effects: key === 'enter' || isEscape(event) ? [{ do: 'close' }] : [] };
+    }),
+    draw(canvas, { theme }) {
+      const lines = wrap(text, Math.min(76, canvas.columns - 8));
+      const inner = drawBox(canvas, theme, { title, rows: lines.length + 2, danger });
+      for (const [y, line] of lines.entries()) inner.text(0, y, line, theme.attr('text'));
+      drawButtons(inner, lines.length + 1, ['Cancel', verb], isOnVerb ? 1 : 0, theme);
+    },
+    command: () => choice.command,
+  };
+  return page;
+}
