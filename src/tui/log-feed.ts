@@ -32,6 +32,7 @@ const waitingMaxBytes = 16 * 1024 * 1024;
 /** Instances without a container that are told of, one by one. */
 const silentMax = 10;
 const lastWordsLines = 20;
+const crashNewsMs = 10 * 60_000;
 /** Between two tries to follow which instances there are. */
 const rewatchMs = 1_000;
 
@@ -147,6 +148,7 @@ class LogFeed {
       onStart: (instances) => {
         if (instances.length === 0) void this.#tellNone();
         this.#tellSilent(instances.filter((each) => each.instanceGuid === undefined));
+        if (isBrief) this.#readLateCrashes(instances);
       },
       onAway: (text) => this.#note(`-- ${text} --`),
       onCrowd: (shown, waiting) =>
@@ -188,6 +190,19 @@ class LogFeed {
     if (crashed.length > 0 && !isBrief)
       this.#note(`-- the last lines before the crash, ":logs -p" has all --`);
     for (const instance of crashed) this.#readEnded(instance, 'lastWords');
+  }
+
+  /** In a crash loop the new container has often written nothing yet. A page has the stored logs for that, a pane has not. */
+  #readLateCrashes(instances: readonly ActualLrp[]): void {
+    const since = this.#options.clock.now() - crashNewsMs;
+    const again = instances.filter(
+      (each) =>
+        each.instanceGuid !== undefined &&
+        each.presence === 'ORDINARY' &&
+        mayHaveWritten(each) &&
+        (each.crashes?.at(-1)?.at ?? -Infinity) > since,
+    );
+    for (const instance of again.slice(0, briefStreams)) this.#readEnded(instance, 'lastWords');
   }
 
   async #readTask(guid: string): Promise<void> {

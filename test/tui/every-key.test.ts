@@ -41,16 +41,18 @@ const keys = [...new Set([...printable, 'f5', ...actionIds.flatMap((id) => actio
   (key) => !still.some((id) => actions[id].keys.includes(key)),
 );
 
+const isLogs = ({ target }: { readonly target: string }): boolean => target.startsWith('skep logs ');
+
 /** By the rights that the server asks for, and not by what the UI says about itself. */
 function changesOf({ model }: TuiApp, effects: readonly ShellEffect[]): string[] {
-  const panes = model.workspace.panes.filter(({ request }) => request.kind !== 'attach');
+  const panes = model.workspace.panes.filter(({ request }) => request.kind !== 'attach' && !isLogs(request));
   const calls = effects.flatMap((one) => {
     if (!('effect' in one)) return [];
     const { effect } = one;
     // It only reads, but it makes a cell open the repository.
     if (effect.do === 'call' && effect.route === 'listVolumeBackups') return [];
     if (effect.do === 'call') return paths[effect.route].right === 'read' ? [] : effect.route;
-    return effect.do === 'console' ? effect.open.target : [];
+    return effect.do === 'console' && !isLogs(effect.open) ? effect.open.target : [];
   });
   return [...panes.map(({ request }) => request.target), ...calls];
 }

@@ -76,6 +76,9 @@ function calmText(state: PulsesState, context: DrawContext): readonly [string, R
     return known !== undefined && partsOf(kind, known).some(({ severity }) => severity === 'bad');
   });
   if (isBad) return ['the cluster itself is well, but some things on it are not', 'warn'];
+  // Some problems are only in the first line.
+  const [problem] = status.problemList ?? [];
+  if (problem !== undefined) return [`${problem.short}: ! says more`, 'warn'];
   return [`${theme.glyphs.severity.ok} nothing is wrong`, 'ok'];
 }
 

@@ -99,6 +99,19 @@ describe('the page', () => {
     driver.send(view('instances', { CRASHED: 1 }, 1));
     expect(driver.screen()).not.toContain('nothing is wrong');
   });
+  test('a problem that has no line of its own is named', () => {
+    const short = 'web needs a look';
+    const problem = {
+      code: 'lrp.unhealthy',
+      subject: 'web',
+      severity: 'warning',
+      short,
+      text: '',
+      hint: '',
+    } as const;
+    const status = { ...clusterStatus, problems: [], problemList: [problem] };
+    expect(drivePage(pulsesPage(stubPages), { now, status }).screen()).toContain(short);
+  });
   test('events that come twice are counted and listed once', () => {
     const driver = drivePage(pulsesPage(stubPages), { now, status: clusterStatus });
     const happens = {

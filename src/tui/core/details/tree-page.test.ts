@@ -128,9 +128,9 @@ describe('of one thing', () => {
     driver.send(rows('rows', [instance('web/0')]));
     expect(act(action)).toEqual([crumb]);
   });
-  test('this page shows no logs of cells', () => {
+  test('the logs of a cell open in a pane', () => {
     const { driver, act } = open({ kind: 'cell', id: 'host-1' });
     driver.send(rows('rows', [instance('web/0')]));
-    expect(act('logs')).toEqual(['flash']);
+    expect(act('logs')).toEqual(['command skep logs --cell host-1 -f']);
   });
 });

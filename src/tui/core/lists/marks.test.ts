@@ -45,8 +45,7 @@ test.each(cases)('%s: %s', (viewKind, action: ActionId) => {
   const takesOne = /takes one row/.test(text);
   const isOfAll = names.every((name) => text.includes(name.split('/')[0] ?? name));
   // The cells of four instances, or the LRP that four routes lead to.
-  const leadsElsewhere =
-    action === 'cellOf' || action === 'owner' || /belongs to no LRP|no logs of cells/.test(text);
+  const leadsElsewhere = action === 'cellOf' || action === 'owner' || /belongs to no LRP/.test(text);
   expect({ action, text, is: takesOne || isOfAll || leadsElsewhere }).toMatchObject({ is: true });
 });
 

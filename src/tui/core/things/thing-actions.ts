@@ -198,6 +198,15 @@ const hostShell =
     return values['hostShell'] === false ? problemText(hostShellIsOff(name)) : entry(thing, acting);
   };
 
+/** What its containers wrote. The page of logs follows LRPs and not cells, so the command runs in a pane. */
+const hostLogs: ThingEntry<Host> = ({ name }, { context: { settings } }) =>
+  runs(
+    'logs',
+    '--cell',
+    name,
+    ...(settings.at === undefined ? ['-f'] : ['--until', new Date(settings.at).toISOString()]),
+  );
+
 const host: Entries<Host> = {
   enter: page(({ name }, pages) => pages.list({ kind: 'instances', scope: { cell: name } })),
   cellOf,
@@ -212,7 +221,7 @@ const host: Entries<Host> = {
   ...inspecting,
   tree,
   shellFull: hostShell(consoles(onScreen)),
-  logs: () => 'this page shows no logs of cells: type "journalctl -u skep" on the host',
+  logs: hostLogs,
   delete: ({ name }) => prompts(`host rm ${name}`),
   copyCell: copy,
 };
