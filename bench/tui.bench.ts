@@ -4,6 +4,7 @@
  * Bytes to the terminal and CPU while nobody types, in a cluster where 2,000 instances a second start again:
  * `idle` is the budget's case, because nothing on the screen changes. With `figures`, all figures on the screen change
  * every two seconds. With `busy`, 80 changes a second are on the screen, too.
+ * All that is on the list of instances. The figures with `tree_` are of the first page of a cluster with an application.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -53,7 +54,11 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
         const program = [...bundle.program, 'ui', '--server', server.address];
         // The first run fills the cache of compiled code, as the first run after an installation does.
         await (await openUi(program, env)).close();
-        const made = await measureUi(await openUi(program, env), server, { samples, overMs });
+        const list = await measureUi(await openUi(program, env), server, { samples, overMs });
+        const made = {
+          ...list,
+          ...(await measureTree(() => openUi(program, env, /apps\].*\d\/\d/s), server, samples)),
+        };
         Object.assign(figures, prefixed(name, made));
         say(`${name}: ${JSON.stringify(made)}`);
       } finally {
@@ -76,7 +81,7 @@ function prefixed(name: string, figures: Measurements): Record<string, number> {
 interface BenchServer {
   readonly address: string;
   /** What happens from now on: `happenings` of tui/server.ts. */
-  say(line: 'elsewhere' | 'figures' | 'everywhere'): void;
+  say(line: 'elsewhere' | 'figures' | 'everywhere' | 'application'): void;
   stop(): void;
 }
 
@@ -114,7 +119,8 @@ interface Ui {
   close(): Promise<void>;
 }
 
-async function openUi(program: readonly string[], env: NodeJS.ProcessEnv): Promise<Ui> {
+/** @param isFull by default, how many instances of the first LRP are ready: then all of the screen has been written */
+async function openUi(program: readonly string[], env: NodeJS.ProcessEnv, isFull = /\d\/\d/): Promise<Ui> {
   const [command = '', ...args] = program;
   const startedAt = performance.now();
   const pty = spawnPty(command, args, {
@@ -135,8 +141,7 @@ async function openUi(program: readonly string[], env: NodeJS.ProcessEnv): Promi
     if (data.includes('\x1b[6n')) pty.write('\x1b[2;2R');
     if (full === undefined) return;
     seen += data;
-    // How many instances of the first LRP are ready: then all of the screen has been written.
-    if (/\d\/\d/.test(seen)) full();
+    if (isFull.test(seen)) full();
   });
   const ended = new Promise<void>((resolve) => pty.onExit(() => resolve()));
   await within(60_000, 'the first full screen', new Promise<void>((resolve) => (full = resolve)));
@@ -175,25 +180,12 @@ async function measureUi(
     server.say('figures');
     await pause(settleMs);
     const figures = await overTime(ui, overMs);
-    const times: number[] = [];
-    const cpuBefore = cpuMs(ui.pid);
-    for (let round = 0; round < samples; round++) {
-      const output = within(keyDeadlineMs, 'a frame after a key', ui.nextOutput());
-      const at = performance.now();
-      ui.type(keys[round % keys.length] ?? 'j');
-      times.push((await output) - at);
-      await pause(keyEveryMs + (round % 13));
-    }
-    // Says the same on a busy machine, where the times above are those of the queue for a core.
-    const cpuPerKey = (cpuMs(ui.pid) - cpuBefore) / samples;
+    const ofKeys = await measureKeys(ui, samples);
     server.say('everywhere');
     await pause(settleMs);
     const busy = await overTime(ui, overMs);
     return {
-      p50_ms: median(times),
-      p99_ms: percentile(times, 0.99),
-      max_ms: Math.max(...times),
-      cpu_ms_per_key: cpuPerKey,
+      ...ofKeys,
       start_ms: ui.startMs,
       idle_bytes_per_s: idle.bytesPerS,
       figures_bytes_per_s: figures.bytesPerS,
@@ -206,6 +198,46 @@ async function measureUi(
   } finally {
     await ui.close();
   }
+}
+
+async function measureTree(
+  open: () => Promise<Ui>,
+  server: BenchServer,
+  samples: number,
+): Promise<Measurements> {
+  server.say('application');
+  server.say('figures');
+  await pause(settleMs);
+  const ui = await open();
+  try {
+    await pause(settleMs);
+    return prefixed('tree', {
+      ...(await measureKeys(ui, samples)),
+      start_ms: ui.startMs,
+      rss_mb: rssMb(ui.pid),
+    });
+  } finally {
+    await ui.close();
+  }
+}
+
+async function measureKeys(ui: Ui, samples: number): Promise<Measurements> {
+  const times: number[] = [];
+  const cpuBefore = cpuMs(ui.pid);
+  for (let round = 0; round < samples; round++) {
+    const output = within(keyDeadlineMs, 'a frame after a key', ui.nextOutput());
+    const at = performance.now();
+    ui.type(keys[round % keys.length] ?? 'j');
+    times.push((await output) - at);
+    await pause(keyEveryMs + (round % 13));
+  }
+  return {
+    p50_ms: median(times),
+    p99_ms: percentile(times, 0.99),
+    max_ms: Math.max(...times),
+    // Says the same on a busy machine, where the times above are those of the queue for a core.
+    cpu_ms_per_key: (cpuMs(ui.pid) - cpuBefore) / samples,
+  };
 }
 
 async function overTime(ui: Ui, ms: number): Promise<{ bytesPerS: number; cpuPercent: number }> {

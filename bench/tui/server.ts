@@ -1,7 +1,7 @@
 /**
  * A server of the API over a cluster in memory in which everything runs: what the terminal UI is measured against. A
  * process of its own, so that its work is not the UI's. `node server.ts UNITS SOCKET`; says `ready`, then takes what is
- * to happen on its standard input: a key of `happenings`.
+ * to happen on its standard input: a key of `happenings`, or `application`.
  */
 import { createInterface } from 'node:readline';
 import { seededRng } from '../../src/base/core/rng.ts';
@@ -11,9 +11,12 @@ import { wsAccept } from '../../src/base/node/ws-socket.ts';
 import { createExplainer, createPlanner } from '../../src/scheduler/planner.ts';
 import { createApi } from '../../src/server/http/app.ts';
 import { listenApi } from '../../src/server/http/listen.ts';
+import { encode } from '../../src/store/core/codec.ts';
 import { MutableState } from '../../src/store/core/fold.ts';
+import { applicationKey } from '../../src/store/core/keys.ts';
 import { memoryBbs } from '../../src/store/memory/memory-bbs.ts';
 import type { Replica, ReplicaListener } from '../../src/store/replica.ts';
+import { mixBuiltAt } from '../mix.ts';
 import { runningCluster } from '../running-mix.ts';
 import { startCells } from './cells.ts';
 
@@ -106,9 +109,29 @@ function change({ shown: count }: Happening): void {
   for (const listener of listeners) listener(touched, state);
 }
 
+/** From now on the UI begins with its tree. The other LRPs stand beside this application. */
+function addApplication(): void {
+  const [at, by, revision] = [mixBuiltAt, 'bench', state.revision + 1];
+  const value = encode('application', {
+    v: 1,
+    name: 'shop',
+    history: [{ number: 1, at, by, message: '', changes: [], outcome: 'done' }],
+    services: [],
+    routes: [],
+    secrets: [],
+    filled: {},
+    middlewares: [],
+    apply: { id: 'first', kind: 'up', at, by, steps: [], endedAt: at },
+  });
+  const key = applicationKey('shop');
+  const touched = state.apply([{ key, record: { key, value, revision } }], revision);
+  for (const listener of listeners) listener(touched, state);
+}
+
 let timer: NodeJS.Timeout | undefined;
 const lines = createInterface({ input: process.stdin });
 lines.on('line', (line) => {
+  if (line === 'application') return addApplication();
   const happening = happenings[line];
   if (happening === undefined) throw new Error(`"${line}" cannot happen`);
   clearInterval(timer);
