@@ -15,10 +15,12 @@ import type { NamedContext } from './core/context.ts';
 import { escapeData, escapeLines } from './core/escape.ts';
 import { exitCodeOfSignal } from './core/exit-codes.ts';
 import { formatDuration, type Paint, painter, usesColour } from './core/format.ts';
+import { guardedChanges } from './core/spellings.ts';
 import { type Column, renderTable } from './core/table.ts';
 import { type Format, formatOf, type GlobalFlags, mayAsk } from './flags.ts';
 import type { SshTunnel } from './hosts/ssh-tunnel.ts';
 import type { Host, Io } from './io.ts';
+import { wordsOf } from './usage.ts';
 
 export const defaultSocket = '/run/skep/skep.sock';
 const defaultAddress = '127.0.0.1:7400';
@@ -45,6 +47,8 @@ export interface Cli extends Pick<Host, 'project'> {
   note(line: string): void;
   /** Like `note`, but also with -q. */
   warn(line: string): void;
+  /** Only with `--plan`: ends the command in place of this question. */
+  readonly endAtQuestion?: (question: string) => never;
 }
 
 export interface CliOptions {
@@ -117,7 +121,7 @@ export async function runCli(
     warn: (line) => void io.stderr.write(`${line}\n`),
   };
   try {
-    const code = await work(cli);
+    const code = await runWork(cli, command, work);
     await renewal?.settle(interrupt.signal);
     host.setExit(endedBy ?? code ?? 0);
   } catch (error) {
@@ -137,6 +141,13 @@ async function tunnelFor(
   if (context.ssh === undefined) return undefined;
   const { tunnelOf } = await import('./hosts/ssh-tunnel.ts');
   return tunnelOf(cli.io, context, { mayAsk: () => mayAsk(cli) });
+}
+
+async function runWork(cli: Cli, command: Command, work: (cli: Cli) => Promise<number | undefined>) {
+  const isPlan = command.getOptionValue('plan') === true;
+  if (!guardedChanges.has(wordsOf(command)) || !(isPlan || isData(cli))) return await work(cli);
+  const { dryRun, withReceipt } = await import('./grammar/change.ts');
+  return await (isPlan ? dryRun : withReceipt)(cli, work);
 }
 
 /** All requests of one command have the same id. */
@@ -256,7 +267,7 @@ export async function printListing<T>(cli: Cli, listing: Listing<T>): Promise<vo
 export async function printData(cli: Cli, data: unknown): Promise<undefined> {
   if (cli.format === 'yaml') {
     const { stringify } = await import('./yaml.ts');
-    cli.io.stdout.write(stringify(data));
+    cli.print(stringify(data).replace(/\n$/, ''));
   } else {
     cli.print(escapeData(JSON.stringify(data, null, 2)));
   }

@@ -24,6 +24,8 @@ export function withTimeoutFlag(command: Command): Command {
   );
 }
 
+export const planOption = (): Option => new Option('--plan', 'show what would change, and change nothing');
+
 export interface GlobalFlags {
   readonly server?: string | undefined;
   readonly context?: string | undefined;

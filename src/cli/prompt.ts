@@ -38,6 +38,7 @@ export async function printPlan(cli: Cli, plan: Plan): Promise<void> {
  * flag when there is nobody to ask.
  */
 export async function confirm(cli: Cli, question: string): Promise<void> {
+  cli.endAtQuestion?.(question);
   if (cli.flags.yes === true) return;
   if (!mayAsk(cli)) throw nobodyAnswers(question, '--yes', 'add --yes to answer yes');
   const answer = await ask(cli, `${question} [y/N] `);
@@ -51,6 +52,7 @@ export async function confirm(cli: Cli, question: string): Promise<void> {
  */
 export async function confirmName(cli: Cli, name: string, { flag }: { flag: string }): Promise<void> {
   const question = `To continue, type the name ${name}:`;
+  cli.endAtQuestion?.(question);
   const hint = `to agree without a question, add ${flag} --yes`;
   if (!mayAsk(cli)) throw nobodyAnswers(question, flag, hint);
   const answer = await ask(cli, `${question} `);

@@ -4,7 +4,7 @@
  */
 import { describe, test } from 'vitest';
 import { parse, stringify } from '../../src/cli/yaml.ts';
-import { editedText } from '../../src/tui/core/dialogs/edit-text.ts';
+import { editedText } from '../../src/client/core/edit-text.ts';
 import type { Page } from '../../src/tui/core/page.ts';
 import type { PageFactories } from '../../src/tui/core/pages.ts';
 import type { Size } from '../../src/tui/core/screen/key.ts';

@@ -51,7 +51,7 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/store/etcd/hand-over.ts': ['copyFile', 'a log'],
   'src/tui/blessed/process-host.ts': ['writeFile', 'the report of a crash'],
   'src/tui/blessed/writer.ts': ['open', 'the terminal'],
-  'src/tui/editor.ts': ['writeFile', 'a temporary file for the editor'],
+  'src/client/editor.ts': ['writeFile', 'a temporary file for the editor'],
 };
 
 const writers = /^(writeFile|appendFile|createWriteStream|copyFile|cp|rename|open)(?:Sync)?$/;

@@ -54,6 +54,14 @@ const deeds = {
     volume: 'events NAME',
     route: 'events NAME',
   },
+  edit: {
+    lrp: 'edit lrp:NAME',
+    app: 'edit app:NAME',
+    schedule: { hint: 'options change it: skep schedule set -h' },
+    host: { hint: 'to change its labels: skep host label NAME KEY=VALUE' },
+    volume: { hint: 'for what mounts it: skep edit LRPS' },
+    route: { hint: 'options change it: skep route set -h' },
+  },
   shell: {
     lrp: 'console NAME',
     task: 'console task:NAME',

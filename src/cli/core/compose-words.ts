@@ -31,7 +31,6 @@ const commands: Readonly<Record<string, string>> = {
   compose: "leave that word out: 'skep up' and 'skep logs' work in the directory of a Compose file",
   config: 'skep up --check prints what Skep reads, and skep export NAME what runs',
   create: 'skep up creates and starts; skep up --plan only shows what it would do',
-  edit: 'change its Compose file and type skep up, or use skep update NAME. For an editor: skep ui, then :edit NAME',
   kill: 'skep stop NAME stops it. To send a signal: skep exec NAME kill -HUP 1',
   ls: 'skep apps lists the applications, and skep ps what runs',
   port: 'skep services lists the ports, and skep forward NAME PORT brings one to this machine',

@@ -77,6 +77,39 @@ export const planCommands: ReadonlyMap<string, string> = new Map([
   ['host drain', 'plan drain'],
 ]);
 
+const verbsOf = (noun: string, verbs: string): string[] => verbs.split(' ').map((verb) => `${noun} ${verb}`);
+
+/**
+ * With `--plan` these run until their first question or change: see ../grammar/change.ts. So a command may stand here
+ * only if it changes nothing except through the API.
+ */
+export const guardedChanges: ReadonlySet<string> = new Set([
+  ...'run stop start restart rm update rollback settings'.split(' '),
+  ...verbsOf('address', 'add rm'),
+  ...verbsOf('alert', 'add rm mute unmute'),
+  ...verbsOf('app', 'follow sync pause resume unfollow'),
+  'brain confirm-loss',
+  'cert revoke',
+  ...verbsOf('cert rotate-ca', 'start finish cancel'),
+  ...verbsOf('file', 'set rm rollback'),
+  ...verbsOf('host', 'label cordon uncordon undrain forget'),
+  ...verbsOf('https', 'add set rm renew import dns root'),
+  'image rm',
+  'mesh rekey',
+  ...verbsOf('registry', 'set login logout'),
+  'rehearsal rm',
+  ...verbsOf('route', 'add set rm edge front'),
+  ...verbsOf('schedule', 'add set rm run pause resume'),
+  ...verbsOf('secret', 'set rm rollback'),
+  ...verbsOf('server', 'add rm auto defrag'),
+  ...verbsOf('sink', 'add rm'),
+  ...verbsOf('task', 'run cancel rm'),
+  ...verbsOf('token', 'add revoke'),
+  ...verbsOf('user', 'add grant revoke'),
+  ...verbsOf('volume', 'add rm rename kept move standby takeover use cancel backup restore'),
+  'backup rm',
+]);
+
 /** They work, but the help and the completion leave them out. */
 export const replacedCommands: ReadonlySet<string> = new Set([
   'cell',
@@ -89,4 +122,14 @@ export const replacedCommands: ReadonlySet<string> = new Set([
 /** Each takes `-w`. */
 export const isList = (path: string): boolean =>
   path.endsWith(' ls') ||
-  ['apps', 'app show', 'routes', 'route show', 'services', 'volumes', 'status'].includes(path);
+  [
+    'apps',
+    'app show',
+    'routes',
+    'route show',
+    'services',
+    'volumes',
+    'status',
+    'image watched',
+    'mesh paths',
+  ].includes(path);

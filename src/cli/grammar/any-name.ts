@@ -6,7 +6,7 @@ import { resolveName } from '../../client/names.ts';
 import { applicationHere, here, requireApplicationHere } from '../applications/here.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { commandFor } from '../core/by-kind.ts';
-import { withGlobals } from '../flags.ts';
+import { planOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findContainer, findLrp } from '../lookup.ts';
 import { showLrp } from '../lrps/show.ts';
@@ -14,12 +14,12 @@ import { isUnclearName } from '../named.ts';
 import { untilOption } from '../updates/until-flag.ts';
 import { Instead } from './instead.ts';
 
-async function find(cli: Cli, name: string, isWhole: boolean): Promise<Named> {
+export async function findNamed(cli: Cli, name: string, isWhole: boolean): Promise<Named> {
   if (name === here) return { kind: 'app', name: await requireApplicationHere(cli, 'name an application') };
   return await resolveName(cli.client, name, { application: await applicationHere(cli), isWhole }, cli);
 }
 
-const manualOf = (...examples: string[]): string => `
+export const manualOf = (...examples: string[]): string => `
 If several things have the name, write KIND:NAME. The kinds are lrp, task, schedule, host,
 app, volume and route. Without a kind, the first of these is meant.
 
@@ -34,7 +34,7 @@ export function showCommand(host: Host): Command {
     .addHelpText('after', manualOf('show shop', 'show shop_web', 'show shop/data', 'show host:h3'))
     .action((name: string) =>
       runCli(host, command, async (cli) => {
-        const named = await find(cli, name, false).catch(async (error: unknown): Promise<Named> => {
+        const named = await findNamed(cli, name, false).catch(async (error: unknown): Promise<Named> => {
           // A service that runs as a sidecar is part of another LRP.
           const found = isUnclearName(error) && (await findContainer(cli, name).catch(() => undefined));
           if (!found || found.sidecar === undefined) throw error;
@@ -57,7 +57,7 @@ export function shellCommand(host: Host): Command {
     .addHelpText('after', manualOf('shell shop_db', 'shell web/2', 'shell host:h1'))
     .action((name: string) =>
       runCli(host, command, async (cli) => {
-        const named = await find(cli, name, true).catch((error: unknown) => {
+        const named = await findNamed(cli, name, true).catch((error: unknown) => {
           throw isUnclearName(error) ? new Instead(['exec', name]) : error;
         });
         throw new Instead(commandFor('shell', named));
@@ -99,6 +99,7 @@ export const orderCommand =
         '<name>',
         order === 'pause' ? 'the whole name; to stop containers, use skep stop' : 'the whole name',
       )
+      .addOption(planOption())
       .addHelpText('after', manualOf(...examples))
       .action((name: string) => runCli(host, command, (cli) => giveOrder(cli, order, name)));
     if (order !== 'pause')
@@ -107,7 +108,7 @@ export const orderCommand =
   };
 
 async function giveOrder(cli: Cli, order: Order, typed: string): Promise<never> {
-  const named = await find(cli, typed, true);
+  const named = await findNamed(cli, typed, true);
   const { kind, name, index } = named;
   const without = kind === 'app' ? ['--until'] : ['--until', '--detach'];
   if (kind !== 'lrp') throw new Instead(commandFor(order, named), { without });

@@ -1,6 +1,7 @@
 /** Gives a loaded command the spellings of core/spellings.ts. */
 import { type Command, Option } from 'commander';
-import { isList, otherVerbs, planCommands, respelledFlags } from '../core/spellings.ts';
+import { guardedChanges, isList, otherVerbs, planCommands, respelledFlags } from '../core/spellings.ts';
+import { planOption } from '../flags.ts';
 import { wordsOf } from '../usage.ts';
 import { Instead } from './instead.ts';
 
@@ -26,11 +27,11 @@ export function spell(command: Command): void {
     command.addOption(new Option('--json').hideHelp().implies({ output: 'json' }));
   const plan = planCommands.get(path);
   if (plan !== undefined) {
-    const option = new Option('--plan', 'show what would change, and change nothing');
     // The plan knows none of the other flags. These two change nothing in it.
     const without = ['--plan', '--detach', '--timeout'];
-    handOver(command, option, () => new Instead([...plan.split(' '), ...command.args], { without }));
+    handOver(command, planOption(), () => new Instead([...plan.split(' '), ...command.args], { without }));
   }
+  if (guardedChanges.has(path) && !find('--plan')) command.addOption(planOption().helpGroup('Options:'));
   if (isList(path) && !find('--watch')) {
     const option = new Option('-w, --watch', 'keep running and show changes');
     handOver(

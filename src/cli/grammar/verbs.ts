@@ -19,6 +19,12 @@ export const anyNameVerbs = [
     load: async () => (await import('../lrps/why.ts')).whyCommand,
   },
   {
+    name: 'edit',
+    summary: 'change an LRP or an application in your editor',
+    group,
+    load: async () => (await import('./edit.ts')).editCommand,
+  },
+  {
     name: 'shell',
     summary: 'open a shell in a service, in a task or on a host',
     group,

@@ -14,7 +14,7 @@ ${topExamples.join('\n')}
 
 Usage: skep VERB NAME
   look      ps, show, why, logs, top, history, events
-  change    up, run, update, scale, restart, stop, start, rollback, down, rm
+  change    up, run, update, edit, scale, restart, stop, start, rollback, down, rm
   enter     shell, exec, cp, forward
   steer     pause, resume, cancel
 

@@ -10,7 +10,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural, someOf } from '../../base/core/text.ts';
 import { watchRows } from '../../client/retry.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { type Cli, runCli } from '../cli.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
@@ -20,6 +20,7 @@ import { findLrp, placesOf, requireWholeName, type Stray, straysOf } from '../lo
 import { confirm } from '../prompt.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
 import { tellImageData } from '../volumes/image-data.ts';
+import { type PlanFlag, planEnd, printPlans } from './plans.ts';
 
 const lookEveryMs = 1_000;
 
@@ -46,7 +47,9 @@ export function rmCommand(host: Host): Command {
   withWaitFlags(command);
   command
     .addHelpText('after', manual)
-    .action((names: string[], flags: WaitFlags) => runCli(host, command, (cli) => remove(cli, names, flags)));
+    .action((names: string[], flags: WaitFlags & PlanFlag) =>
+      runCli(host, command, (cli) => remove(cli, names, flags)),
+    );
   return withGlobals(command);
 }
 
@@ -58,15 +61,29 @@ interface Doomed {
 }
 
 /** Every name is looked up before the first LRP goes. */
-async function remove(cli: Cli, names: readonly string[], flags: WaitFlags): Promise<number> {
+async function remove(cli: Cli, names: readonly string[], flags: WaitFlags & PlanFlag): Promise<number> {
   const all: Doomed[] = [];
   for (const name of new Set(names)) all.push(await find(cli, name));
   const instances = all.reduce((sum, one) => sum + one.instances, 0);
   const guids = all.map(({ guid }) => guid);
   for (const guid of guids) await tellImageData(cli, { guid }, { container: leavesText });
   await tellLostLogins(cli, guids);
+  if (flags.plan === true)
+    return await printPlans(cli, all, ({ guid, instances: count }) =>
+      planEnd(
+        cli,
+        guid,
+        `${guid} would be removed with ${plural(count, 'instance')}. Its volumes and routes would stay.`,
+      ),
+    );
   await confirm(cli, `Remove ${guids.join(', ')} with ${plural(instances, 'instance')}?`);
   const codes = await Promise.all(all.map((one) => removeOne(cli, one, flags)));
+  const removed = guids.filter((_, at) => codes[at] === exitCodes.done);
+  if (isData(cli))
+    await printData(
+      cli,
+      removed.map((guid) => ({ guid })),
+    );
   const failed = codes.filter((code) => code !== exitCodes.done);
   if (failed.length === 0) return exitCodes.done;
   return failed.length === codes.length ? (failed[0] ?? exitCodes.failed) : exitCodes.partial;

@@ -12,6 +12,7 @@ import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
 import { awaitEveryCell } from './await-every-cell.ts';
+import { type Count, type PlanFlag, planCount, printPlans } from './plans.ts';
 import { printChanged, scale } from './scale.ts';
 
 const manual = `
@@ -32,11 +33,13 @@ export function startCommand(host: Host): Command {
     .argument('[name...]', 'NAME of an LRP or an application');
   withWaitFlags(command)
     .addHelpText('after', manual)
-    .action((names: string[], flags: WaitFlags) => runCli(host, command, (cli) => start(cli, names, flags)));
+    .action((names: string[], flags: WaitFlags & PlanFlag) =>
+      runCli(host, command, (cli) => start(cli, names, flags)),
+    );
   return withGlobals(command);
 }
 
-async function start(cli: Cli, names: readonly string[], flags: WaitFlags): Promise<number> {
+async function start(cli: Cli, names: readonly string[], flags: WaitFlags & PlanFlag): Promise<number> {
   const application = await wholeApplication(cli, names);
   const lrps = application === undefined ? [] : await servicesOf(cli, application);
   for (const name of new Set(application === undefined ? names : [])) {
@@ -45,6 +48,11 @@ async function start(cli: Cli, names: readonly string[], flags: WaitFlags): Prom
     for (const one of [...(await stoppedNeeds(cli, desired)), desired])
       if (!lrps.some(({ guid }) => guid === one.guid)) lrps.push(one);
   }
+  if (flags.plan === true)
+    return await printPlans(cli, lrps, async (lrp) => {
+      const count = await countToStart(cli, lrp);
+      return count && (await planCount(cli, lrp.guid, count));
+    });
   const code = await startAll(cli, lrps, flags);
   await printChanged(cli, lrps);
   return code;
@@ -63,19 +71,25 @@ async function startAll(cli: Cli, lrps: readonly DesiredLrp[], flags: WaitFlags)
 }
 
 async function startOne(cli: Cli, desired: DesiredLrp, flags: WaitFlags): Promise<number> {
+  const count = await countToStart(cli, desired);
+  if (count === undefined) return exitCodes.done;
+  if (count.instances === undefined) return await startOnEveryCell(cli, desired, flags);
+  return await scale(cli, desired.guid, count.instances, flags);
+}
+
+/** If nothing is to start, it says why. */
+async function countToStart(cli: Cli, desired: DesiredLrp): Promise<Count | undefined> {
   const { guid, domain, instances, everyCell } = desired;
   if (instances > 0 || everyCell === true || isAsleep(desired)) {
     cli.note(`${guid} is not stopped.`);
-    return exitCodes.done;
+    return undefined;
   }
   const written = await lastApplied(cli, domain, guid);
-  if (written?.everyCell === true) return await startOnEveryCell(cli, desired, flags);
+  if (written?.everyCell === true) return { everyCell: true };
   const wanted = countFor(desired, written?.instances);
-  if (wanted === 0) {
-    cli.note(`${guid} has no instance in its file. To start some: skep scale ${guid} N`);
-    return exitCodes.done;
-  }
-  return await scale(cli, guid, wanted, flags);
+  if (wanted > 0) return { instances: wanted };
+  cli.note(`${guid} has no instance in its file. To start some: skep scale ${guid} N`);
+  return undefined;
 }
 
 function countFor({ autoscale }: DesiredLrp, written = 1): number {

@@ -18,6 +18,7 @@ import { confirm } from '../prompt.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { awaitLrp } from './await-lrp.ts';
+import { type LrpPlan, type PlanFlag, planCount, planEnd, printPlans, requireIndex } from './plans.ts';
 import { printChanged } from './scale.ts';
 import { countAtStart } from './start.ts';
 
@@ -32,6 +33,7 @@ that it depends on.
 Examples:
   $ skep stop hello
   $ skep stop hello/2
+  $ skep stop shop --plan
   $ skep stop --yes`;
 
 export function stopCommand(host: Host): Command {
@@ -42,7 +44,9 @@ export function stopCommand(host: Host): Command {
   withWaitFlags(command);
   command
     .addHelpText('after', manual)
-    .action((names: string[], flags: WaitFlags) => runCli(host, command, (cli) => stop(cli, names, flags)));
+    .action((names: string[], flags: WaitFlags & PlanFlag) =>
+      runCli(host, command, (cli) => stop(cli, names, flags)),
+    );
   return withGlobals(command);
 }
 
@@ -53,8 +57,9 @@ interface Stop {
   readonly leavesEveryCell?: boolean;
 }
 
-async function stop(cli: Cli, names: readonly string[], flags: WaitFlags): Promise<number> {
-  const stops = await stopsOf(cli, names);
+async function stop(cli: Cli, names: readonly string[], flags: WaitFlags & PlanFlag): Promise<number> {
+  const stops = await stopsOf(cli, names, flags);
+  if (flags.plan === true) return await printPlans(cli, stops, (one) => planStop(cli, one));
   const code = await stopAll(cli, stops, flags);
   await printChanged(
     cli,
@@ -75,13 +80,13 @@ async function stopAll(cli: Cli, stops: readonly Stop[], flags: WaitFlags): Prom
 }
 
 /** Every name is looked up before the first LRP stops. */
-async function stopsOf(cli: Cli, names: readonly string[]): Promise<Stop[]> {
+async function stopsOf(cli: Cli, names: readonly string[], { plan }: PlanFlag): Promise<Stop[]> {
   const application = await wholeApplication(cli, names);
   if (application !== undefined) {
     const lrps = (await servicesOf(cli, application)).filter((lrp) => lrp.instances > 0 || isAsleep(lrp));
     const guids = lrps.map(({ guid }) => guid);
     if (lrps.length === 0) cli.note(`Nothing of ${application.name} runs. To start it: skep start`);
-    else await confirm(cli, `Stop ${someOf(guids, 10)}?`);
+    else if (plan !== true) await confirm(cli, `Stop ${someOf(guids, 10)}?`);
     return lrps.toReversed().map((lrp) => ({ lrp, leavesEveryCell: lrp.everyCell === true }));
   }
   const stops: Stop[] = [];
@@ -94,6 +99,22 @@ async function stopsOf(cli: Cli, names: readonly string[]): Promise<Stop[]> {
   return stops;
 }
 
+async function planStop(cli: Cli, { lrp, index, leavesEveryCell }: Stop): Promise<LrpPlan> {
+  const { guid } = lrp;
+  if (index !== undefined) {
+    requireIndex(lrp, index);
+    const summary = `${instanceName(guid, index)} would stop, and a new instance would replace it.`;
+    return await planEnd(cli, guid, summary, [index]);
+  }
+  await tellLosses(cli, guid);
+  return await planCount(cli, guid, { instances: 0, ...(leavesEveryCell && { everyCell: false }) });
+}
+
+async function tellLosses(cli: Cli, guid: string): Promise<void> {
+  await tellImageData(cli, { guid }, { container: leavesText });
+  await tellLostLogins(cli, [guid]);
+}
+
 async function stopOne(cli: Cli, { lrp, index, leavesEveryCell }: Stop, flags: WaitFlags): Promise<number> {
   const { client, signal } = cli;
   const { guid, instances } = lrp;
@@ -103,8 +124,7 @@ async function stopOne(cli: Cli, { lrp, index, leavesEveryCell }: Stop, flags: W
     cli.note(`${instanceName(guid, index)} is stopping; a new instance will replace it.`);
     return exitCodes.done;
   }
-  await tellImageData(cli, { guid }, { container: leavesText });
-  await tellLostLogins(cli, [guid]);
+  await tellLosses(cli, guid);
   if (leavesEveryCell)
     await client.call('startUpdate', { params, body: { everyCell: false, instances: 0 } }, cli);
   const { desired } = await client.call('updateLrp', { params, body: { instances: 0 } }, { signal });

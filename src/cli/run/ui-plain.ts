@@ -8,13 +8,13 @@ import { type ViewKind, type ViewQuery, viewKinds, windowRowsMax } from '../../a
 import { errorBodyOf, SkepError } from '../../base/core/errors.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { type Client, createClient } from '../../client/client.ts';
+import type { Yaml } from '../../client/core/edit-text.ts';
 import type { Millis } from '../../model/ids.ts';
 import { startConnection } from '../../tui/connection.ts';
 import { allPages } from '../../tui/core/app/all-pages.ts';
 import { startApp } from '../../tui/core/app/app.ts';
 import { contextOf } from '../../tui/core/app/app-model.ts';
 import { commandLanguage } from '../../tui/core/app/commands.ts';
-import type { Yaml } from '../../tui/core/dialogs/edit-text.ts';
 import { changeLines, rowLine, totalsLine, type ViewRows } from '../../tui/core/lists/plain.ts';
 import type { Data, Effect, Page, PageContext, PageEvent, Want } from '../../tui/core/page.ts';
 import { createFeeds } from '../../tui/feeds.ts';

@@ -4,7 +4,6 @@ import { Command } from 'commander';
 import type { LrpView, RouteInput } from '../../api/endpoints.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
-import { type DesiredLrp, indexesText, isWanted } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { wholeApplication } from '../applications/here.ts';
@@ -17,6 +16,7 @@ import { parseTarget } from '../core/target.ts';
 import { withGlobals, withTimeoutFlag } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, listLrps, requireWholeName } from '../lookup.ts';
+import { type PlanFlag, planEnd, printPlans, requireIndex } from '../lrps/plans.ts';
 import { warnOfJobsInside } from '../schedules/jobs-inside.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { followRollout } from './follow-rollout.ts';
@@ -41,7 +41,7 @@ Examples:
 
 const atOnceMax = 50;
 
-interface Flags {
+interface Flags extends PlanFlag {
   readonly maxParallel: number;
   readonly timeout: number;
   readonly stop?: boolean;
@@ -94,7 +94,7 @@ const endsWatchText = (guid: string, from: number): string =>
   `Warning: this restart ends the watch of ${guid}, so its update no longer rolls back by itself. If it fails: skep rollback ${guid} ${from}`;
 
 interface Options {
-  readonly lrps: RouteInput<'restart'>['body']['lrps'];
+  readonly lrps: { readonly guid: ProcessGuid; readonly indexes?: number[] }[];
   /** Those whose update is watched, each with the definition before. */
   readonly watched: ReadonlyMap<ProcessGuid, number>;
 }
@@ -107,8 +107,16 @@ async function restart(cli: Cli, names: readonly string[], flags: Flags): Promis
     const { name, index = 0 } = parseTarget(instance);
     return lrps.some(({ guid, indexes }) => guid === name && (indexes?.includes(index) ?? true));
   });
+  const tellWatches = (): void => watched.forEach((from, guid) => cli.warn(endsWatchText(guid, from)));
+  if (flags.plan === true) {
+    tellWatches();
+    const pace = `${flags.maxParallel} at a time. A new instance starts first, if both can run`;
+    return await printPlans(cli, lrps, ({ guid, indexes }) =>
+      planEnd(cli, guid, `Skep would replace the instances of ${guid} below, ${pace}.`, indexes),
+    );
+  }
   const begun = await begin(cli, body);
-  for (const [guid, from] of watched) cli.warn(endsWatchText(guid, from));
+  tellWatches();
   for (const [place, { guid, id }] of begun.entries()) {
     const rest = begun.slice(place).map((one) => one.guid);
     const code = await watchRestart(cli, guid, id, rest);
@@ -126,6 +134,7 @@ async function optionsOf(cli: Cli, names: readonly string[]): Promise<Options> {
     const { desired, rollout } = await findLrp(cli, lrp);
     const { guid } = desired;
     requireWholeName(lrp, guid);
+    // An index may be named beside its whole LRP, so the server does not hear of it.
     requireIndex(desired, index);
     if (rollout?.phase === 'watching' && rollout.from !== undefined) watched.set(guid, rollout.from);
     const known = options.has(guid) ? options.get(guid) : new Set<number>();
@@ -135,14 +144,6 @@ async function optionsOf(cli: Cli, names: readonly string[]): Promise<Options> {
     indexes === undefined ? { guid } : { guid, indexes: [...indexes] },
   );
   return { lrps, watched };
-}
-
-/** An index may be named beside its whole LRP, so the server does not hear of it. */
-function requireIndex(desired: DesiredLrp, index: number | undefined): void {
-  if (index === undefined || isWanted(desired, index)) return;
-  const message = `LRP "${desired.guid}" has no instance ${index}; its indexes are ${indexesText(desired)}`;
-  const hint = `\`skep ps ${desired.guid}\` lists its instances`;
-  throw new SkepError('ResourceNotFound', message, { field: 'index', hint });
 }
 
 async function begin(cli: Cli, body: RouteInput<'restart'>['body']) {

@@ -1,6 +1,7 @@
 /** Makes the table of pages. Each page gets the whole table, so any page can open any other. */
 
 import type { CompileLinear } from '../../../base/core/expression.ts';
+import type { Yaml } from '../../../client/core/edit-text.ts';
 import { applicationPage } from '../applications/application-pages.ts';
 import { consolesPage } from '../consoles/consoles-page.ts';
 import { cellPage } from '../details/cell-page.ts';
@@ -17,7 +18,6 @@ import { cordonDialog, uncordonDialog } from '../dialogs/cordon-dialog.ts';
 import { deleteDialog } from '../dialogs/delete-dialog.ts';
 import { drainDialog } from '../dialogs/drain-dialog.ts';
 import { editDialog } from '../dialogs/edit-dialog.ts';
-import type { Yaml } from '../dialogs/edit-text.ts';
 import { restartDialog } from '../dialogs/restart-dialog.ts';
 import { scaleDialog, stopDialog } from '../dialogs/scale-dialog.ts';
 import { abortDialog, imageDialog, rollbackDialog } from '../dialogs/update-dialog.ts';

@@ -5,7 +5,13 @@ import { planEntries, planQuestion } from '../../../api/applications/application
 import type { RouteInput } from '../../../api/endpoints.ts';
 import { errorBodyOf } from '../../../base/core/errors.ts';
 import { plural } from '../../../base/core/text.ts';
-import type { Finding } from '../../../compose/read/finding.ts';
+import {
+  fileOf,
+  findingText,
+  overtakenTexts,
+  readFile,
+  refusalsOf,
+} from '../../../compose/export/edited-file.ts';
 import type { RevisionFacts } from '../../../model/application-record.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import { lostLoginLines } from '../dialogs/action-spec.ts';
@@ -19,7 +25,6 @@ import type { PageFactories } from '../pages.ts';
 import type { Role } from '../screen/theme.ts';
 import { problemText } from '../subject.ts';
 import { thingOf } from '../things/thing.ts';
-import { fileOf, readFile } from './edited-file.ts';
 
 const warn = (text: string): Line => ({ text, role: 'warn' });
 const roles: Readonly<Record<string, Role>> = { '+': 'ok', '-': 'bad' };
@@ -93,24 +98,13 @@ function planning(
   };
 }
 
-const findingText = ({ key, text }: Finding): string => (key === '' ? text : `${key}: ${text}`);
-
 export function editApplicationDialog(name: string, pages: PageFactories): Page {
   const title = `Edit ${name}`;
   const read = (began: number) => (text: string, back: (said?: string) => Page) => {
     const { spec, findings } = readFile(name, text);
-    if (spec === undefined)
-      return findings
-        .filter(({ severity }) => severity === 'refused')
-        .map((one) => ({ problem: findingText(one).replaceAll('\n', ' '), line: Math.max(0, one.line - 1) }));
-    const notes = ({ revision = began }: ApplicationPlan): Line[] => [
-      ...(revision === began
-        ? []
-        : [
-            warn(
-              `Your text is that of revision ${began}, but somebody has applied revision ${revision} since. This plan takes that back.`,
-            ),
-          ]),
+    if (spec === undefined) return refusalsOf(findings);
+    const notes = ({ revision }: ApplicationPlan): Line[] => [
+      ...overtakenTexts(began, revision).map(warn),
       ...findings.map(
         (one): Line => ({
           text: `line ${one.line}: ${findingText(one)}`,

@@ -1,8 +1,8 @@
 /** Three text pages about a subject: its description, its records, and why it runs where it runs. */
 
 import type { ViewMessage, ViewRow } from '../../../api/views/view-shapes.ts';
+import type { Yaml } from '../../../client/core/edit-text.ts';
 import { instanceName } from '../../../model/instance-name.ts';
-import type { Yaml } from '../dialogs/edit-text.ts';
 import type { Page, PageContext } from '../page.ts';
 import { type Subject, subjectName } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';

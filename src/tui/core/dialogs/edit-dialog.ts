@@ -1,10 +1,11 @@
 /** Changes the whole definition of an LRP. Before anything changes, a page shows the differences and the plan. */
+
+import { changesNothing, editedText, readEdited, type Yaml } from '../../../client/core/edit-text.ts';
 import type { Page } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
 import { changeSpec } from './edit-plan.ts';
-import { editedText, readEdited, type Yaml } from './edit-text.ts';
 import { startEditing } from './editing.ts';
 import { lrpDialog } from './lrp-dialog.ts';
 
@@ -17,8 +18,7 @@ export function editDialog(target: Target, pages: PageFactories, yaml: Yaml): Pa
       read(text, back) {
         const read = readEdited(text, desired, yaml);
         if ('problem' in read) return [read];
-        if (Object.keys({ ...read.change, ...read.light }).length === 0 && read.everyCell === undefined)
-          return undefined;
+        if (changesNothing(read)) return undefined;
         return { page: actionDialog({ ...changeSpec(desired, read, pages), back }) };
       },
     }),

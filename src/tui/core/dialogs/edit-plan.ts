@@ -1,9 +1,10 @@
 /** The plan of an edited definition. Fields that replace no instance are changed beside the update. */
+
+import type { Edited } from '../../../client/core/edit-text.ts';
 import type { DesiredLrp, DesiredLrpUpdate } from '../../../model/desired-lrp.ts';
 import { type CallEffect, call } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { ActionSpec } from './action-spec.ts';
-import type { Edited } from './edit-text.ts';
 import { type Line, planLines, say, survivesLines } from './plan-lines.ts';
 import { onlyIf } from './scale-dialog.ts';
 import { updateSpec } from './update-dialog.ts';

@@ -2,10 +2,11 @@
  * Changes a text in the operator's editor, or in the built-in one where that cannot be started. What was typed is never
  * lost: a text that cannot be read comes back into the editor, and so does one whose plan the operator has left.
  */
+
+import { type EditProblem, withoutProblem, withProblems } from '../../../client/core/edit-text.ts';
 import type { Effect, Page, PageEvent, Turn } from '../page.ts';
 import { wrap } from '../screen/text.ts';
 import { drawBox, drawButtons } from './box.ts';
-import { type EditProblem, withoutProblem, withProblem } from './edit-text.ts';
 import { textAreaPage } from './text-area-page.ts';
 
 export interface Editing {
@@ -128,12 +129,7 @@ function edited(state: State, saved: string): Turn {
   if (read === undefined) return { page: pageOf(state), effects: closed('nothing was changed') };
   if ('page' in read) return read;
   const problem = read[0]?.problem ?? '';
-  // From the last line up, so that the numbers of the others stay right.
-  const marked = read
-    .toReversed()
-    .toSorted((a, b) => b.line - a.line)
-    .reduce(withProblem, text);
-  const next = { ...state, text: marked, problem };
+  const next = { ...state, text: withProblems(text, read), problem };
   // A program that takes the place of an editor would make the same mistake again and again.
   return problem === state.problem ? { page: pageOf({ ...next, said: problem }) } : openEditor(next);
 }

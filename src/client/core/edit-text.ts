@@ -2,7 +2,7 @@
  * The whole definition of an LRP as text that an operator edits: how it is written, and what the changed text means. If
  * it cannot be read, the problem gets a line of its own in the text.
  */
-import { phrase } from '../../../api/validation.ts';
+import { phrase } from '../../api/validation.ts';
 import {
   type DesiredLrp,
   type DesiredLrpUpdate,
@@ -10,7 +10,7 @@ import {
   desiredLrpUpdateSchema,
   type UpdatedFields,
   updatedFieldsSchema,
-} from '../../../model/desired-lrp.ts';
+} from '../../model/desired-lrp.ts';
 
 /** Reads and writes YAML. The shell provides this, because a core imports no package for it. */
 export interface Yaml {
@@ -47,6 +47,9 @@ export interface Edited {
   /** Only when it differs. */
   readonly everyCell?: boolean;
 }
+
+export const changesNothing = ({ change, light, everyCell }: Edited): boolean =>
+  Object.keys({ ...change, ...light }).length === 0 && everyCell === undefined;
 
 export interface EditProblem {
   readonly problem: string;
@@ -139,10 +142,13 @@ function itemLine(lines: readonly string[], from: number, index: number): number
 
 const mark = '# PROBLEM: ';
 
-/** The text with the problem above its line. Earlier problems are gone. */
-export function withProblem(text: string, { problem, line }: EditProblem): string {
-  return text.split('\n').toSpliced(line, 0, `${mark}${problem}`).join('\n');
-}
+/** The text with each problem above its line. It goes from the last line up, so that the other numbers stay right. */
+export const withProblems = (text: string, problems: readonly EditProblem[]): string =>
+  problems
+    .toReversed()
+    .toSorted((a, b) => b.line - a.line)
+    .reduce((lines, { problem, line }) => lines.toSpliced(line, 0, `${mark}${problem}`), text.split('\n'))
+    .join('\n');
 
 export const withoutProblem = (text: string): string =>
   text

@@ -1,16 +1,16 @@
 /**
- * The Compose file of an application as text that an operator edits. It stands for what runs, wherever the UI was started.
+ * The Compose file of an application as text that an operator edits. It stands for what runs, wherever the editor was started.
  * So it gets no variable and no file from this machine.
  */
 
-import { exportApplication } from '../../../compose/export/export.ts';
-import { type Finding, keyOf, type Path } from '../../../compose/read/finding.ts';
-import { readProject } from '../../../compose/read/read-project.ts';
-import { hasTraefikLabels } from '../../../compose/traefik/traefik.ts';
-import { pathsOf } from '../../../compose/translate/disk.ts';
-import { isObject } from '../../../compose/translate/spot.ts';
-import { translate, withoutStored } from '../../../compose/translate/translate.ts';
-import type { ApplicationSpec } from '../../../model/application.ts';
+import type { ApplicationSpec } from '../../model/application.ts';
+import { type Finding, keyOf, type Path } from '../read/finding.ts';
+import { readProject } from '../read/read-project.ts';
+import { hasTraefikLabels } from '../traefik/traefik.ts';
+import { pathsOf } from '../translate/disk.ts';
+import { isObject } from '../translate/spot.ts';
+import { translate, withoutStored } from '../translate/translate.ts';
+import { exportApplication } from './export.ts';
 
 const head = `# Save and leave the editor to see the plan. To change nothing, leave without saving.
 # This text gets nothing from this machine: no .env, no variable of the shell, no file.
@@ -21,7 +21,7 @@ const head = `# Save and leave the editor to see the plan. To change nothing, le
 export const fileOf = (spec: ApplicationSpec): string => head + exportApplication(spec);
 
 const file = 'compose.yaml';
-const why = 'the terminal UI reads no file of this machine. Use skep up';
+const why = 'an edit reads no file of this machine. Use skep up';
 
 /** An empty value in the place of a password or a tag would be such a surprise. */
 function refuseUnset(finding: Finding): Finding {
@@ -56,7 +56,7 @@ export function readFile(
     ...Object.entries(project.services).flatMap(([key, { build, 'x-skep': own }]) =>
       build === undefined && !(isObject(own) && 'build' in own)
         ? []
-        : refused(['services', key, 'build'], 'The terminal UI builds no image. Use skep up.'),
+        : refused(['services', key, 'build'], 'An edit builds no image. Use skep up.'),
     ),
     ...(hasTraefikLabels(project)
       ? refused(['services'], "Only skep up reads Traefik's labels. Here, use x-skep.routes.")
@@ -72,3 +72,19 @@ export function readFile(
     ? { findings }
     : { spec, findings };
 }
+
+export const findingText = ({ key, text }: Finding): string => (key === '' ? text : `${key}: ${text}`);
+
+/** Each with the index of its line. */
+export const refusalsOf = (findings: readonly Finding[]) =>
+  findings
+    .filter(({ severity }) => severity === 'refused')
+    .map((one) => ({ problem: findingText(one).replaceAll('\n', ' '), line: Math.max(0, one.line - 1) }));
+
+/** A warning if the application has changed while its text was in the editor. */
+export const overtakenTexts = (edited: number, now = edited): string[] =>
+  now === edited
+    ? []
+    : [
+        `Your text is that of revision ${edited}, but somebody has applied revision ${now} since. This plan takes that back.`,
+      ];

@@ -1,0 +1,184 @@
+/** `skep edit`: opens an LRP or an application in the operator's editor. The text is that of `e` in the terminal UI. */
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
+import {
+  changesNothing,
+  type Edited,
+  type EditProblem,
+  editedText,
+  readEdited,
+  withoutProblem,
+  withProblems,
+} from '../../client/core/edit-text.ts';
+import { editorOf, editText } from '../../client/editor.ts';
+import {
+  fileOf,
+  findingText,
+  overtakenTexts,
+  readFile,
+  refusalsOf,
+} from '../../compose/export/edited-file.ts';
+import type { DesiredLrp, DesiredLrpUpdate } from '../../model/desired-lrp.ts';
+import { type ApplyFlags, planAndApply } from '../applications/apply.ts';
+import { findApplication } from '../applications/find.ts';
+import { here } from '../applications/here.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { commandFor } from '../core/by-kind.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { planOption, withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { findLrp } from '../lookup.ts';
+import { confirm, mayAsk } from '../prompt.ts';
+import { carryOut } from '../updates/begin.ts';
+import { untilOption } from '../updates/until-flag.ts';
+import * as yaml from '../yaml.ts';
+import { findNamed, manualOf } from './any-name.ts';
+import { Instead } from './instead.ts';
+
+const manual = `
+The editor is SKEP_EDITOR, VISUAL, EDITOR or vi. An LRP is YAML, and a line that you remove
+returns to its default. An application is the Compose file of what runs. Your own file does
+not change, so its next 'skep up' takes the edit back.
+
+When you save, Skep shows the plan and asks. If it cannot read the text, the editor opens again
+with the problem above its line. A text that was not applied stays in a file.
+`;
+
+export function editCommand(host: Host): Command {
+  const command: Command = new Command('edit')
+    .summary('change an LRP or an application in your editor')
+    .description('Opens an LRP or an application in your editor, shows the plan, and applies it.')
+    .argument('[name]', 'the whole name (default: the application of this directory)')
+    .addOption(planOption())
+    .option('--message <text>', 'a note for the history')
+    .option('--delete-data', 'agree that the data in volumes of the image goes; else Skep asks')
+    .addOption(untilOption())
+    .option('-d, --detach', 'return at once; the cluster continues')
+    .addHelpText('after', manual + manualOf('edit shop_web', 'edit shop', 'edit shop --plan'))
+    .action((name: string | undefined, flags: ApplyFlags) =>
+      runCli(host, command, async (cli) => {
+        const named = await findNamed(cli, name ?? here, true);
+        if (named.kind === 'app')
+          return await edit(cli, await applicationText(cli, named.name, flags), flags);
+        if (named.kind !== 'lrp') throw new Instead(commandFor('edit', named));
+        if (named.index === undefined) return await edit(cli, await lrpText(cli, named.name, flags), flags);
+        throw new SkepError('InvalidRequest', 'all instances of an LRP have the same definition', {
+          hint: `skep edit ${named.name}`,
+        });
+      }),
+    );
+  return withGlobals(command);
+}
+
+interface Editable {
+  readonly original: string;
+  /** The problems of the text, or else what applies it. Undefined: it changes nothing. */
+  read(text: string): readonly EditProblem[] | (() => Promise<number>) | undefined;
+}
+
+async function edit(cli: Cli, editable: Editable, { plan }: ApplyFlags): Promise<number> {
+  const draft = { text: editable.original };
+  let isApplied = false;
+  try {
+    const apply = await editUntilReadable(cli, editable, draft);
+    if (apply === undefined) cli.note('Nothing was changed.');
+    const code = (await apply?.()) ?? exitCodes.done;
+    isApplied = apply === undefined || (code === exitCodes.done && plan !== true);
+    return code;
+  } finally {
+    if (!isApplied && draft.text !== editable.original) keepText(cli, draft.text);
+  }
+}
+
+/** @param draft gets each text that the operator saves */
+async function editUntilReadable(cli: Cli, editable: Editable, draft: { text: string }) {
+  const editor = editorOf(cli.io.env);
+  if (editor === 'vi' && cli.io.stdin.isTTY !== true)
+    throw new SkepError('InvalidRequest', 'the editor needs a terminal', {
+      hint: 'in a script, use skep update or skep up',
+    });
+  for (let shown = draft.text; ; ) {
+    const saved = withoutProblem((await editText(editor, shown, '.yaml')) ?? shown);
+    const isSame = saved === draft.text;
+    draft.text = saved;
+    const read = saved === editable.original ? undefined : editable.read(saved);
+    if (read === undefined || typeof read === 'function') return read;
+    if (isSame || !mayAsk(cli) || cli.signal.aborted)
+      throw new SkepError(
+        'InvalidRequest',
+        read.map(({ line, problem }) => `line ${line + 1}: ${problem}`).join('\n'),
+      );
+    shown = withProblems(saved, read);
+  }
+}
+
+/** Only its owner can read the file, because variables may hold passwords. */
+function keepText({ io, warn }: Cli, text: string): void {
+  const path = join(tmpdir(), `skep-edit-${io.newRequestId()}.yaml`);
+  io.writeSecret(path, text);
+  warn(`Your text is in ${path}`);
+}
+
+async function applicationText(cli: Cli, name: string, flags: ApplyFlags): Promise<Editable> {
+  const began = await cli.client.call('getApplicationSpec', { params: { name }, query: {} }, cli);
+  return {
+    original: fileOf(began.spec),
+    read(text) {
+      const { spec, findings } = readFile(name, text);
+      if (spec === undefined) return refusalsOf(findings);
+      return async () => {
+        const { revision } = await findApplication(cli, name);
+        for (const one of findings) cli.warn(escapeText(`line ${one.line}: ${findingText(one)}`));
+        for (const warning of overtakenTexts(began.revision, revision)) cli.warn(warning);
+        return await planAndApply(cli, name, { spec }, flags);
+      };
+    },
+  };
+}
+
+async function lrpText(cli: Cli, name: string, flags: ApplyFlags): Promise<Editable> {
+  const { desired } = await findLrp(cli, name);
+  return {
+    original: editedText(desired, yaml),
+    read(text) {
+      const read = readEdited(text, desired, yaml);
+      if ('problem' in read) return [read];
+      return changesNothing(read) ? undefined : () => changeLrp(cli, desired, read, flags);
+    },
+  };
+}
+
+/** Only the fields that the operator has changed are sent, so other changes in the meantime stay. */
+async function changeLrp(cli: Cli, desired: DesiredLrp, edited: Edited, flags: ApplyFlags): Promise<number> {
+  const { guid, generation } = desired;
+  const { routes, annotation, ...light } = edited.light;
+  const { change, everyCell } = edited;
+  const isUpdate = !changesNothing({ ...edited, light });
+  if ((await findLrp(cli, guid)).desired.generation !== generation)
+    cli.warn(`Somebody has updated ${guid} while you edited it. The plan shows what your text changes now.`);
+  const body = { change, everyCell, message: flags.message, ...light };
+  const code = isUpdate ? await carryOut(cli, guid, body, flags) : exitCodes.done;
+  if (code !== exitCodes.done || (routes ?? annotation) === undefined) return code;
+  await changeNotes(cli, desired, { routes, annotation }, flags);
+  if (isData(cli) && !isUpdate) await printData(cli, { guid, routes, annotation });
+  return code;
+}
+
+/** An update does not take these two fields. They are only data for other programs. */
+async function changeNotes(
+  cli: Cli,
+  desired: DesiredLrp,
+  body: Pick<DesiredLrpUpdate, 'routes' | 'annotation'>,
+  { plan }: ApplyFlags,
+): Promise<void> {
+  const { guid } = desired;
+  const fields = (['routes', 'annotation'] as const).filter((field) => body[field] !== undefined);
+  for (const field of fields)
+    cli.note(escapeText(`${field}: ${JSON.stringify(desired[field])} -> ${JSON.stringify(body[field])}`));
+  if (plan === true) return;
+  await confirm(cli, `Change the ${fields.join(' and the ')} of ${guid}?`);
+  await cli.client.call('updateLrp', { params: { guid }, body }, cli);
+}

@@ -1,0 +1,108 @@
+/** Every change takes `--plan`, and then changes nothing. No leader runs. */
+import { beforeEach, expect, test, vi } from 'vitest';
+import { lostHosts, route, update } from '../../../test/kit/alerts/unhealthy-cluster.ts';
+import { buildDesired, buildTask } from '../../../test/kit/builders.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { wholeProgram } from '../../../test/kit/cli/parsed-line.ts';
+import { cell } from '../../../test/kit/problems/scene.ts';
+import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
+import { isReading } from '../../tui/core/app/shell-language.ts';
+import { guardedChanges } from '../core/spellings.ts';
+import { allShown } from '../help/page.ts';
+import { verbs } from '../run/all-verbs.ts';
+import { wordsOf } from '../usage.ts';
+
+vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
+
+const fixture = cliFixture();
+
+async function plan(line: string) {
+  const before = fixture.api.bbs.store.revision;
+  const result = await fixture.skep([...line.split(' '), '--plan', '--yes']);
+  expect([fixture.api.bbs.store.revision, fixture.api.opened]).toEqual([before, []]);
+  return result;
+}
+
+beforeEach(async () => {
+  await fixture.seedLrp('web', 2);
+  await fixture.seed({
+    ...lostHosts(['h3'], ['c-1', 'x', 'y']),
+    cells: [cell('c-1')],
+    desired: [
+      buildDesired({ guid: 'idle', instances: 0 }),
+      buildDesired({
+        guid: 'huge',
+        instances: 0,
+        memoryMb: 9_000,
+      }),
+    ],
+    tasks: [buildTask()],
+    raw: { ...volumeTexts(buildVolume('data', 'c-1')), ...route('a.test', 'web').raw },
+  });
+  await fixture.skep('schedule add dump daily --in web -- true'.split(' '));
+});
+
+test.each([
+  ['stop web', 0, /WOULD STOP.*web\/0 +c-1.*|web\/1 +c-1/s],
+  ['stop web/1', 0, /^web\/1 would stop, and a new instance would replace it.\n\n.*\nweb\/1 +c-1\n$/],
+  ['stop web/7', 3, /has no instance 7/],
+  ['start idle', 0, /idle\/0 +- +c-1/],
+  ['start huge', 5, /NO PLACE FOR.*huge\/0/s],
+  ['start web', 0, /^web is not stopped.\n$/],
+  ['restart web/0 --max-parallel 2', 0, /2 at a time.*\n\n.*\nweb\/0 +c-1\n$/],
+  ['rm web idle', 0, /web would be removed with 2 instances.*web\/1 +c-1.*idle would be removed/s],
+  ['rm wbe', 3, /did you mean "web"/],
+  ['volume rm data', 0, /^Skep would ask: .*data.*You cannot undo it/s],
+  ['route rm a.test', 0, /^Skep would ask: Remove a.test/],
+  [
+    'host cordon c-1',
+    0,
+    /^Skep would begin with the request POST \/v1\/cells\/c-1\/cordon\nNothing was changed[^\n]*\n$/,
+  ],
+  ['host forget h3', 0, /DELETE \/v1\/cells\/h3/],
+  ['pause dump', 0, /POST \/v1\/schedules\/dump\/pause/],
+  ['cancel job', 0, /POST \/v1\/tasks\/job\/cancel/],
+  ['run new web:1', 0, /POST \/v1\/lrps\n/],
+])('skep %s --plan', async (line, status, said) => {
+  const { code, out, err } = await plan(line);
+  expect([code, out + err]).toEqual([status, expect.stringMatching(said)]);
+});
+
+test.each(['cancel web', 'update --abort web', 'update --pause web'])(
+  'skep %s --plan lets the update run',
+  async (line) => {
+    await fixture.seed(update('web'));
+    expect((await plan(line)).out).toContain('POST /v1/lrps/web/update/');
+  },
+);
+
+test('plans, and what skep rm has removed, are JSON on request', async () => {
+  expect(JSON.parse((await plan('stop web --json')).out)).toMatchObject([
+    { guid: 'web', stops: [{ from: 'c-1' }, { from: 'c-1' }] },
+  ]);
+  expect(JSON.parse((await plan('host cordon c-1 --json')).out)).toEqual({
+    lines: [],
+    request: 'POST /v1/cells/c-1/cordon',
+  });
+  expect(JSON.parse((await fixture.skep('rm idle -y -d --json'.split(' '))).out)).toEqual([{ guid: 'idle' }]);
+});
+
+test('a change without data of its own lists its requests as JSON', async () => {
+  expect(JSON.parse((await fixture.skep('host cordon c-1 --json'.split(' '))).out)).toEqual({
+    requests: ['POST /v1/cells/c-1/cordon'],
+  });
+});
+
+/** They work on this machine or in a container, or they only test. */
+const withoutPlan =
+  /^(ui|completion|agent|dev|exec|attach|cp|forward|(ctx|import|backup|console) .*|.*\b(shell|test|status|import|export|push|load|recover))$/;
+
+test('every other change takes --plan', async () => {
+  const leaves = allShown(await wholeProgram()).filter(({ commands }) => commands.length === 0);
+  const lacking = leaves
+    .filter(({ options }) => !options.some((one) => /--plan\b/.test(one.flags)))
+    .map(wordsOf)
+    .filter((path) => !isReading({ verbs } as never, path.split(' ')) && !withoutPlan.test(path));
+  expect(lacking, 'add them to guardedChanges').toEqual([]);
+  expect([...guardedChanges].filter((path) => !leaves.map(wordsOf).includes(path))).toEqual([]);
+});
