@@ -183,6 +183,7 @@ export const hostScenes = {
   'disk.slow': reports({ code: 'disk.slow' }),
   'log.lost': reports({ code: 'log.lost' }),
   'logs.unsaved': reports({ code: 'logs.unsaved' }),
+  'backup.after': reports({ code: 'backup.after', reason: 'web' }, 'restart web'),
   'files.open': reports({ code: 'files.open' }),
   'memory.low': reports({ code: 'memory.low' }, 'top'),
   'network.off': reports({ code: 'network.off' }, 'doctor'),

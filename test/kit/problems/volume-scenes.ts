@@ -1,5 +1,5 @@
-/** A state for each problem of volumes. */
-import type { CellId } from '../../../src/model/ids.ts';
+/** A state for each problem of volumes, backups and restores. */
+import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import type { Volume } from '../../../src/model/volume.ts';
 import { backupDefaults } from '../../../src/model/volume-backup.ts';
 import { keyOf } from '../../../src/store/core/keys.ts';
@@ -44,7 +44,43 @@ const restored = raw(keyOf('restored', {}), { from: 'backup', at: now, asOf: 1, 
 const writer = { lrp: 'db', lrpEpoch: 'epoch' };
 const rolledBack = update('db', { back: { at: now, problem: { code: 'crashed', text: 'db/0 crashed' } } });
 
+const clusterBackup = (change: object) => [
+  raw(keyOf('clusterBackup', {}), { ...backup, owner: 'o', repository: 'r', ...change }),
+];
+const gaps = [{ kind: 'image', name: 'shop:1', text: 'no cell has it' }];
+const laterStart = {
+  guid: 'db' as ProcessGuid,
+  places: [{ path: '/data', source: '/srv', image: 'db:2' }],
+  at: now - 1,
+  restoredAt: 0,
+};
+
 export const volumeScenes = {
+  'backup.foreign': { records: clusterBackup({ foreignSince: now }) },
+  'backup.local': { records: clusterBackup({ localTo: 'a' }) },
+  'backup.late': { records: clusterBackup({ since: 0 }), advises: ['backup show'] },
+  'backup.failed': {
+    records: clusterBackup({ ended: { id: 'r', since: now, at: now, failure: 'full' } }),
+    advises: ['backup now'],
+  },
+  'backup.damaged': {
+    records: clusterBackup({ checked: { at: now, faults: ['a file is missing'] } }),
+    advises: ['backup now'],
+  },
+  'backup.incomplete': {
+    records: clusterBackup({
+      last: { id: 'b', at: now, oldestAt: now, volumes: 0, images: 0, bytes: 1, gaps },
+    }),
+    advises: ['backup now'],
+  },
+  'lrp.older': {
+    records: [
+      restored,
+      lrp('db', [{}], { mounts: [{ kind: 'host', source: '/srv', path: '/data' }] }),
+      { cells: [{ ...cell('a'), lastStarts: [laterStart] }] },
+    ],
+    advises: ['update db --image db:2'],
+  },
   'volume.takeover': { records: lostHome, advises: waysOut },
   'volume.home': [
     {
