@@ -4,7 +4,7 @@ import { lostHosts, route, update } from '../../../test/kit/alerts/unhealthy-clu
 import { buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { wholeProgram } from '../../../test/kit/cli/parsed-line.ts';
-import { cell } from '../../../test/kit/problems/scene.ts';
+import { cell } from '../../../test/kit/problems/scenario.ts';
 import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import { isReading } from '../../tui/core/app/shell-language.ts';
 import { guardedChanges } from '../core/spellings.ts';

@@ -7,10 +7,10 @@ import { crashedOn, lrp } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import type { ApiServer } from '../../../test/kit/api-server.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { parsedLine } from '../../../test/kit/cli/parsed-line.ts';
-import { hostScenes } from '../../../test/kit/problems/host-scenes.ts';
-import { type Scenes, startScene } from '../../../test/kit/problems/scene.ts';
-import { lostHome, volumeScenes } from '../../../test/kit/problems/volume-scenes.ts';
-import { workScenes } from '../../../test/kit/problems/work-scenes.ts';
+import { hostScenarios } from '../../../test/kit/problems/host-scenarios.ts';
+import { type Scenarios, startScenario } from '../../../test/kit/problems/scenario.ts';
+import { lostHome, volumeScenarios } from '../../../test/kit/problems/volume-scenarios.ts';
+import { workScenarios } from '../../../test/kit/problems/work-scenarios.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import { problemKinds } from '../../api/status/problem-codes.ts';
 import { problemGroups } from '../../api/status/problem-groups.ts';
@@ -20,7 +20,7 @@ import { findProblems } from '../../server/status/problems.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
-const scenes: Scenes = { ...hostScenes, ...workScenes, ...volumeScenes };
+const scenarios: Scenarios = { ...hostScenarios, ...workScenarios, ...volumeScenarios };
 
 /** What the operator chooses where a hint leaves it open. */
 const chosen: Readonly<Record<string, string>> = {
@@ -31,10 +31,11 @@ const chosen: Readonly<Record<string, string>> = {
   URL: 'https://hooks.test/new',
 };
 
-/** These need a real host, with its files, its Docker, its certificates or git. Here they are only parsed. */
+/** These need a real host, with its files, its Docker, its certificates, restic or git. Here they are only parsed. */
 const needRealHost = [
   'app approve',
   'backup save',
+  'backup show',
   'cert rotate-ca start',
   'doctor',
   'image push',
@@ -78,30 +79,30 @@ async function refusalOf(api: ApiServer, command: readonly string[]): Promise<st
 }
 
 test('each kind of problem has a state', () => {
-  expect(Object.keys(scenes).sort()).toEqual(Object.keys(problemKinds).sort());
+  expect(Object.keys(scenarios).sort()).toEqual(Object.keys(problemKinds).sort());
 });
 
-const cases = Object.entries(scenes).flatMap(([code, some]) =>
-  [some].flat().map((scene) => [code, scene] as const),
+const cases = Object.entries(scenarios).flatMap(([code, some]) =>
+  [some].flat().map((scenario) => [code, scenario] as const),
 );
 
-test.each(cases)('the advice for %s works as printed', async (code, scene) => {
-  const first = await startScene(scene);
+test.each(cases)('the advice for %s works as printed', async (code, scenario) => {
+  const first = await startScenario(scenario);
   const problems = (await allProblemsOf(first)).filter((one) => one.code === code);
   expect(problems).not.toEqual([]);
   const commands = problems.flatMap(commandsOf);
-  expect.soft(commands.map((words) => words.join(' '))).toEqual(scene.advises ?? []);
+  expect.soft(commands.map((words) => words.join(' '))).toEqual(scenario.advises ?? []);
   for (const [at, command] of commands.entries()) {
     const words = command.map((word) => chosen[word] ?? word);
     if (needRealHost.includes((await parsedLine(words)).command)) continue;
     expect
-      .soft(await refusalOf(at === 0 ? first : await startScene(scene), words), words.join(' '))
+      .soft(await refusalOf(at === 0 ? first : await startScenario(scenario), words), words.join(' '))
       .toBeUndefined();
   }
 });
 
 test('a lost host is one problem, with what it broke and the ways out', async () => {
-  const api = await startScene({ records: [...lostHome, lrp('web', [crashedOn('a')])] });
+  const api = await startScenario({ records: [...lostHome, lrp('web', [crashedOn('a')])] });
   const groups = problemGroups((await api.client.call('status', {}, api)).problemList ?? []);
   expect(groups.map(({ cause, effects }) => [cause, ...effects].map(({ subject }) => subject))).toEqual([
     ['b', 'db', 'data'],

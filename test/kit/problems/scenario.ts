@@ -14,7 +14,7 @@ import { type ClusterRecords, clusterRecords } from '../builders.ts';
 import { testVault } from '../secrets/vault.ts';
 import { volumeCell } from '../volumes/volume-play.ts';
 
-export interface Scene {
+export interface Scenario {
   /** Besides the leader and the cell `a`. */
   readonly records?: readonly ClusterRecords[];
   /** Parts of the server. */
@@ -25,7 +25,7 @@ export interface Scene {
   readonly advises?: readonly string[];
 }
 
-export type Scenes = Partial<Record<ProblemCode, Scene | readonly Scene[]>>;
+export type Scenarios = Partial<Record<ProblemCode, Scenario | readonly Scenario[]>>;
 
 export const now = Date.now();
 export const backupTarget = '/backups';
@@ -38,7 +38,7 @@ export const cell = (name: string, disk: object = {}) =>
   });
 
 /** It ends with the test. */
-export async function startScene({ records = [], context, prepare }: Scene): Promise<ApiServer> {
+export async function startScenario({ records = [], context, prepare }: Scenario): Promise<ApiServer> {
   const api = await startApiServer({ alertSender: new FakeSender(systemClock), ...context?.() });
   onTestFinished(() => api.close());
   const all = clusterRecords(joined([{ cells: [cell('a')] }, ...records]));

@@ -5,7 +5,7 @@ import { backupDefaults } from '../../../src/model/volume-backup.ts';
 import { keyOf } from '../../../src/store/core/keys.ts';
 import { lostHosts, lrp, raw, refused, running, update } from '../alerts/unhealthy-cluster.ts';
 import { buildVolume, mountOf, volumeTexts } from '../volumes/volume-play.ts';
-import { backupTarget, cell, now, type Scenes } from './scene.ts';
+import { backupTarget, cell, now, type Scenarios } from './scenario.ts';
 
 const [a, b] = ['a', 'b'] as [CellId, CellId];
 const volume = (home: string, change: Partial<Volume> = {}) => ({
@@ -55,7 +55,7 @@ const laterStart = {
   restoredAt: 0,
 };
 
-export const volumeScenes = {
+export const volumeScenarios = {
   'backup.foreign': { records: clusterBackup({ foreignSince: now }) },
   'backup.local': { records: clusterBackup({ localTo: 'a' }) },
   'backup.late': { records: clusterBackup({ since: 0 }), advises: ['backup show'] },
@@ -173,4 +173,4 @@ export const volumeScenes = {
     advises: ['volume restore data'],
   },
   'volume.unknown': { records: [withOldData()], advises: ['volume use data old', 'volume rm data@old'] },
-} satisfies Scenes;
+} satisfies Scenarios;

@@ -7,7 +7,7 @@ import { inlineDefinition } from '../../../src/store/core/definitions.ts';
 import { keyOf, pushedImagePrefix, routeKey } from '../../../src/store/core/keys.ts';
 import { crashedOn, lrp, raw, refused, route, running, update } from '../alerts/unhealthy-cluster.ts';
 import { buildCell, buildDesired, buildTask } from '../builders.ts';
-import { answerCell, now, type Scene, type Scenes } from './scene.ts';
+import { answerCell, now, type Scenario, type Scenarios } from './scenario.ts';
 
 const guid = 'web' as ProcessGuid;
 const web = lrp('web', [running]);
@@ -63,7 +63,7 @@ const firstDefinition = (change: object) =>
   });
 
 /** The only cell has lost the pushed image. */
-function lostImage(...records: NonNullable<Scene['records']>): Scene {
+function lostImage(...records: NonNullable<Scenario['records']>): Scenario {
   const found: { census?: ImageCensus } = {};
   const push = raw(`${pushedImagePrefix}shop`, {
     image: 'shop:1',
@@ -102,7 +102,7 @@ const sink = raw(keyOf('sink', { name: 'loki' }), {
   version: 1,
   kind: 'loki',
 });
-const sinkSays = (progress: object): Scene => ({
+const sinkSays = (progress: object): Scenario => ({
   async prepare({ context, client, replica, signal }) {
     await client.call('addSink', { body: { name: 'loki', url: 'https://loki.test' } }, { signal });
     const sinks = [...replica.state.sinks.values()].map(({ value }) => ({
@@ -114,7 +114,7 @@ const sinkSays = (progress: object): Scene => ({
   },
 });
 
-function failingRoute(): Scene {
+function failingRoute(): Scenario {
   const errors = new RouteErrors();
   const reports = () => [{ rows: [{ route: 'a.test', guid: 'web', rate: 10, errorRate: 10 }] }] as never;
   return {
@@ -127,7 +127,7 @@ function failingRoute(): Scene {
   };
 }
 
-export const workScenes = {
+export const workScenarios = {
   'lrp.unhealthy': { records: [lrp('web', [crashedOn('a')])], advises: ['why web'] },
   'lrp.memory': {
     records: [web],
@@ -261,4 +261,4 @@ export const workScenes = {
   ],
   'sink.missed': { ...sinkSays({ deleted: { count: 1, at: now } }), advises: ['sink ls'] },
   'sink.older': { records: [sink, { cells: [buildCell('a')] }], advises: ['upgrade'] },
-} satisfies Scenes;
+} satisfies Scenarios;

@@ -16,11 +16,11 @@ import { event, lostHosts, lrp, raw, route, running } from '../alerts/unhealthy-
 import { buildCell, buildDrained } from '../builders.ts';
 import { fixtureHosts, type MeshFixture, meshReports, noAnswer } from '../mesh-paths.ts';
 import { fakeMembers } from '../store/fake-members.ts';
-import { cell, now, type Scene, type Scenes } from './scene.ts';
+import { cell, now, type Scenario, type Scenarios } from './scenario.ts';
 
 const web = lrp('web', [running]);
 
-const reports = (trouble: HostProblem, ...advises: string[]): Scene => ({
+const reports = (trouble: HostProblem, ...advises: string[]): Scenario => ({
   records: [web, { cells: [cell('a'), cell('b')] }],
   context: () => ({
     troubledHosts: () => [{ host: 'a', troubles: [{ path: '/var', figure: 80, ...trouble }] }],
@@ -41,7 +41,7 @@ const servers = names.map((server) =>
 );
 
 /** Five servers. @param change what the etcd of each one says. Undefined: it is silent */
-function ofServers(change: (server: string) => object | undefined = () => ({}), more: object = {}): Scene {
+function ofServers(change: (server: string) => object | undefined = () => ({}), more: object = {}): Scenario {
   const context = () => {
     const members = fakeMembers(...names);
     const memberStatuses = async () =>
@@ -65,12 +65,12 @@ function lateOnce() {
 const meshHosts = fixtureHosts.map((host) =>
   raw(keyOf('meshHost', host), { ...host, publicKey: `${'A'.repeat(43)}=`, range: '198.18.0.0/16' }),
 );
-const inMesh = (fixture: MeshFixture): Scene => ({
+const inMesh = (fixture: MeshFixture): Scenario => ({
   ...ofServers(undefined, { mesh: { reports: () => meshReports(fixture) } }),
   records: [...servers, ...meshHosts],
 });
 
-function fillingDisk(): Scene {
+function fillingDisk(): Scenario {
   const trends = new DiskTrends();
   return {
     context: () => ({ monitor: trends }),
@@ -81,7 +81,7 @@ function fillingDisk(): Scene {
   };
 }
 
-const monitored = (found: FoundProblem[]): Scene => ({
+const monitored = (found: FoundProblem[]): Scenario => ({
   context: () => ({ monitor: { problems: () => found } }),
 });
 
@@ -104,7 +104,7 @@ const user = {
 };
 
 /** The certificate of the lost host has expired. @param authority the one that the cluster trusts now */
-const awayFrom = (authority: string): Scene => ({
+const awayFrom = (authority: string): Scenario => ({
   ...monitored(
     absenceProblems(
       { record: certificate, isMember: true },
@@ -116,10 +116,10 @@ const awayFrom = (authority: string): Scene => ({
   advises: ['host rm b --no-uninstall'],
 });
 
-const unreached: Scene['prepare'] = ({ context }) =>
+const unreached: Scenario['prepare'] = ({ context }) =>
   Object.assign(context.dispatcher, { unreached: () => new Map([['a', undefined]]) });
 
-export const hostScenes = {
+export const hostScenarios = {
   'quorum.lost': {
     ...ofServers((server) => (server === 'a' ? { leaderId: '0' } : undefined)),
     advises: ['server recover'],
@@ -196,4 +196,4 @@ export const hostScenes = {
   'network.address': reports({ code: 'network.address' }),
   'network.old-address': reports({ code: 'network.old-address', reason: 'web' }, 'restart web'),
   'host.other': reports({ code: 'fan.off' }),
-} satisfies Scenes;
+} satisfies Scenarios;
