@@ -3,14 +3,15 @@
  * had. Otherwise a copy of the earlier program runs, so neither an upgrade nor a rollback changes the format of the data.
  */
 import { execFile } from 'node:child_process';
-import { createReadStream, existsSync } from 'node:fs';
+import { createReadStream, existsSync, globSync, realpathSync, statSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
-import { dirname, isAbsolute, join } from 'node:path';
+import { basename, dirname, isAbsolute, join } from 'node:path';
 import { promisify } from 'node:util';
 import { messageOf } from '../base/core/errors.ts';
 import { writeDurably } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
 import { etcdVersionIn, minorOf } from '../model/etcd-version.ts';
+import { etcdDataDirectory } from '../store/core/etcd-args.ts';
 import { findEtcd } from '../store/etcd/etcd-process.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { defaultEtcd } from './script-path.ts';
@@ -34,8 +35,32 @@ const versionOf = (program: string): Promise<string | undefined> =>
   );
 
 async function copy(from: string, to: string): Promise<void> {
-  await mkdir(dirname(to), { recursive: true, mode: 0o700 });
-  await writeDurably(to, createReadStream(from), { mode: 0o700 });
+  const made = await mkdir(dirname(to), { recursive: true, mode: 0o700 });
+  await writeDurably(to, createReadStream(from), { mode: 0o700 }).catch(async (error: unknown) => {
+    // An empty directory has a meaning: see `forget`.
+    if (made !== undefined) await rm(made, { recursive: true });
+    throw error;
+  });
+}
+
+/** Releases up to 0.2.0 kept no copy. Their server ran the etcd of its release, or else that of the PATH. */
+function etcdOfReleaseBefore(offered: string): string | undefined {
+  const own = realpathSync(dirname(offered));
+  if (basename(dirname(own)) !== 'releases') return undefined;
+  const [before] = globSync(`${dirname(own)}/*`)
+    .filter((release) => release !== own)
+    .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
+  if (before === undefined) return undefined;
+  const folders = [before, ...(process.env['PATH'] ?? '').split(':')];
+  return folders
+    .map((folder) => join(folder, 'etcd'))
+    .find((program) => existsSync(program) && realpathSync(dirname(program)) !== own);
+}
+
+/** The user's program may change the version of the data. An empty directory says that no earlier one counts. */
+async function forget(spare: string): Promise<void> {
+  await rm(spare, { force: true });
+  await mkdir(dirname(spare), { recursive: true, mode: 0o700 });
 }
 
 export async function etcdProgram(
@@ -44,25 +69,27 @@ export async function etcdProgram(
   offered = defaultEtcd(),
 ): Promise<EtcdProgram> {
   const spare = join(dataDir, 'etcd-program', 'etcd');
+  const isOfRelease = isAbsolute(offered);
+  if (!isOfRelease && !existsSync(spare)) return { binary: etcdBinary ?? offered };
+  // A full disk must not keep the server down. The next start tries again.
+  const warn = (error: unknown): void => log.warn('etcd.copy_not_updated', { reason: messageOf(error) });
   if (etcdBinary !== undefined) {
-    // The user's program may change the data's version, and the copy could not open them then.
-    if (existsSync(spare)) await rm(spare);
+    await forget(spare).catch(warn);
     return { binary: etcdBinary };
   }
-  const isOfRelease = isAbsolute(offered);
-  if (!isOfRelease && !existsSync(spare)) return { binary: offered };
-  const living = await findEtcd(offered, join(dataDir, 'etcd'));
-  const running = living && `/proc/${living.pid}/exe`;
-  const [next, kept, runs] = await Promise.all([offered, spare, running].map((one) => one && versionOf(one)));
-  const before = runs ?? kept;
-  if (before !== undefined && (next === undefined || minorOf(next) !== minorOf(before))) {
-    if (running !== undefined && before !== kept) await copy(running, spare);
+  const folder = join(dataDir, 'etcd');
+  const living = await findEtcd(offered, folder);
+  const isFromOlderSkep = !existsSync(dirname(spare)) && existsSync(etcdDataDirectory(folder));
+  const stopped = isFromOlderSkep ? etcdOfReleaseBefore(offered) : spare;
+  const earlier = living === undefined ? stopped : `/proc/${living.pid}/exe`;
+  const [next, before, kept] = await Promise.all(
+    [offered, earlier, spare].map((one) => one && versionOf(one)),
+  );
+  if (earlier && before && (next === undefined || minorOf(next) !== minorOf(before))) {
+    if (before !== kept) await copy(earlier, spare);
     log.warn('etcd.version_kept', { version: before, offered: next ?? 'one that does not run here' });
     return { binary: spare };
   }
-  if (isOfRelease && next !== undefined && next !== kept) {
-    // A full disk must not keep the server down. The next start tries again.
-    await copy(offered, spare).catch((error) => log.warn('etcd.not_copied', { reason: messageOf(error) }));
-  }
-  return { binary: offered, replacesRunning: isOfRelease && runs !== undefined && runs !== next };
+  if (isOfRelease && next !== undefined && next !== kept) await copy(offered, spare).catch(warn);
+  return { binary: offered, replacesRunning: isOfRelease && living !== undefined && before !== next };
 }

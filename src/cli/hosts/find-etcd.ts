@@ -104,7 +104,7 @@ async function download(cli: Cli, host: Visited, place: EtcdPlace, arch: Arch): 
 const refusedFile = (path: string, why: string): SkepError =>
   new SkepError('InvalidRequest', `--etcd ${path}: ${why}`, {
     field: '--etcd',
-    hint: 'name a file from https://github.com/etcd-io/etcd/releases, such as etcd-v3.5.21-linux-amd64.tar.gz',
+    hint: 'name a file from https://github.com/etcd-io/etcd/releases: etcd-vVERSION-linux-ARCH.tar.gz',
   });
 
 /** Reads an archive as etcd publishes them. The name of its directory has the version. */

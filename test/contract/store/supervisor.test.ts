@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync } from 'node:fs';
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -307,7 +307,7 @@ test('a server keeps the minor version of its etcd, and takes a fix', async () =
   const real = execFileSync('sh', ['-c', 'command -v etcd'], { encoding: 'utf8' }).trim();
   const minor = minorOf(etcdVersionIn(execFileSync(real, ['--version'], { encoding: 'utf8' })) ?? '');
   const withRelease = async (version: string) => {
-    const offered = join(dataDir, version, 'etcd');
+    const offered = join(dataDir, 'releases', version, 'etcd');
     await mkdir(dirname(offered), { recursive: true });
     const script = `#!/bin/sh\n[ "$1" = --version ] || exec ${real} "$@"\necho etcd Version: ${version}`;
     await writeFile(offered, script, { mode: 0o755 });
@@ -325,12 +325,23 @@ test('a server keeps the minor version of its etcd, and takes a fix', async () =
   const fixed = await withRelease(`${minor}.999`);
   const second = await bed.start({ ...options, ...fixed });
   await ready(second);
-  expect(fixed.binary).toBe(join(dataDir, `${minor}.999/etcd`));
+  expect(fixed.binary).toBe(join(dataDir, `releases/${minor}.999/etcd`));
   expect(etcdsOn(options.dataDir)).toEqual([String(second.pid)]);
   expect(second.pid).not.toBe(pid);
 
   // After a reboot, no running etcd tells the version.
   await second.stop();
   expect(await withRelease('3.99.0')).toEqual(spare);
-  expect(await withRelease(`${minor}.1`)).toMatchObject({ binary: join(dataDir, `${minor}.1/etcd`) });
+  expect(await withRelease(`${minor}.1`)).toMatchObject({
+    binary: join(dataDir, `releases/${minor}.1/etcd`),
+  });
+
+  // An older Skep has kept no copy, and has ended its etcd for the upgrade.
+  await rm(dirname(spare.binary), { recursive: true });
+  expect(await withRelease('3.98.0')).toEqual(spare);
+  expect(await readFile(spare.binary, 'utf8')).toContain(`Version: ${minor}.1`);
+
+  // With etcdBinary, the user may have moved on to another minor version.
+  await etcdProgram({ dataDir, etcdBinary: real }, silentLog, join(dataDir, 'releases/3.98.0/etcd'));
+  expect((await withRelease('3.97.0')).binary).toBe(join(dataDir, 'releases/3.97.0/etcd'));
 });
