@@ -1,5 +1,7 @@
 /**
- * A backup of the A.9 mix in which every instance runs, and its restore into a new etcd, each as a server and
+ * `cluster_s`: a whole cluster comes back, as hosts/cluster-restore.ts says.
+ *
+ * The other figures: a backup of the A.9 mix in which every instance runs, and its restore into a new etcd, each as a server and
  * `skep backup restore` do them: read at one revision, compressed, made durable and read back; then verified, founded,
  * written in large transactions and counted. fsync on. Peer: etcd's own copy of its database, taken and laid down again.
  */
@@ -15,16 +17,25 @@ import { backupBytes } from '../src/store/backup-writer.ts';
 import { type EtcdBbs, etcdBbs } from '../src/store/etcd/etcd-bbs.ts';
 import { restoreRecords } from '../src/store/restore-records.ts';
 import { type EtcdBed, etcdBed } from '../test/kit/store/etcd-member.ts';
+import { restoreCluster } from './hosts/cluster-restore.ts';
 import { fullUnits, instancesPerUnit } from './mix.ts';
 import type { BenchOptions, Measured, Measurements } from './report.ts';
 import { runningCluster } from './running-mix.ts';
 
-export const ratioOf = { figure: 'restore_s', better: 'less' } as const;
+export const ratioOf = { figure: 'cluster_s', better: 'less' } as const;
 
 const deadlineMs = 600_000;
 const origin = { clusterId: 'skep-bench', server: 'bench', version: '0.0.0', at: 1_700_000_000_000 };
 
-export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
+export async function measure(options: BenchOptions): Promise<Measured> {
+  const store = await measureStore(options);
+  const { ours, byHand } = await restoreCluster(options);
+  options.say(`a cluster is back in ${ours.toFixed(1)} s; by hand: ${byHand?.toFixed(1) ?? '-'} s`);
+  const peers = { ...store.peers, ...(byHand && { by_hand: { cluster_s: byHand } }) };
+  return { ours: { ...store.ours, cluster_s: ours }, peers, samples: 1 };
+}
+
+async function measureStore({ quick, say }: BenchOptions): Promise<Measured> {
   const units = quick ? fullUnits / 10 : fullUnits;
   const folder = mkdtempSync(join(tmpdir(), 'skep-restore-'));
   const source = await etcdBed();

@@ -3,9 +3,10 @@
  * with the same file on one host of test/rig. Clock: from the command to the prompt.
  * `seconds`: the file sets delay and monitor to 0. `defaults_seconds`: it sets neither, and Skep has a terminal.
  */
-import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
-import { run, testImage } from '../test/kit/e2e-cluster.ts';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { testImage } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
+import { installCompose } from './hosts/compose.ts';
 import { when } from './hosts/contender.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rig, rigHere, rootOf } from './hosts/rig.ts';
 import { type BenchOptions, type Measured, median } from './report.ts';
@@ -34,7 +35,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   const samples = options.quick ? 1 : 5;
   await foundCluster({ rig: rigHere(), hosts: [host], servers: 1, program: programOnHosts() });
   const skep = `NODE_COMPILE_CACHE=/root/cache ${programOnHosts().join(' ')} up --yes`;
-  const hasPeer = await installCompose();
+  const hasPeer = await installCompose(rootOf(host));
   if (!hasPeer) options.say('there is no Docker Compose here, so nothing is compared');
   const ours: number[] = [];
   const theirs: number[] = [];
@@ -50,16 +51,6 @@ export async function measure(options: BenchOptions): Promise<Measured> {
     peers: hasPeer ? { compose: { seconds: median(theirs.slice(1)) } } : {},
     samples,
   };
-}
-
-/** Gives the host this machine's Compose: Docker's plugin, or the program on the PATH. */
-async function installCompose(): Promise<boolean> {
-  const plugins = '/usr/libexec/docker/cli-plugins:/usr/lib/docker/cli-plugins';
-  const { code, stdout } = await run('sh', ['-c', `PATH=${plugins}:$PATH command -v docker-compose`], {
-    deadlineMs: 10_000,
-  });
-  if (code === 0) copyFileSync(stdout.trim(), `${rootOf(host)}/root/docker-compose`);
-  return code === 0;
 }
 
 /** Returns the seconds. The host's shell takes the time, so that the way into the host does not count. */

@@ -36,6 +36,7 @@ import { meshRoutes } from './mesh/mesh-routes.ts';
 import { pathRoutes } from './mesh/path-routes.ts';
 import { historyQuerySchema, historySchema } from './metrics/history-shapes.ts';
 import { paths } from './paths.ts';
+import { recoveryRoutes } from './recovery/recovery-routes.ts';
 import { rehearsalRoutes } from './rehearsals/rehearsal-routes.ts';
 import { addressRoutes } from './routes/address-routes.ts';
 import { edgeRoutes } from './routes/edge-routes.ts';
@@ -315,6 +316,7 @@ export const routes = {
   ...followRoutes,
   ...meshRoutes,
   ...upkeepRoutes,
+  ...recoveryRoutes,
   ...registryRoutes,
   ...addressRoutes,
   ...rolloutRoutes,

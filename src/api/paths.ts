@@ -155,6 +155,8 @@ export const paths = {
   rebootHost: { method: 'POST', path: '/v1/hosts/:id/reboot', right: 'admin' },
   planHostRemoval: { method: 'GET', path: '/v1/hosts/:id/removal', right: 'admin' },
   drainForRemoval: { method: 'POST', path: '/v1/hosts/:id/removal', right: 'admin' },
+  showRecovery: { method: 'GET', path: '/v1/recovery', right: 'admin' },
+  continueRecovery: { method: 'POST', path: '/v1/recovery', right: 'admin' },
   getSettings: { method: 'GET', path: '/v1/brain/settings', right: 'read' },
   updateSettings: { method: 'PATCH', path: '/v1/brain/settings', right: 'change' },
   listRoutes: { method: 'GET', path: '/v1/routes', right: 'read', limit: 'narrowed' },

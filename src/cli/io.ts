@@ -8,6 +8,7 @@ import type { Dial } from '../base/socket.ts';
 import type { Prove } from '../client/client.ts';
 import type { ImageArchive } from '../model/image-content.ts';
 import type { ProjectFlags } from './core/compose-words.ts';
+import type { Backups } from './hosts/restore/ports.ts';
 import type { LocalEngine } from './local-engine.ts';
 
 /** An output stream. The optional parts exist only on a terminal. */
@@ -80,6 +81,8 @@ export interface Io {
   passNewlines(): void;
   /** Reads and checks images. The caller closes the archive. */
   openImages(from: ImageSource, signal: AbortSignal): Promise<ImageArchive>;
+  /** Opens the backups of a cluster that is lost. */
+  backups(): Promise<Backups>;
   /** The Docker of this machine. Its calls end with the signal. */
   localEngine(signal: AbortSignal): Promise<LocalEngine>;
   /** `Date.getTimezoneOffset` at a time. */

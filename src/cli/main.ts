@@ -56,6 +56,7 @@ function processIo(): Io {
       spawnSync('stty', ['-opost'], { stdio: ['inherit', 'ignore', 'ignore'] });
     },
     openImages: async (from, signal) => (await import('./run/open-images.ts')).openImages(from, signal),
+    backups: async () => (await import('./run/restore/read-backup.ts')).backups,
     localEngine: async (signal) => (await import('./run/local-engine.ts')).localEngine(signal),
     offsetMinutes: (at) => new Date(at).getTimezoneOffset(),
   };

@@ -1,7 +1,7 @@
 /** The secrets in a backup file: what opens them, and how a restore gets their keys. */
 
 import { SkepError } from '../base/core/errors.ts';
-import { keyIdIn, keyOfPassphrase, publicKeyOf } from '../base/node/sealing.ts';
+import { idOfKey, keyIdIn, keyOfPassphrase, publicKeyOf } from '../base/node/sealing.ts';
 import { type Keyring, keyringSchema, noKeys } from '../model/keyring.ts';
 import { read } from '../server/auth/records.ts';
 import { type BackupFile, readBackup } from '../store/backup-file.ts';
@@ -49,6 +49,8 @@ export interface SecretOptions {
   readonly withoutSecrets: boolean;
   /** Called only if this host lacks a key. Undefined: nobody gives a passphrase. */
   passphrase(): Promise<string | undefined>;
+  /** Keys for the values, which another machine has opened with the passphrase. */
+  readonly keys?: readonly string[];
 }
 
 /**
@@ -62,6 +64,7 @@ export async function keysFor(
 ): Promise<{ held: HeldKeys; closed: string[] }> {
   const { ring, values } = secrets;
   const held = new HeldKeys(dataDir);
+  for (const key of options.keys ?? []) held.keys.set(idOfKey(key), key);
   held.take(ring);
   const wouldHelp = ring.passphrase !== undefined && values.some(({ keyId = '' }) => !held.keys.has(keyId));
   const passphrase = wouldHelp ? await options.passphrase() : undefined;

@@ -14,7 +14,10 @@ import type { StoreAccess } from './etcd-member.ts';
 export const backupDirectoryOf = (dataDir: string): string => join(dataDir, 'backups');
 
 /** @param cache the name of a directory in the data directory */
-export function resticOptions({ config, clock, rng }: AgentContext, cache: string): ResticOptions {
+export function resticOptions(
+  { config, clock, rng }: Pick<AgentContext, 'config' | 'clock' | 'rng'>,
+  cache: string,
+): ResticOptions {
   const cacheFolder = join(config.dataDir, cache);
   // Another data directory gives another place in memory, which the secrets of containers do not share.
   const keyFolder = secretDirectory({ socket: config.socket, dataDir: cacheFolder });

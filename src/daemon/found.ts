@@ -14,7 +14,7 @@ import { hostAddresses } from './host-certificates.ts';
 import type { HostPki, PkiDirectory } from './pki-files.ts';
 
 /** Makes two CAs. One signs only for the store, so that no other certificate opens it. */
-export async function newCaSet(context: BaseContext, clusterId: string): Promise<CaSet> {
+export async function newCaSet(context: Pick<BaseContext, 'clock'>, clusterId: string): Promise<CaSet> {
   const now = context.clock.now();
   const validity = validityFrom(now, lifeMs.authority);
   return {

@@ -10,7 +10,7 @@ import { silentLog } from '../base/log.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
 import { withPort } from '../model/address.ts';
-import { caSetSchema } from '../model/auth.ts';
+import { type CaSet, caSetSchema } from '../model/auth.ts';
 import { putJson } from '../server/auth/records.ts';
 import { type BackupFile, readBackup } from '../store/backup-file.ts';
 import type { Put } from '../store/bbs.ts';
@@ -25,7 +25,7 @@ import type { AgentConfig } from './core/agent-config.ts';
 import { restoredTrust, type TrustNote } from './core/restored-trust.ts';
 import { lockDataDirectory, prepareDataDirectory } from './data-directory.ts';
 import { etcdProgram } from './etcd-program.ts';
-import { selfSigned } from './found.ts';
+import { newCaSet, selfSigned } from './found.ts';
 import { HostCertificates } from './host-certificates.ts';
 import { type HostPki, PkiDirectory } from './pki-files.ts';
 import { defaultEtcd } from './script-path.ts';
@@ -56,8 +56,15 @@ interface Adoption {
   readonly note?: TrustNote | undefined;
 }
 
-/** Says what makes this host a server of the cluster in the backup. It writes nothing. */
-export async function planAdoption(config: AgentConfig, file: BackupFile): Promise<Adoption> {
+/**
+ * Says what makes this host a server of the cluster in the backup. It writes nothing.
+ * @param isMoved the old servers must not open the new store
+ */
+export async function planAdoption(
+  config: AgentConfig,
+  file: BackupFile,
+  isMoved: boolean,
+): Promise<Adoption> {
   if (config.insecure) return { puts: [] };
   const saved = await caSetIn(file);
   if (saved === undefined) {
@@ -66,6 +73,7 @@ export async function planAdoption(config: AgentConfig, file: BackupFile): Promi
       hint: 'set "insecure: true" in the settings of this host',
     });
   }
+  if (isMoved) return await withNewStoreCa(config, saved);
   const known = new PkiDirectory(config.dataDir).readHost();
   const own = known && { clusterId: known.clusterId, epoch: known.trust ?? 0, ca: known.cluster.ca };
   const { authorities, trust, note } = restoredTrust(saved, own, systemClock.now());
@@ -73,6 +81,15 @@ export async function planAdoption(config: AgentConfig, file: BackupFile): Promi
   const isNeeded = known?.store === undefined || known.cluster.ca !== authorities.cluster.certificate;
   const { host: signed, puts } = await selfSigned({ config, clock: systemClock }, authorities);
   return { signed, isNeeded, puts: isNeeded ? [...newer, ...puts] : newer, note };
+}
+
+/** The CA of the API stays, because it has signed the certificates of the users. */
+async function withNewStoreCa(config: AgentConfig, saved: CaSet): Promise<Adoption> {
+  const context = { config, clock: systemClock };
+  const { store } = await newCaSet(context, saved.clusterId);
+  const authorities = { ...saved, store, ...(saved.other && { other: { ...saved.other, store } }) };
+  const { host: signed, puts } = await selfSigned(context, authorities);
+  return { signed, isNeeded: true, puts: [putJson(caSetKey, authorities), ...puts] };
 }
 
 async function caSetIn(file: BackupFile) {

@@ -11,6 +11,7 @@ import { renameDurably } from '../base/durable.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
 import { type MeshHost, meshHostSchema } from '../model/mesh.ts';
+import type { Move } from '../model/recovery.ts';
 import type { Restored } from '../model/restored.ts';
 import { readBackup, type VerifiedBackup, verifyBackup } from '../store/backup-file.ts';
 import type { Bbs } from '../store/bbs.ts';
@@ -29,6 +30,8 @@ import { PkiDirectory } from './pki-files.ts';
 export interface RestoreRequest extends RestoreOptions, SecretOptions {
   readonly config: AgentConfig;
   readonly file: string;
+  /** Present when all hosts of the backup are lost. This host then keeps its own place in a mesh, or stays without one. */
+  readonly move?: Move;
   readonly signal: AbortSignal;
   /** Asks after all checks and before anything changes; throws when the answer is no. */
   confirm(backup: VerifiedBackup, hasOldStore: boolean): Promise<void>;
@@ -51,8 +54,8 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
   const { config, signal, say } = request;
   const backup = await verifyBackup(request.file, signal);
   checkBackup(backup, readClusterId(config.dataDir), request);
-  const meshHosts = await meshHostsIn(backup);
-  checkRestoredMesh(config, meshHosts);
+  const meshHosts = request.move === undefined ? await meshHostsIn(backup) : [];
+  if (request.move === undefined) checkRestoredMesh(config, meshHosts);
   const lock = await holdServer(config, 'restore');
   try {
     const folder = etcdDirectoryOf(config);
@@ -105,11 +108,16 @@ interface Building {
 
 /** Builds the new store in a directory of its own, and changes nothing else. If that fails, it removes the directory. */
 async function build({ request, backup, staging, restored }: Building) {
-  const { config, signal, say } = request;
+  const { config, move, signal, say } = request;
   const how = { dataDir: staging, initialClusterState: 'new', clusterToken: randomName(systemRng) } as const;
   const skip = new Set(backup.corrupt.map(({ key }) => key));
   let toldAt = systemClock.monotonic();
-  const { puts: aboutTrust, note: trustNote, signed, isNeeded } = await planAdoption(config, backup);
+  const {
+    puts: aboutTrust,
+    note: trustNote,
+    signed,
+    isNeeded,
+  } = await planAdoption(config, backup, move !== undefined);
   const pki = new PkiDirectory(staging);
   try {
     if (signed !== undefined) pki.writeHost(signed);
@@ -120,7 +128,16 @@ async function build({ request, backup, staging, restored }: Building) {
         say(`${records} of about ${backup.trailer.records} records are written.`);
       };
       const server = config.name;
-      const built = await restoreRecords({ bbs, file: backup, skip, restored, server, signal, onProgress });
+      const built = await restoreRecords({
+        bbs,
+        file: backup,
+        skip,
+        restored,
+        server,
+        move,
+        signal,
+        onProgress,
+      });
       if (aboutTrust.length > 0) await bbs.commit([{ compare: [], puts: aboutTrust }], { signal });
       await note(bbs, server, { backup, restored, signal });
       return { ...built, trustNote, certificates: isNeeded ? signed : undefined };

@@ -52,3 +52,16 @@ export function meets(cell: ConstrainedCell, { attribute, isEqual, value }: Cons
   const wanted = attribute === 'node.platform.arch' ? (processors[small] ?? small) : small;
   return (valueOn(cell, attribute)?.toLowerCase() === wanted) === isEqual;
 }
+
+/** The host that it names. Undefined: it is about something else. */
+export const hostIn = ({ attribute, value }: Constraint): string | undefined =>
+  attribute === 'node.hostname' || attribute === 'node.id' ? value : undefined;
+
+/** @param heirs by the name of a host: the name that replaces it */
+export function withHeirs(text: string, heirs: Readonly<Record<string, string>>): string {
+  const constraint = parseConstraint(text);
+  const host = constraint && hostIn(constraint)?.toLowerCase();
+  const [, heir] = Object.entries(heirs).find(([old]) => old.toLowerCase() === host) ?? [];
+  if (constraint === undefined || heir === undefined || heir.toLowerCase() === host) return text;
+  return `${constraint.attribute} ${constraint.isEqual ? '==' : '!='} ${heir}`;
+}

@@ -71,6 +71,8 @@ export const refusalCodes = [
   'steps',
   /** The cells that it may use run without root, and lack what it needs. */
   'rootless',
+  /** The cluster comes back on new hosts. `wanted`: the LRP that must run first. Without it, hosts or images are missing. */
+  'recovery',
   'none',
 ] as const;
 export type RefusalCode = (typeof refusalCodes)[number];
@@ -87,6 +89,10 @@ export const refusalCauseSchema = z.object({
 
 /** A cause that this release can write. */
 export type RefusalCause = Readonly<z.infer<typeof refusalCauseSchema>> & { readonly code: RefusalCode };
+
+/** Whether the work only waits for something that Skep holds back on purpose. */
+export const isHeldBack = (cause: { readonly code: string } | undefined): boolean =>
+  cause?.code === 'volume-held' || cause?.code === 'recovery';
 
 const startLimit = 'waiting to start instance: reached in-flight start limit';
 const noCell = 'found no compatible cell';
@@ -151,6 +157,10 @@ export function refusalText(cause: RefusalCause): string {
       return `${noCell} with a static busybox, which its steps need`;
     case 'rootless':
       return `${noCell}: those that it may use run without root`;
+    case 'recovery':
+      return wanted.length === 0
+        ? 'it waits until the restore of the cluster has its hosts and images'
+        : `it waits until ${wanted[0]} runs again`;
     case 'none':
       return noCell;
   }

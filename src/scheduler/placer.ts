@@ -367,7 +367,7 @@ function byCell(placements: readonly Placement[]): readonly Placement[] {
 
 /** An update may give an instance without a place another definition, or take away its egress rules. A volume may be free now. */
 function isNews(known: Work | undefined, work: Work): boolean {
-  if (work.storage !== undefined) return true;
+  if ((work.storage ?? known?.storage) !== undefined) return true;
   if (known?.kind !== 'lrp' || work.kind !== 'lrp') return known === undefined;
   return known.definition !== work.definition || known.needs?.text !== work.needs?.text;
 }

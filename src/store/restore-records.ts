@@ -1,11 +1,13 @@
 /** Writes the records of a backup into an empty store. */
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import type { Move } from '../model/recovery.ts';
 import type { Restored } from '../model/restored.ts';
 import type { BackupFile } from './backup-file.ts';
 import { readBackup } from './backup-file.ts';
 import type { Bbs, Mutation, Put, ReadPages } from './bbs.ts';
 import { encode } from './core/codec.ts';
 import { restoredKey } from './core/keys.ts';
+import { onNewHosts, recordsOfMove } from './core/new-hosts.ts';
 import { OldCluster } from './core/old-cluster.ts';
 import { treatmentOf } from './core/restore-plan.ts';
 import { restoredValue } from './core/restored-orders.ts';
@@ -18,6 +20,8 @@ export interface RestoreOptions {
   readonly restored: Restored;
   /** The only server of the new store. */
   readonly server: string;
+  /** Present when all hosts of the backup are lost. */
+  readonly move?: Move | undefined;
   readonly signal: AbortSignal;
   /** Called after each portion with the number of records written so far. */
   onProgress?(records: number): void;
@@ -43,7 +47,7 @@ export interface RestoredRecords {
  * @throws SkepError when the store or the file fails; the new store is useless then
  */
 export async function restoreRecords(options: RestoreOptions): Promise<RestoredRecords> {
-  const { bbs, file, skip, restored, server, signal, onProgress } = options;
+  const { bbs, file, skip, restored, server, move, signal, onProgress } = options;
   const old = new OldCluster();
   const leftOut: Record<string, number> = {};
   let renewed = 0;
@@ -60,15 +64,19 @@ export async function restoreRecords(options: RestoreOptions): Promise<RestoredR
       if (skip.has(key)) continue;
       old.see(key, value);
       const treatment = treatmentOf(key);
-      if (treatment === 'put') waiting.push({ key, value: restoredValue(key, value, restored.at) });
-      else if (treatment === 'renew') renewed += 1;
-      else leftOut[treatment.leaveOut] = (leftOut[treatment.leaveOut] ?? 0) + 1;
+      if (treatment === 'renew') renewed += 1;
+      else if (treatment !== 'put') leftOut[treatment.leaveOut] = (leftOut[treatment.leaveOut] ?? 0) + 1;
+      else {
+        const put = { key, value: restoredValue(key, value, restored.at) };
+        const next = move === undefined ? put : onNewHosts(put, move, restored.at);
+        if (next !== undefined) waiting.push(next);
+      }
     }
     if (waiting.length >= portionRecords) await flush();
   }
   await flush();
   const own = [
-    ...old.heritage(server, restored.at),
+    ...(move === undefined ? old.heritage(server, restored.at) : recordsOfMove(move, restored)),
     { key: restoredKey, value: encode('restored', { ...restored, userSerials: old.userSerials }) },
   ];
   await commitAll(bbs, own, signal);

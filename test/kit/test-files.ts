@@ -23,6 +23,7 @@ export const slowFiles: readonly string[] = [
   'test/e2e/every-cell',
   'test/e2e/images/image-copies',
   'test/e2e/images/registries',
+  'test/e2e/install/host-restore',
   'test/e2e/install/install',
   'test/e2e/install/installer-faults',
   'test/e2e/install/npm-package',

@@ -7,6 +7,7 @@ import { hostAddRow } from './getting-started/host-add.ts';
 import { gettingStartedRow } from './getting-started/rows.ts';
 import { isolationRow } from './isolation/rows.ts';
 import { longRunRow } from './long-run.ts';
+import { lostWithS3, thingsAreLost } from './lost/rows.ts';
 import { meshUpkeepRow } from './mesh/host-add.ts';
 import { meshRow } from './mesh/rows.ts';
 import { drillRow } from './rehearsals/drill.ts';
@@ -127,6 +128,8 @@ export const rows: readonly ListedRow[] = [
     longAbsence,
     recovered,
     restoredElsewhere,
+    thingsAreLost,
+    lostWithS3,
     upgradeFromRelease,
   ]),
   ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow]),

@@ -35,6 +35,7 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/base/node/prove-user.ts': ['open', 'the proof for one connection'],
   'src/base/cpu-share.ts': ['writeFile', '/proc'],
   'src/cli/run/known-layers.ts': ['writeFile', 'a cache; a damaged one counts as empty'],
+  'src/cli/run/restore/read-backup.ts': ['createWriteStream', 'a copy of a backup, for one command'],
   'src/cli/run/local-cluster.ts': [
     'open writeFile',
     'logs and settings of `skep dev`, written at each start',

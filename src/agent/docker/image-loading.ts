@@ -152,7 +152,7 @@ function load(
   });
 }
 
-async function requireLoaded(answer: Readable): Promise<void> {
+export async function requireLoaded(answer: Readable): Promise<void> {
   for await (const line of jsonLines(answer)) {
     const {
       error,

@@ -23,7 +23,8 @@ function fileRepository(restic: Restic, options: ResticOptions): FileRepository 
     isLocal: () => restic.isLocal(),
     create: () => restic.create(),
     snapshots: async () => taggedIn(await restic.list(['snapshots', '--no-lock'])),
-    read: (id, file, onOutput) => restic.run(['dump', '--quiet', '--no-lock', id, `/${file}`], { onOutput }),
+    read: (id, file, onOutput) =>
+      restic.run(['dump', '--quiet', '--no-lock', '--no-cache', id, `/${file}`], { onOutput }),
     write: (files, tags) =>
       inMemory(options, files, (cwd) => backUp(restic, tags, ['--', ...Object.keys(files)], { cwd })),
     async writeStream(file, input, tags) {

@@ -128,8 +128,10 @@ class VolumeRepository implements OpenRepository {
 
   /** It takes no lock, so neither the lock of a dead host nor a target that is read-only holds it up. */
   async restore(id: string, folder: string): Promise<void> {
+    // The cache would keep a damaged pack, also after somebody has repaired the target.
+    const fromTarget = ['--no-lock', '--no-cache'];
     const [held, restored] = [new Contents(), new Contents()];
-    await this.#restic.run(['ls', '--json', '--no-lock', id], {
+    await this.#restic.run(['ls', '--json', ...fromTarget, id], {
       onOutput: inLines((line) => held.addListed(line)),
     });
     held.requireOneDirectory(id);
@@ -137,7 +139,7 @@ class VolumeRepository implements OpenRepository {
       ? ['--sparse']
       : [];
     // Inside the directory, no name in the backup can hit what lies beside it.
-    await this.#restic.run(['restore', '--no-lock', '--verify', ...sparse, `--target=${folder}`, id]);
+    await this.#restic.run(['restore', ...fromTarget, '--verify', ...sparse, `--target=${folder}`, id]);
     const [top] = await readdir(folder, { withFileTypes: true });
     if (top?.isDirectory() !== true)
       throw new SkepError('ResourceConflict', `restic wrote no directory for backup ${id}`);

@@ -52,6 +52,8 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
       return 'waits until others have started';
     case 'preempts':
       return `waits until others stop on ${cellId}`;
+    case 'recovery':
+      return refusal.message;
     case 'no-cells':
       return 'no cell is present';
     case 'no-usable-cell':

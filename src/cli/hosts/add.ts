@@ -16,6 +16,12 @@ import { checkDestination } from './core/ssh-words.ts';
 import { patiently } from './install.ts';
 import { rememberLogins } from './logins.ts';
 import { statusOf, type Visits, withVisits } from './members.ts';
+import {
+  type RestoreFlags,
+  refuseWithoutRestore,
+  restoreOptionsOf,
+  withRestoreFlags,
+} from './restore/flags.ts';
 import { refuseTakenName, saveContext, whyUnusable } from './save-context.ts';
 import { allowsReboot, setUp } from './set-up.ts';
 import type { Remote } from './ssh.ts';
@@ -36,12 +42,18 @@ continues where it stopped.
 It also mends a host that the cluster has locked out, and keeps its data. If your context has
 expired, name any server: you get a new certificate.
 
+With --restore, the hosts take the place of a cluster whose hosts are all lost. They get its
+store, volumes and built images, and start its services. You need the passphrase and the
+login of the target. The plan says what comes back, and what is missing. The exit status is
+9 when something is left that does not run.
+
 Examples:
   $ skep host add root@host-a root@host-b root@host-c
   $ skep host add admin@host-d
-  $ skep host add --new --name lab lab-1 --address lab-1=10.0.0.21`;
+  $ skep host add --new --name lab lab-1 --address lab-1=10.0.0.21
+  $ skep host add --restore s3:s3.example.com/backups/skep root@new-a root@new-b`;
 
-interface Flags {
+interface Flags extends RestoreFlags {
   readonly plan?: boolean;
   readonly new?: boolean;
   readonly name?: string;
@@ -83,10 +95,10 @@ export function hostAddCommand(host: Host): Command {
     .addHelpText('after', manual)
     .action((hosts: string[], flags: Flags) =>
       runCli(host, command, (cli) =>
-        withVisits(cli, (visits) => add(cli, visits, optionsOf(hosts, flags), flags)),
+        withVisits(cli, (visits) => addOrRestore(cli, visits, optionsOf(hosts, flags), flags)),
       ),
     );
-  return withGlobals(command);
+  return withGlobals(withRestoreFlags(command));
 }
 
 function optionsOf(hosts: readonly string[], flags: Flags): AddOptions {
@@ -113,6 +125,15 @@ function optionsOf(hosts: readonly string[], flags: Flags): AddOptions {
     etcdFiles: flags.etcd,
     allowsSelinux: flags.allowSelinux,
   };
+}
+
+async function addOrRestore(cli: Cli, visits: Visits, options: AddOptions, flags: Flags): Promise<number> {
+  if (flags.restore === undefined) {
+    refuseWithoutRestore(flags);
+    return await add(cli, visits, options, flags);
+  }
+  const { restoreCluster } = await import('./restore/restore.ts');
+  return await restoreCluster(cli, visits, restoreOptionsOf(cli, options, flags.restore, flags), flags);
 }
 
 async function add(
@@ -161,7 +182,8 @@ async function printHosts(cli: Cli, { hosts }: AddPlan, isIn: (host: HostPlan) =
   if (isData(cli)) await printData(cli, rows);
 }
 
-function showPlan(cli: Cli, { plan, cluster, program, etcds }: Survey): void {
+/** @param title in place of the name of the cluster */
+export function showPlan(cli: Cli, { plan, cluster, program, etcds }: Survey, title?: string): void {
   const lines = planLines(plan, {
     cluster:
       cluster === undefined
@@ -176,11 +198,12 @@ function showPlan(cli: Cli, { plan, cluster, program, etcds }: Survey): void {
     isKeyKept: cluster === undefined || cluster.key !== undefined,
     allowsReboot: plan.hosts.some(isNew) && allowsReboot(program),
   });
-  for (const line of lines) (isData(cli) ? cli.note : cli.print)(line);
+  for (const line of title === undefined ? lines : lines.with(0, title))
+    (isData(cli) ? cli.note : cli.print)(line);
 }
 
 /** Returns whether commands reach the cluster from here. */
-async function finish(
+export async function finish(
   cli: Cli,
   server: Remote,
   done: readonly HostPlan[],

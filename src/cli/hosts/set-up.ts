@@ -31,7 +31,13 @@ interface Door {
 export const allowsReboot = (program: Program | undefined): boolean =>
   program !== undefined && installerOf(program).includes('--allow-reboot');
 
-export async function setUp(cli: Cli, visits: Visits, survey: Survey): Promise<Outcome> {
+/** @param onFounded runs before any other host joins a new cluster */
+export async function setUp(
+  cli: Cli,
+  visits: Visits,
+  survey: Survey,
+  onFounded?: (founder: Remote, tell: Tell) => Promise<void>,
+): Promise<Outcome> {
   const { plan, cluster, program } = survey;
   const founder = plan.hosts.find(({ action }) => action === 'found');
   const key =
@@ -60,6 +66,7 @@ export async function setUp(cli: Cli, visits: Visits, survey: Survey): Promise<O
     ];
     if (host === founder) {
       const said = await install(cli, remote, { release, words: words() }, tell);
+      await onFounded?.(remote, tell);
       const [own] = (await patiently(cli, tell, () => statusOf(remote))).servers;
       door.resolve(own && { server: remote, join: doorOf(own) });
       return said;

@@ -89,7 +89,7 @@ export function printRefusals(cli: Cli, refusals: readonly Refusal[]): void {
   }
 }
 
-function stopAt(cli: Cli, refusals: readonly Refusal[]): void {
+export function stopAt(cli: Cli, refusals: readonly Refusal[]): void {
   const [first] = refusals;
   if (first === undefined) return;
   printRefusals(cli, refusals);
@@ -210,7 +210,8 @@ async function existing(
         ]
       : [options.via];
   const none = `new hosts get their release from a server of cluster ${clusterId}, and none answers over ssh`;
-  const hint = 'name one with --via USER@HOST, or make another cluster with --new';
+  const hint =
+    'name one with --via USER@HOST, or make another cluster with --new. If all its hosts are lost: skep host add --restore TARGET HOSTS';
   const found = await fromAny(cli, visits, { clusterId, destinations, none, hint, ask });
   if (found.key !== undefined || found.server.facts.pinned === '') return found;
   // A cell that became a server by itself has no copy of the key.

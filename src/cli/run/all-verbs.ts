@@ -11,7 +11,7 @@ export const verbs: readonly Verb[] = [
     name: 'backup',
     summary: 'back up the whole cluster, or save and restore its store',
     group: care,
-    commands: ['save', 'ls', 'verify', 'restore', 'rm', 'passphrase'],
+    commands: ['to', 'now', 'show', 'off', 'save', 'ls', 'verify', 'restore', 'rm', 'passphrase', 'step'],
     reads: ['ls', 'verify'],
     load: async () => (await import('./backup-command.ts')).backupCommand,
   },

@@ -24,11 +24,13 @@ import { type Column } from '../core/table.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { type PassphraseFlags, readPassphrase } from '../passphrase.ts';
 import { confirm } from '../prompt.ts';
-import { type PassphraseFlags, passphraseCommand, readPassphrase } from './backup-passphrase.ts';
+import { passphraseCommand } from './backup-passphrase.ts';
 import { backupTexts } from './backup-texts.ts';
 import { toCommand } from './backup-to.ts';
 import { printRestoration } from './print-restoration.ts';
+import { stepCommand } from './restore/step-command.ts';
 
 /** Enough for 250,000 instances on a busy machine. */
 const saveDeadlineMs = 10 * 60_000;
@@ -51,6 +53,7 @@ export function backupCommand(host: Host): Command {
     .addCommand(restoreCommand(host))
     .addCommand(removeCommand(host))
     .addCommand(passphraseCommand(host))
+    .addCommand(stepCommand(host), { hidden: true })
     .addHelpText('after', backupTexts.manual);
 }
 
@@ -225,7 +228,7 @@ function restoreCommand(host: Host): Command {
 }
 
 const restoreSteps =
-  'copy the file to a server, and type there: systemctl stop skep; skep backup restore FILE. If no server is left, install one with skep host add --new USER@HOST, and restore there with --force';
+  'copy the file to a server, and type there: systemctl stop skep; skep backup restore FILE. If all hosts are lost: skep host add --restore FILE USER@HOST';
 
 async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<number> {
   const { force = false, skipCorrupt = false, withoutSecrets = false } = flags;

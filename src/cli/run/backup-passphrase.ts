@@ -1,7 +1,7 @@
-/** `skep backup passphrase`, and how the commands about backups read a passphrase. */
+/** `skep backup passphrase`. */
 import { Command, Option } from 'commander';
 import { passphraseMinChars } from '../../api/backups/cluster-backup-routes.ts';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import { lockOf } from '../../base/node/sealing.ts';
 import { backUpNow } from '../backups/commands.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -9,12 +9,9 @@ import { escapeText } from '../core/escape.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { confirm, mayAsk, readPassword } from '../prompt.ts';
+import { type PassphraseFlags, readPassphrase } from '../passphrase.ts';
+import { confirm } from '../prompt.ts';
 import { backupTexts } from './backup-texts.ts';
-
-export interface PassphraseFlags {
-  readonly passphraseFile?: string;
-}
 
 const keyDeadlineMs = 5 * 60_000;
 
@@ -88,29 +85,4 @@ async function remove(cli: Cli): Promise<undefined> {
   await confirm(cli, 'Remove the passphrase? Then only the servers can open the secrets in new backups.');
   await cli.client.call('setBackupPassphrase', { body: { lock: null } }, { signal: cli.signal });
   cli.note('The passphrase is removed. It still opens older backups.');
-}
-
-/** From the file, or else from the terminal. Undefined: there is neither. */
-export async function readPassphrase(
-  cli: Cli,
-  { passphraseFile }: PassphraseFlags,
-  question = 'Passphrase of the backup',
-): Promise<string | undefined> {
-  if (passphraseFile === undefined)
-    return mayAsk(cli) ? oneLine(await readPassword(cli, question)) : undefined;
-  const field = '--passphrase-file';
-  let text: string;
-  try {
-    text = cli.io.readFile(passphraseFile);
-  } catch (cause) {
-    throw new SkepError('InvalidRequest', `${field}: ${messageOf(cause)}`, { field, cause });
-  }
-  // An editor adds these, and nobody would type them at a restore.
-  return oneLine(text.replace(/^\ufeff|[\r\n]+$/g, ''));
-}
-
-/** An arrow key would become part of it unseen. */
-function oneLine(passphrase: string): string {
-  if (!/[\p{Cc}\ufffd]/u.test(passphrase)) return passphrase;
-  throw new SkepError('InvalidRequest', 'the passphrase must be one line of text, without special keys');
 }

@@ -81,7 +81,8 @@ and no longer runs.
 A server of the cluster has the key of the secrets. Any other host asks for the passphrase.
 
 Stop the agents of the other servers first, because they still have the old state. At the
-end, this command prints what to type on those hosts.
+end, this command prints what to type on those hosts. If all hosts are lost, use
+'skep host add --restore' instead.
 
 Example:
   $ systemctl stop skep

@@ -13,6 +13,7 @@ import { escapeText } from '../core/escape.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import type { PassphraseFlags } from '../passphrase.ts';
 import { confirm } from '../prompt.ts';
 import {
   checkedTarget,
@@ -22,7 +23,7 @@ import {
   parsePauseLimit,
   withKeyFlags,
 } from '../volumes/backup-flags.ts';
-import { knownPassphrase, newPassphrase, type PassphraseFlags } from './backup-passphrase.ts';
+import { knownPassphrase, newPassphrase } from './backup-passphrase.ts';
 import { backupTexts } from './backup-texts.ts';
 import { sftpFiles } from './sftp-login.ts';
 

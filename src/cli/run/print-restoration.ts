@@ -37,6 +37,7 @@ export function rejoinLines({ config, others }: RejoinOptions): string[] {
     `  # in /etc/skep/agent.yaml:  join: [${api}]`,
     '  systemctl start skep',
     '',
+    'These lines are not for a new host. Add that with: skep host add USER@HOST',
     `For the next ${formatDuration(serversRejoinMs)} the cluster makes no other host a server in their place.`,
   ];
 }

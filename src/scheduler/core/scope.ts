@@ -3,6 +3,7 @@
  * When in doubt, something is marked: a needless look costs only time.
  */
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import { firstStartsBeside } from '../../store/core/recovery.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import { addIndex, addIndexes } from '../../store/core/touches.ts';
 import { crashedDependants } from './dependants.ts';
@@ -80,8 +81,11 @@ function markEveryCell(scope: Scope, { cells, lrps }: Touched, state: ClusterSta
 }
 
 function markDependants(scope: Scope, { lrps }: Touched, state: ClusterState): void {
-  for (const changed of lrps.keys())
+  for (const changed of lrps.keys()) {
     for (const { guid, index } of crashedDependants(state, changed)) markIndex(scope, guid, index);
+    if (state.recovery === undefined) continue;
+    for (const { guid, index } of firstStartsBeside(state, changed)) markIndex(scope, guid, index);
+  }
 }
 
 /** An update waits for the task that runs before it. */

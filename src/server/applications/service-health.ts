@@ -17,6 +17,7 @@ import {
   isTurn,
   serves,
 } from '../../model/instance-problem.ts';
+import { isHeldBack } from '../../model/refusal-cause.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { phaseOf } from '../../model/rollout.ts';
 import { activeRollout, takesPart } from '../../store/core/rollouts.ts';
@@ -177,8 +178,7 @@ function isHopeless({ desired, now }: Judged, { ordinary, suspect }: IndexRecord
     const hadTime = ordinary.pauseMs === undefined || now - begunAt >= defaults.crashBackoffMs;
     return crashCount >= crashesMax && hadTime;
   }
-  const isHeld =
-    placementError?.cause?.code === 'volume-held' || placementError?.cause?.code === 'volume-in-use';
+  const isHeld = isHeldBack(placementError?.cause) || placementError?.cause?.code === 'volume-in-use';
   return (
     placementError !== undefined &&
     !isTurn(placementError) &&

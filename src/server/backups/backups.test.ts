@@ -24,7 +24,7 @@ import { manifestText, parseManifest } from '../../model/backup-manifest.ts';
 import type { CellId } from '../../model/ids.ts';
 import { scheduleSpecSchema } from '../../model/schedule.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';
-import { actualKey, clusterBackupKey, definitionKey, root } from '../../store/core/keys.ts';
+import { actualKey, clusterBackupKey, definitionKey, recoveryKey, root } from '../../store/core/keys.ts';
 import { restoredValue } from '../../store/core/restored-orders.ts';
 import { scheduleKey } from '../schedules/records.ts';
 import { lossChecks } from './core/problems.ts';
@@ -351,4 +351,16 @@ test('a manifest of a later release is refused, and a damaged one is not quoted'
   const text = manifestText({ ...manifest, storeFormat: 99 } as never);
   expect(() => parseManifest(text)).toThrow('a later release of Skep has made this backup: 9.9.9');
   expect(() => parseManifest(text.slice(0, -9))).toThrow(/^the manifest of this backup cannot be read$/);
+});
+
+test('a cluster that comes back on new hosts begins no backup until it has started', async () => {
+  const world = await backedUp();
+  const last = () => world.record?.last?.id;
+  const [before, recovery] = [last(), { v: 1, at: 1, asOf: 1, heirs: {} } as const];
+  await world.put(recoveryKey, recovery);
+  await world.clock.advance(25 * hour);
+  expect(last()).toBe(before);
+  await world.put(recoveryKey, { ...recovery, startedAt: 2 });
+  await world.clock.advance(hour);
+  expect(last()).not.toBe(before);
 });

@@ -7,6 +7,7 @@ import { plural } from '../../base/core/text.ts';
 import { isFailure } from '../../model/backup-manifest.ts';
 import type { BackupRun, ClusterBackup } from '../../model/cluster-backup.ts';
 import { clipReason } from '../../model/workload.ts';
+import { isRecovering } from '../../store/core/recovery.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type LeaderLoop, leaderLoop } from '../leader-loop.ts';
 import { awaitedVolumes, dueRun, isCheckDue } from './core/run.ts';
@@ -39,6 +40,7 @@ async function beginIfDue(
 ): Promise<number | undefined> {
   const [due, since] = [dueRun(backup), context.clock.now()];
   if (due === undefined || due.at > since) return due?.at;
+  if (isRecovering(context.replica.state)) return undefined;
   const run = { id: randomName(context.rng), since, repeats: due.repeats, step: 'open' } as const;
   const isAsSeen = (one: ClusterBackup) =>
     !one.run && one.since === backup.since && one.ended?.id === backup.ended?.id;

@@ -72,7 +72,11 @@ export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem
   return [
     ...sharingLine('cell.lost', replacing, about, (some) => replacingText(state, some)),
     ...sharingLine('cell.lost', awaited, about, (some) => ({
-      text: `not connected since the restore or recovery: ${namesOf(some)}. Skep places nothing there, and waits two minutes before it replaces what ran there`,
+      text: `not connected since the restore or recovery: ${namesOf(some)}. Skep places nothing there, and ${
+        some.some(({ cellId }) => inStorm.has(cellId))
+          ? 'so many are away that it replaces what ran there only after: skep brain confirm-loss'
+          : 'waits two minutes before it replaces what ran there'
+      }`,
       hint: startIt,
       tail: '',
     })),

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { type Holder, startTlsServer } from '../../../test/kit/tls-server.ts';
 import { encode } from '../../store/core/codec.ts';
-import { restoredKey } from '../../store/core/keys.ts';
+import { recoveryKey, restoredKey } from '../../store/core/keys.ts';
 
 const limits = () => ({ signal: AbortSignal.timeout(10_000) });
 
@@ -34,4 +34,18 @@ test('a certificate of a user that the backup does not know is refused, because 
 test('a restore by an earlier release locks nobody out', async () => {
   const { nameOf, unknown } = await restoredServer(false);
   expect(await nameOf(unknown)).toBe('bob');
+});
+
+test('after a restore on new hosts, every old host is refused, and one that is added later is not', async () => {
+  const server = await startTlsServer();
+  onTestFinished(() => server.close());
+  const [old, user] = [await server.holder('host-b', ['cell']), await server.holder('ann', ['admin'])];
+  await server.clock.advance(3_000);
+  const value = encode('recovery', { v: 1, at: server.clock.now(), asOf: 1, heirs: {} });
+  await server.bbs.commit([{ compare: [], puts: [{ key: recoveryKey, value }] }], limits());
+  await expect.poll(() => server.replica.state.recovery).toBeDefined();
+  const nameOf = async (holder: Holder) => (await server.client(holder).call('whoAmI', {}, limits())).name;
+  await expect(nameOf(old)).rejects.toThrow('the cluster was restored on other hosts, and host-b is not one');
+  expect(await nameOf(user)).toBe('ann');
+  await expect(nameOf(await server.holder('host-b', ['cell']))).rejects.toThrow('host-b (cell) may not');
 });

@@ -111,6 +111,10 @@ function tlsCaller(options: IdentifyOptions, socket: TLSSocket, address: string)
     const why = `the certificate of ${name} is newer than the backup from which the cluster was restored`;
     return nobody(address, `${why}. An admin must add the user again`);
   }
+  if (isOldHost(options.replica.state, identity.roles, certificate)) {
+    const why = `the cluster was restored on other hosts, and ${name} is not one of them`;
+    return nobody(address, `${why}. To add it: skep host add USER@${name}`);
+  }
   const revocation = options.replica.state.revoked.get(certificate.serialNumber)?.value;
   const roles = identity.roles.filter((role) => revocation === undefined || role !== 'server');
   const actor = `${name} (${roles.join('+')}${application === undefined ? '' : ` of ${application}`}, certificate) from ${address}`;
@@ -144,6 +148,16 @@ function expiredCaller({ subjectAltName, publicKey, validToDate }: X509Certifica
   const expired = { name, isHost: hasHostRole(roles), keyHash };
   return { ...nobody(address, `the certificate of ${name} ${ended}`), expired };
 }
+
+/** By age, because a host may have renewed its certificate after the backup. */
+const isOldHost = (
+  { recovery }: ClusterState,
+  roles: readonly Role[],
+  certificate: X509Certificate,
+): boolean =>
+  recovery !== undefined &&
+  hasHostRole(roles) &&
+  madeBy(certificate.validFromDate.getTime()) < recovery.value.at;
 
 /** The server certificate of a removed server is still valid for a cell. */
 const whyNoServer = ({ name, at, by }: Revocation): string =>

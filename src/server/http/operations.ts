@@ -33,6 +33,7 @@ import { metricHandlers } from '../metrics/history.ts';
 import { newerRecordHandlers } from '../quorum/newer-records.ts';
 import { serverHandlers } from '../quorum/servers.ts';
 import { storeHandlers } from '../quorum/store.ts';
+import { recoveryHandlers } from '../recovery/handlers.ts';
 import { rehearsalHandlers } from '../rehearsals/handlers.ts';
 import { addressHandlers } from '../routes/address-handlers.ts';
 import { routeHandlers } from '../routes/handlers.ts';
@@ -82,6 +83,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...drainHandlers,
   ...rebootHandlers,
   ...removalHandlers,
+  ...recoveryHandlers,
   ...usageHandlers,
   ...metricHandlers,
   ...storyHandlers,

@@ -108,6 +108,13 @@ const cases: readonly Case[] = [
     'not connected since the restore or recovery: h2, h3. Skep places nothing there',
   ],
   [
+    'cell.lost b',
+    roster(Object.fromEntries(['b', 'c', 'd'].map((name) => [name, { ...lost(0), awaitedSince: builtAt }]))),
+    {},
+    'x 3 cells lost',
+    'only after: skep brain confirm-loss',
+  ],
+  [
     'zone.lost z1',
     roster({ a: {}, b: lost(), c: lost(), d: lost() }),
     {},

@@ -100,7 +100,9 @@ class Driver {
     for (const [first, ...others] of Map.groupBy(busy, ({ job }) => job?.id).values()) {
       const kind = first?.job && this.#kinds.get(first.job.kind);
       if (first?.job === undefined || kind === undefined) continue;
-      const mayWait = first.job.cancelledBy === undefined && first.hold === undefined;
+      // The hold of a new volume has stopped nothing.
+      const isUrgent = first.hold !== undefined && first.isNew !== true;
+      const mayWait = first.job.cancelledBy === undefined && !isUrgent;
       if (mayWait && !this.#hasRoom(first.job.kind)) continue;
       this.#start(kind, [first, ...others], first.job);
     }

@@ -36,9 +36,25 @@ export function isOutOfReach({ cells }: ClusterState, { home, data }: Volume): b
 /** `skep host reboot` waits as long for a host. */
 const rebootMs = 15 * 60_000;
 
+/** Its restore has failed, or it had no backup when all hosts were lost. */
+function lostDataProblems(volume: Volume): VolumeProblem[] {
+  const { hold, job, backup, ended } = volume;
+  const failure = ended?.['restore'];
+  if (hold === undefined || job !== undefined || failure?.outcome !== 'failed') return [];
+  const name = volumeText(volume);
+  const restore: Way = { text: 'restore a backup', command: ['volume', 'restore', name] };
+  const empty: Way = {
+    text: 'let it begin empty',
+    command: ['volume', 'cancel', name],
+    loses: 'all its data',
+  };
+  const ways = backup?.last === undefined ? [empty] : [restore, empty];
+  return [{ severity: 'error', text: `nothing starts on it: ${failure.text}`, ...advice(...ways) }];
+}
+
 function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeProblem[] {
   const { home } = volume;
-  if (home === undefined) return [];
+  if (home === undefined) return lostDataProblems(volume);
   const name = volumeText(volume);
   const disk = state.cells.get(home)?.value.volumeDisk;
   const copy = standbyCopyOf(volume);

@@ -82,6 +82,7 @@ export const settingsKey = keyOf('settings', {});
 export const rosterKey = keyOf('roster', {});
 export const rebalanceKey = keyOf('rebalance', {});
 export const restoredKey = keyOf('restored', {});
+export const recoveryKey = keyOf('recovery', {});
 export const quorumKey = keyOf('quorum', {});
 /** These two exist only after a restore: see model/restored.ts. */
 export const strayPrefix = `${root}stray/`;

@@ -19,6 +19,7 @@ import { meshHostSchema } from '../../model/mesh.ts';
 import { publicAddressesSchema } from '../../model/public-address.ts';
 import { quorumSchema } from '../../model/quorum.ts';
 import { rebalanceSchema } from '../../model/rebalance.ts';
+import { recoverySchema } from '../../model/recovery.ts';
 import { rehearsalSchema } from '../../model/rehearsal.ts';
 import { restoredSchema, strayEndSchema, straysSchema } from '../../model/restored.ts';
 import { rolloutSchema } from '../../model/rollout.ts';
@@ -137,6 +138,8 @@ export const recordKinds = {
   rebalance: { path: 'brain/rebalance', schema: rebalanceSchema, state: 'rebalance' },
   /** When the store was restored from a backup. Absent: never. */
   restored: { path: 'brain/restored', schema: restoredSchema, state: 'restored' },
+  /** When the cluster came back on new hosts. Absent: never. */
+  recovery: { path: 'brain/recovery', schema: recoverySchema, since: 4, state: 'recovery' },
   /** What the brain knows of the servers' health. Absent until a leader has written it. */
   quorum: { path: 'brain/quorum', schema: quorumSchema, state: 'quorum' },
   /** Containers that still run but are unknown to the restored state. */

@@ -98,6 +98,7 @@ const changes: { readonly [K in Kind]: Change<K> | 'stays' } = {
   settings: 'stays',
   roster: 'stays',
   restored: 'stays',
+  recovery: 'stays',
   quorum: 'stays',
   strays: 'stays',
   strayEnd: 'stays',

@@ -129,6 +129,11 @@ const concerns: { readonly [K in SimpleKind]?: (change: SimpleChange<K>, touched
       if (!Object.hasOwn(after?.cells ?? {}, cellId)) touched.cells.add(cellId);
     }
   },
+  /** Everything has waited for its start. */
+  recovery({ state }, touched) {
+    for (const guid of state.desired.keys()) touched.lrp(guid, -1);
+    for (const guid of state.tasks.keys()) touched.tasks.add(guid);
+  },
   /** The brain may have to decide about instances whose move begins, ends or is cancelled. */
   rebalance({ state, after }, touched) {
     for (const rebalance of [state.rebalance?.value, after]) {

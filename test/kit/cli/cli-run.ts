@@ -111,6 +111,7 @@ export function runCli(args: readonly string[], options: CliOptions = {}): CliRu
     exists: (path) => written.has(path),
     openImages: async (from, signal) =>
       (await import('../../../src/cli/run/open-images.ts')).openImages(from, signal),
+    backups: async () => (await import('../../../src/cli/run/restore/read-backup.ts')).backups,
     localEngine: () => Promise.reject(new Error('this machine has no Docker')),
     newRequestId: () => 'request-1',
     passNewlines: () => undefined,

@@ -36,6 +36,8 @@ export const hiddenFields = words({
 /** Names, addresses, public keys, and what docs/security.md says that viewers see. */
 export const shownFields = words({
   rebootHost: 'hostBoot',
+  continueRecovery:
+    'volumes.backup.id volumes.backup.volume volumes.backup.writers.guid volumes.backup.writers.image',
   changeGrants: grantKinds.flatMap((kind) => [`add.${kind}`, `remove.${kind}`]).join(' '),
   work: `image action.dir action.user env.name secrets.path secrets.mode
     secrets.env secrets.ref files.path files.mode files.env files.ref mounts.subpath mounts.path
@@ -117,7 +119,7 @@ const groups: readonly (readonly [RegExp, string])[] = [
   [/^createVolume:|^\w+:spec\.volumes\./, 'volume:'],
   [/^(add|change)Route:|^\w+:spec\.routes\./, 'route:'],
   [
-    /^(setVolumeBackup|setDrill|(plan|set)ClusterBackup):|^setBackupPassphrase:(?=passphrase)|^(listVolumeBackups|restoreVolume):(from\.(keys\.)?)?/,
+    /^(setVolumeBackup|setDrill|(plan|set)ClusterBackup):|^setBackupPassphrase:(?=passphrase)|^(listVolumeBackups|restoreVolume):(from\.(keys\.)?)?|^continueRecovery:volumes\.from\.(keys\.)?/,
     'backup:',
   ],
   [/^((plan|apply)Application|(plan|start)Rehearsal):/, 'application:'],

@@ -11,7 +11,7 @@ skep() { socket=$(setting socket); SKEP_SERVER=\${socket:-/run/skep/skep.sock} "
 is_running() { [ -e "$work/lock" ] && ! flock -n "$work/lock" true; }
 umask 077`;
 
-const script = (text: string): string => `${places}\n${text}`;
+export const script = (text: string): string => `${places}\n${text}`;
 const quoted = (words: readonly string[]): string => words.map(shellWord).join(' ');
 
 /** Prints the address at which ssh reached the host. sudo drops that variable, so this asks the parent processes. */

@@ -2,6 +2,7 @@
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import type { LrpWork } from '../../../model/auction.ts';
 import { defaults } from '../../../model/defaults.ts';
+import { isHeldBack } from '../../../model/refusal-cause.ts';
 import { isLrp, type Waiting } from './waiting.ts';
 
 export interface Refused {
@@ -36,7 +37,7 @@ export function refusedItem(
     waiting,
     refusal: numbers || news || known === undefined ? refusal : known,
     news,
-    counts: counts && !isLrp(waiting) && refusal.cause?.code !== 'volume-held',
+    counts: counts && !isLrp(waiting) && !isHeldBack(refusal.cause),
   };
 }
 

@@ -74,12 +74,12 @@ export function waitingLrp(
 
 /** Whether the listed work is still right. False when a quick look cannot tell. */
 function isAsListed(
-  { rules, needs, priority, resources, fixedPorts, home, lastResort, definition = 1 }: LrpWork,
+  { rules, needs, priority, resources, fixedPorts, home, lastResort, storage, definition = 1 }: LrpWork,
   desired: DesiredLrp,
 ): boolean {
   if (definition !== desired.generation || desired.everyCell === true) return false;
   if (rules !== desired.placement || rules.sticky || priority !== desired.priority) return false;
-  if (needs !== needsOf(desired) || hasMounts(desired)) return false;
+  if (needs !== needsOf(desired) || storage !== undefined || hasMounts(desired)) return false;
   if (resources.memoryMb !== reservedMb(desired) || resources.diskMb !== reservedDiskMb(desired))
     return false;
   return fixedPorts.length + desired.fixedPorts.length === 0 && (home ?? lastResort) === undefined;

@@ -24,16 +24,23 @@ import { waysWithoutHome } from '../../../store/core/volume-ways.ts';
 import { hostDirectoriesOf, linkedVolumes, volumeOf } from '../../../store/core/volumes.ts';
 import { lrpWork, taskWork } from '../auction/work.ts';
 import { isLost } from '../cell-watch.ts';
+import { recoveryWait } from '../recovery-wait.ts';
 
 export function lrpToPlace(state: ClusterState, desired: DesiredLrp, index: number, home?: CellId): LrpWork {
   const work = lrpWork(desired, index, home);
-  if (!hasMounts(desired)) return work;
-  return { ...work, storage: storageOf(state, desired, { index, cellId: cellOfIndex(desired, index) }) };
+  const wait =
+    state.recovery && recoveryWait(state, state.actual.get(desired.guid)?.get(index)?.ordinary?.value);
+  if (wait === undefined && !hasMounts(desired)) return work;
+  return {
+    ...work,
+    storage: storageOf(state, desired, { index, cellId: cellOfIndex(desired, index) }, wait),
+  };
 }
 
 export function taskToPlace(state: ClusterState, task: Task): TaskWork {
   const work = taskWork(task.guid, task);
-  return task.mounts === undefined ? work : { ...work, storage: storageOf(state, task, {}) };
+  const wait = recoveryWait(state, undefined);
+  return (task.mounts ?? wait) === undefined ? work : { ...work, storage: storageOf(state, task, {}, wait) };
 }
 
 type Homed = Volume & { readonly home: CellId };
@@ -43,7 +50,7 @@ const distinct = (ids: readonly VolumeId[]): VolumeId[] => [
   ...new Map(ids.map(({ domain, name }) => [name, { domain, name }])).values(),
 ];
 
-function storageOf(state: ClusterState, work: Mounting, place: Place): Storage {
+function storageOf(state: ClusterState, work: Mounting, place: Place, wait: Storage['wait']): Storage {
   const ids = distinct(volumesOf(work, place));
   const records = ids.flatMap((id) => volumeOf(state, id) ?? []);
   const volumes = ids.filter((id) => volumeOf(state, id)?.driver === undefined);
@@ -62,7 +69,7 @@ function storageOf(state: ClusterState, work: Mounting, place: Place): Storage {
     kin: kin.filter((id) => !isHomed(volumeOf(state, id))).map(volumeKey),
     drivers: [...new Set(records.flatMap(({ driver }) => driver?.name ?? []))],
     folders: hostDirectoriesOf(state, work),
-    wait: waitOf(state, ids, records),
+    wait: wait ?? waitOf(state, ids, records),
   };
   const read = ids
     .map(volumeKey)

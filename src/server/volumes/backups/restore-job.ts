@@ -148,7 +148,8 @@ export const importJob: JobKind<'import'> = {
 };
 
 export const restoreJob: JobKind<'restore'> = {
-  atOnce: 16,
+  // sshd drops logins when more than ten wait.
+  atOnce: 8,
   async run(job) {
     const set = job.job.set ?? (await fetchBackup(job));
     await activateRestoredCopy(job, set);

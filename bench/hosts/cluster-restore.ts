@@ -1,0 +1,114 @@
+/**
+ * PostgreSQL comes back over SFTP on a host that has Skep, Docker and restic already. By hand: `restic restore`,
+ * `docker load` and `docker compose up --wait`, with the passwords and snapshots at hand. Then, on the same host and from
+ * the same target: `skep host add --restore`. Clock: from the first command until the database has answered.
+ */
+import { writeFileSync } from 'node:fs';
+import { type Manifest, parseManifest } from '../../src/model/backup-manifest.ts';
+import { whyNoHosts } from '../../test/kit/rig.ts';
+import { imageOf, loadImage } from '../../test/reliability/hosts/images.ts';
+import { laptop } from '../../test/reliability/hosts/laptop.ts';
+import { addressOf, fileOn, rig, usualRig } from '../../test/reliability/hosts/rig.ts';
+import { makeHosts } from '../../test/reliability/upkeep/world.ts';
+import type { BenchOptions } from '../report.ts';
+import { installCompose } from './compose.ts';
+
+const [old, nas, fresh] = ['h1', 'h2', 'h3'];
+const deadlineMs = 1_800_000;
+const image = imageOf('postgres');
+const target = `sftp:root@${addressOf(nas)}:/srv/skep`;
+const login = '--ssh-key key --host-key nas.pub --passphrase-file passphrase --yes';
+const count = "psql -U postgres -Atc 'SELECT max(id) FROM orders'";
+
+async function type(host: string, command: string): Promise<string> {
+  const { code, stdout, stderr } = await usualRig.shell(host, command, deadlineMs);
+  if (code !== 0) throw new Error(`${command}: status ${code}: ${(stdout + stderr).slice(-2_000)}`);
+  return stdout;
+}
+
+function composeFile(data: string): string {
+  const healthcheck = { test: 'pg_isready -h 127.0.0.1 -U postgres', interval: '1s', start_period: '600s' };
+  const db = { image, environment: { POSTGRES_PASSWORD: 'secret' }, healthcheck, restart: 'always' };
+  const services = { db: { ...db, volumes: [`${data}:/var/lib/postgresql/data`] } };
+  return JSON.stringify({ name: 'shop', services, volumes: { data: {} } });
+}
+
+/** `byHand` is undefined where there is no Docker Compose. */
+export async function restoreCluster({
+  quick,
+  say,
+}: BenchOptions): Promise<{ ours: number; byHand?: number }> {
+  const reason = await whyNoHosts();
+  if (reason !== undefined) throw new Error(`restore needs several hosts on this machine: ${reason}`);
+  const rows = quick ? 100_000 : 5_000_000;
+  const timed = async (host: string, command: string): Promise<number> => {
+    const startedAt = performance.now();
+    const last = (await type(host, command)).trim().split('\n').at(-1);
+    if (last !== String(rows)) throw new Error(`the database has ${last} rows, and not ${rows}`);
+    return (performance.now() - startedAt) / 1_000;
+  };
+  try {
+    await makeHosts(3);
+    await backUpAndLose(rows);
+    const manifest = await installFresh();
+    say(
+      `${Math.round((manifest.volumes[0]?.backup.bytes ?? 0) / 1e6)} MB of PostgreSQL are backed up, and their host is off`,
+    );
+    const hasPeer = await installCompose(fileOn(fresh, ''));
+    if (!hasPeer)
+      say('there is no Docker Compose here, so the restore of a cluster is compared with nothing');
+    const byHand = hasPeer ? await timed(fresh, byHandScript(manifest)) : undefined;
+    if (hasPeer)
+      await type(
+        fresh,
+        './docker-compose down -t 0 && docker rmi -f $(docker images -q) && rm -r restored && sync',
+      );
+    const skep = 'NODE_COMPILE_CACHE=release/cache release/node release/skep.mjs';
+    const restore = `${skep} host add --restore ${target} ${login} root@${fresh}`;
+    const ours = await timed(laptop, `${restore} && ${skep} exec shop_db -- ${count}`);
+    return { ours, ...(byHand && { byHand }) };
+  } finally {
+    await usualRig.run(['down'], 120_000);
+  }
+}
+
+async function backUpAndLose(rows: number): Promise<void> {
+  await type(laptop, `skep host add root@${old} --yes`);
+  await loadImage('postgres', [old]);
+  writeFileSync(fileOn(laptop, 'root/compose.yaml'), composeFile('data'));
+  const fill = `CREATE TABLE orders AS SELECT id, md5(id::text) AS a, repeat(md5(random()::text), 4) AS b FROM generate_series(1, ${rows}) AS id`;
+  const sql = `-c '${fill}' -c 'CREATE INDEX ON orders (id)' -c CHECKPOINT`;
+  await type(
+    laptop,
+    `set -e; ssh ${old} docker save ${image} | skep image load -; skep up --yes; skep exec shop_db -- psql -U postgres ${sql}
+    echo five words that nobody guesses >passphrase; ssh-keygen -q -t ed25519 -N '' -f key
+    ssh ${nas} 'cat >>.ssh/authorized_keys' <key.pub; ssh-keyscan ${addressOf(nas)} >nas.pub
+    skep backup to ${target} ${login}; rm -r .config/skep`,
+  );
+  await rig('kill', old);
+}
+
+/** The laptop gets the built program, as from npm. Returns what somebody who restores by hand must know. */
+async function installFresh(): Promise<Manifest> {
+  await type(
+    laptop,
+    `set -e; skep host add root@${fresh} --yes; rm -r .config/skep; scp -qr ${fresh}:/opt/skep/current/ release
+    scp -q passphrase ${fresh}:; scp -q key ${fresh}:.ssh/id_ed25519; scp -q nas.pub ${fresh}:.ssh/known_hosts`,
+  );
+  writeFileSync(fileOn(fresh, 'root/compose.yaml'), composeFile('./restored/data'));
+  const dump = `restic --no-cache -r ${target}/store -p passphrase dump --tag skep-cluster latest /manifest.json`;
+  return parseManifest(await type(fresh, dump));
+}
+
+function byHandScript({ volumes: [volume], images: [saved], imagesPassword }: Manifest): string {
+  if (volume === undefined || saved === undefined || !('path' in volume.repository))
+    throw new Error('the backup lacks the volume or the image');
+  const { path, password } = volume.repository;
+  return `set -e
+    RESTIC_PASSWORD=${password} restic -r ${target}/${path} restore ${volume.backup.id} --target restored
+    [ -d restored/data ] || mv restored/* restored/data
+    RESTIC_PASSWORD=${imagesPassword} restic -r ${target}/images dump ${saved.snapshot} /image.tar | docker load
+    docker tag ${saved.id} ${image}
+    ./docker-compose up -d --wait
+    ./docker-compose exec -T db ${count}`;
+}

@@ -1,0 +1,190 @@
+import { expect, test } from 'vitest';
+import type { CellId } from '../../../../model/ids.ts';
+import { type NewHost, ordersOf, type PlanInput, planRestore } from './plan.ts';
+import { choreLines, consequenceLines, faultLines, restoreLines } from './prose.ts';
+import type { Saved, SavedVolume, SavedWork } from './saved.ts';
+
+const gb = 1_024 ** 3;
+const hour = 3_600_000;
+const from = { target: 's3:nas/skep', keys: { password: 'p' } };
+
+const host = (name: string, change: Partial<NewHost> = {}): NewHost => ({
+  name,
+  destination: `root@${name}`,
+  arch: 'x64',
+  isServer: true,
+  freeBytes: 100 * gb,
+  folders: [],
+  ...change,
+});
+
+const volume = (name: string, size: number | string, change: Partial<SavedVolume> = {}): SavedVolume => ({
+  domain: 'default',
+  name,
+  home: 'old1',
+  isOfHost: false,
+  data:
+    typeof size === 'string'
+      ? { lack: size }
+      : { from, backup: { id: 'abcd1234', at: hour, volume: name, bytes: size * gb, writers: [] } },
+  ...change,
+});
+
+const work = (name: string, change: Partial<SavedWork>): SavedWork => ({
+  name,
+  constraints: [],
+  tags: [],
+  arch: undefined,
+  images: [],
+  volumes: [],
+  ...change,
+});
+
+const image = (platform: string) => ({ id: 'i', names: ['app:1'], platform, bytes: gb, snapshot: 's', from });
+
+function plan(change: Partial<Saved>, more: Partial<PlanInput> = {}) {
+  const saved: Saved = {
+    clusterId: 'skep-1',
+    at: 2 * hour,
+    snapshot: 'feed0001',
+    hosts: [
+      { name: 'old1', labels: { disk: 'ssd' } },
+      { name: 'old2', labels: {} },
+    ],
+    servers: [],
+    meshRange: undefined,
+    users: ['ann (admin)'],
+    work: [],
+    volumes: [],
+    images: [],
+    lostImages: [],
+    closedSecrets: [],
+    uncovered: [],
+    siteNames: ['shop.example.com'],
+    edgeHosts: [],
+    publicAddresses: [],
+    follows: [],
+    ...change,
+  };
+  const made = planRestore({ saved, hosts: [host('a'), host('b')], maps: [], begun: undefined, ...more });
+  const homes = Object.fromEntries(ordersOf(made).map(({ name, cell }) => [name, cell]));
+  return { ...made, saved, homes, text: restoreLines(saved, made, 'a', 10 * hour).join('\n') };
+}
+
+test('the plan tells the age of each part, the new homes, and what will be missing', () => {
+  const { text, saved } = plan({
+    volumes: [volume('data', 2), volume('queue', 'it has no backup')],
+    images: [image('linux/x64')],
+    lostImages: ['tool:1'],
+    uncovered: ['the host directory /srv/www of web'],
+  });
+  expect(text).toMatch(/store +8 h +- +the servers\n +volume data +9 h +2G +a\n +image app:1 +- +1G +a, b\n/);
+  expect(text).toMatch(
+    /Missing afterwards:\n {2}volume queue: it has no backup.*\n {2}image tool:1.*\n.*\/srv\/www/,
+  );
+  expect(consequenceLines(saved).join('\n')).toMatch(
+    /must be off: old1, old2\. .* jobs[^]*access back.*: ann \(admin\)/,
+  );
+});
+
+test('volumes that are mounted together get one home, and the others are spread', () => {
+  const { homes } = plan({
+    volumes: [volume('data', 5), volume('wal', 1), volume('dumps', 1), volume('queue', 2)],
+    work: [work('db', { volumes: [['data', 'wal']] }), work('dump', { volumes: [['wal', 'dumps']] })],
+  });
+  expect(homes).toEqual({ data: 'a', wal: 'a', dumps: 'a', queue: 'b' });
+});
+
+test.each(['node.hostname == old1', 'node.labels.disk == ssd'])(
+  '%s is named, and --map keeps it true',
+  (rule) => {
+    const change = {
+      volumes: [volume('data', 1)],
+      work: [work('db', { constraints: [rule], volumes: [['data']] })],
+    };
+    expect(plan(change).text).toContain(
+      `db needs ${rule}, which no new host meets. It will wait. To let a new host take that place, add --map old1=a`,
+    );
+    const mapped = plan(change, { maps: [['old1', 'root@b']] });
+    expect([mapped.misfits, mapped.homes]).toEqual([[], { data: 'b' }]);
+    expect(mapped.move).toMatchObject({
+      backup: { id: 'feed0001', volumes: 1 },
+      heirs: { old1: 'b' },
+      labels: { b: { disk: 'ssd' } },
+    });
+    expect(plan(change, { hosts: [host('a'), host('old1')] }).homes).toEqual({ data: 'old1' });
+  },
+);
+
+test('--map refuses names that it does not know', () => {
+  expect(() => plan({}, { maps: [['old9', 'a']] })).toThrow('the backup has no host old9');
+  expect(() => plan({}, { maps: [['old1', 'z']] })).toThrow('z is none of the new hosts');
+});
+
+test('the volume of a host follows its heir, and a second one keeps its name', () => {
+  const volumes = ['old1', 'old2'].map((home) => volume(`cache.${home}`, 1, { home, isOfHost: true }));
+  const { homes, text } = plan(
+    { volumes },
+    {
+      maps: [
+        ['old1', 'b'],
+        ['old2', 'b'],
+      ],
+    },
+  );
+  expect(homes).toEqual({ 'cache.b': 'b', 'cache.old2': 'b' });
+  expect(text).toContain('volume cache.old2 belongs to old2, so nothing will mount it');
+});
+
+test('a volume goes where it has room, and too little disk is refused', () => {
+  const hosts = [host('old1', { freeBytes: 5 * gb }), host('b', { freeBytes: 12 * gb })];
+  expect(plan({ volumes: [volume('data', 10)] }, { hosts }).homes).toEqual({ data: 'b' });
+  expect(() => plan({ volumes: [volume('data', 10), volume('more', 5)] }, { hosts })).toThrow(
+    'the data of more needs 5G, and no host has that much left: old1 has 4G, b has 1G',
+  );
+});
+
+test('an image for another CPU is refused, and takes the volumes of its service to a host that fits', () => {
+  const change = {
+    images: [image('linux/arm64')],
+    volumes: [volume('data', 1)],
+    work: [work('db', { images: ['docker.io/library/app:1'], volumes: [['data']] })],
+  };
+  expect(() => plan(change)).toThrow('image app:1 is made for linux/arm64, and no new host can take it');
+  const mixed = plan(change, { hosts: [host('a'), host('b', { arch: 'arm64' })] });
+  expect([mixed.homes, mixed.images[0]?.hosts.map(({ name }) => name)]).toEqual([{ data: 'b' }, ['b']]);
+});
+
+test('a second run orders only what still waits, beside what is back, with the heirs of the first', () => {
+  const change = {
+    volumes: [volume('data', 500), volume('wal', 1), volume('queue', 1)],
+    work: [work('db', { volumes: [['data', 'wal']] })],
+  };
+  const begun: PlanInput['begun'] = {
+    recovery: { v: 1, at: 1, asOf: 1, heirs: { old1: 'a' as CellId } },
+    volumes: [
+      { volume: 'data', state: 'ready', home: 'b', text: '' },
+      { volume: 'wal', state: 'waiting', text: '' },
+      { volume: 'queue', state: 'restoring', home: 'a', text: '' },
+    ],
+  };
+  expect(plan(change, { begun }).homes).toEqual({ wal: 'b' });
+  expect(() => plan(change, { begun, maps: [['old1', 'b']] })).toThrow('--map cannot change');
+});
+
+test('the report gives each volume without data its commands, and names the DNS', () => {
+  const made = plan({ volumes: [volume('data', 1), volume('queue', 'it has no backup')] });
+  const volumes = ['data', 'queue'].map((name) => ({
+    volume: name,
+    state: 'waiting' as const,
+    text: 'damaged',
+  }));
+  const view = { clusterId: 'c', hosts: [], cells: [], isEmpty: false, ownsTarget: true, volumes, lrps: [] };
+  const outcome = { view, failures: [], servers: ['10.0.0.4'], edge: ['10.0.0.5'] };
+  expect(faultLines(made.saved, made, outcome).join('\n')).toMatch(
+    /data has no data: damaged[^]*skep volume restore data ID[^]*queue has no data: it has no backup[^]*skep volume cancel queue$/,
+  );
+  expect(choreLines(made.saved, made, outcome)[0]).toBe(
+    'Point the DNS records of shop.example.com to 10.0.0.5.',
+  );
+});

@@ -1,0 +1,284 @@
+/** Decides which new host takes the place of which old one, and where each volume and image goes. */
+import type { RecoveryView, VolumeOrder } from '../../../../api/recovery/recovery-routes.ts';
+import { SkepError } from '../../../../base/core/errors.ts';
+import { formatBytes, someOf } from '../../../../base/core/text.ts';
+import { hostIn, meets, parseConstraint, withHeirs } from '../../../../model/constraint.ts';
+import type { CellId } from '../../../../model/ids.ts';
+import { fullImageName } from '../../../../model/image-name.ts';
+import { type Heirs, heirOf, type Move } from '../../../../model/recovery.ts';
+import { volumeText } from '../../../../model/volume-use.ts';
+import type { Saved, SavedVolume, SavedWork } from './saved.ts';
+
+/** For Skep, Docker and the images of registries. */
+const reserveBytes = 1_024 ** 3;
+/** As a push does. Other cells copy it from these. */
+const imageCopies = 2;
+
+export interface NewHost {
+  readonly name: string;
+  readonly destination: string;
+  readonly arch: string;
+  readonly isServer: boolean;
+  readonly freeBytes: number;
+  /** The targets that are directories, and that it has. */
+  readonly folders: readonly string[];
+}
+
+export interface VolumePlan extends Omit<SavedVolume, 'home'> {
+  readonly oldHome: string | undefined;
+  /** Undefined: it has no backup. */
+  readonly home: string | undefined;
+}
+
+/** Something that no new host fits. */
+export interface Misfit {
+  readonly work: string;
+  /** Such as `node.hostname == db1`. */
+  readonly rule: string;
+  /** The old host whose place a new one would have to take. Undefined: that would not help. */
+  readonly oldHost: string | undefined;
+}
+
+export interface RestorePlan {
+  readonly move: Move;
+  /** Those that lack their data, by their new names. */
+  readonly volumes: readonly VolumePlan[];
+  readonly images: readonly { readonly image: Saved['images'][number]; readonly hosts: readonly NewHost[] }[];
+  readonly misfits: readonly Misfit[];
+  /** The work whose constraints name another host now. */
+  readonly remapped: readonly string[];
+}
+
+export interface PlanInput {
+  readonly saved: Saved;
+  readonly hosts: readonly NewHost[];
+  /** `--map`: the name of an old host, and a new one as the user has named it. */
+  readonly maps: readonly (readonly [string, string])[];
+  /** Of a run that was cut. */
+  readonly begun: Pick<RecoveryView, 'recovery' | 'volumes'> | undefined;
+}
+
+/** @throws SkepError when the hosts cannot take the backup */
+export function planRestore(input: PlanInput): RestorePlan {
+  const { saved, hosts } = input;
+  const move = moveOf(saved, heirsOf(input));
+  const fits = (work: SavedWork) => (host: NewHost) => unmetRule(saved, move, work, host) === undefined;
+  const free = new Map(hosts.map((host) => [host, host.freeBytes - reserveBytes]));
+  const images = planImages(input, free);
+  return {
+    move,
+    images,
+    volumes: planVolumes(input, move, fits, free),
+    misfits: saved.work.filter((work) => !hosts.some(fits(work))).map((work) => misfitOf(input, move, work)),
+    remapped: saved.work
+      .filter(({ constraints }) => constraints.some((text) => withHeirs(text, move.heirs) !== text))
+      .map(({ name }) => name),
+  };
+}
+
+/** A host with the name of an old one takes its place, unless the user says otherwise. */
+function heirsOf({ saved, hosts, maps, begun }: PlanInput): Heirs {
+  const oldNames = saved.hosts.map(({ name }) => name);
+  const chosen = maps.map(([old, typed]) => {
+    const heir = hosts.find(
+      ({ name, destination }) => [name, destination].includes(typed) || destination.endsWith(`@${typed}`),
+    );
+    if (!oldNames.includes(old)) throw wrongMap(`the backup has no host ${old}`, oldNames);
+    if (heir !== undefined) return [old, heir.name];
+    throw wrongMap(
+      `${typed} is none of the new hosts`,
+      hosts.map(({ name }) => name),
+    );
+  });
+  const namesakes = hosts.filter(({ name }) => oldNames.includes(name)).map(({ name }) => [name, name]);
+  const heirs = begun?.recovery?.heirs ?? (Object.fromEntries([...namesakes, ...chosen]) as Heirs);
+  if (chosen.every(([old, name]) => heirOf(heirs, old) === name)) return heirs;
+  throw new SkepError(
+    'InvalidStateTransition',
+    '--map cannot change, because the store is restored already',
+    {
+      field: '--map',
+      hint: 'leave it out. Afterwards change the constraints in your files, or set labels: skep cell label',
+    },
+  );
+}
+
+const wrongMap = (message: string, names: readonly string[]): SkepError =>
+  new SkepError('InvalidRequest', `--map: ${message}`, {
+    field: '--map',
+    hint: `there are ${someOf(names, 50)}`,
+  });
+
+function moveOf(saved: Saved, heirs: Heirs): Move {
+  const { hosts, volumes } = saved;
+  const labels: Record<string, Record<string, string>> = {};
+  for (const host of hosts) {
+    const heir = heirOf(heirs, host.name);
+    if (heir !== undefined && Object.keys(host.labels).length > 0)
+      labels[heir] = { ...host.labels, ...labels[heir] };
+  }
+  const renames: Record<string, string> = {};
+  const taken = new Set(volumes.map(volumeText));
+  for (const volume of volumes) {
+    const { domain, name, home = '', isOfHost } = volume;
+    const heir = isOfHost ? heirOf(heirs, home) : undefined;
+    const next = { domain, name: `${name.slice(0, -home.length)}${heir}` };
+    if (heir === undefined || taken.has(volumeText(next))) continue;
+    taken.add(volumeText(next));
+    renames[volumeText(volume)] = next.name;
+  }
+  return { heirs, labels, renames, backup: summaryOf(saved) };
+}
+
+function summaryOf({ snapshot: id, at, volumes, images }: Saved): Move['backup'] {
+  if (id === undefined) return undefined;
+  const bytes = images.reduce((sum, image) => sum + image.bytes, bytesOf(volumes));
+  const times = volumes.flatMap(({ data }) => ('backup' in data ? data.backup.at : []));
+  const oldestAt = Math.min(at, ...times);
+  return { id, at, oldestAt, volumes: times.length, images: images.length, bytes, gaps: [] };
+}
+
+const platformOf = ({ arch }: NewHost): string => `linux/${arch}`;
+
+/** Undefined: the work may run on this host. */
+function unmetRule(
+  saved: Saved,
+  { heirs, labels }: Move,
+  work: SavedWork,
+  host: NewHost,
+): string | undefined {
+  const { name, arch, isServer } = host;
+  const cell = { cellId: name, os: 'linux', arch, isServer, labels: labels[name as CellId] ?? {} };
+  const names = work.images.map(fullImageName);
+  const own = saved.images.filter((image) => image.names.some((one) => names.includes(fullImageName(one))));
+  const foreign = own.find(({ platform }) => platform !== platformOf(host));
+  if (foreign !== undefined) return `a ${foreign.platform} host`;
+  if ((work.arch ?? arch) !== arch) return `a linux/${work.arch} host`;
+  const constraint = work.constraints.find((text) => {
+    const parsed = parseConstraint(withHeirs(text, heirs));
+    return parsed !== undefined && !meets(cell, parsed);
+  });
+  // Tags were in the settings of the old hosts.
+  return constraint ?? (work.tags.length > 0 ? `the placement tag ${work.tags[0]}` : undefined);
+}
+
+function misfitOf({ saved, hosts }: PlanInput, move: Move, work: SavedWork): Misfit {
+  const rule = hosts.map((host) => unmetRule(saved, move, work, host)).find(Boolean) ?? '';
+  const constraint = parseConstraint(rule);
+  const isMappable =
+    constraint && (hostIn(constraint) !== undefined || constraint.attribute.includes('.labels.'));
+  const old = saved.hosts.find(
+    ({ name, labels }) =>
+      isMappable && constraint.isEqual && meets({ cellId: name, os: '', arch: '', labels }, constraint),
+  );
+  return { work: work.name, rule, oldHost: old?.name };
+}
+
+type Free = Map<NewHost, number>;
+
+const reaches = ({ folders }: NewHost, { target }: { readonly target: string }): boolean =>
+  !target.startsWith('/') || folders.includes(target);
+
+function planImages({ saved, hosts, begun }: PlanInput, free: Free): RestorePlan['images'] {
+  return saved.images.map((image) => {
+    const able = hosts.filter((host) => platformOf(host) === image.platform && reaches(host, image.from));
+    const name = image.names[0]?.replace(/@.*/, '');
+    if (able.length === 0)
+      throw new SkepError(
+        'InvalidStateTransition',
+        `image ${name} is made for ${image.platform}, and no new host can take it`,
+        {
+          hint: `name at least one ${image.platform} host that reaches the target. Nothing was changed`,
+        },
+      );
+    // Any cell may need it. After a cut, the cells that have it would count it twice.
+    if (begun === undefined) for (const host of able) free.set(host, (free.get(host) ?? 0) - image.bytes);
+    return { image, hosts: able.slice(0, imageCopies) };
+  });
+}
+
+/** The volumes that something mounts together, which need one home. */
+function groupsOf({ volumes, work }: Saved): SavedVolume[][] {
+  const groups = new Map(volumes.map((volume) => [volumeText(volume), [volume]]));
+  for (const together of work.flatMap((one) => one.volumes)) {
+    const joined = [...new Set(together.flatMap((name) => groups.get(name) ?? []))];
+    for (const volume of joined) groups.set(volumeText(volume), joined);
+  }
+  return [...new Set(groups.values())];
+}
+
+const bytesOf = (volumes: readonly Pick<SavedVolume, 'data'>[]): number =>
+  volumes.reduce((sum, { data }) => sum + ('backup' in data ? data.backup.bytes : 0), 0);
+
+/** The largest first, because they have the fewest choices. */
+function planVolumes(
+  { saved, hosts, begun }: PlanInput,
+  { heirs, renames }: Move,
+  fits: (work: SavedWork) => (host: NewHost) => boolean,
+  free: Free,
+): VolumePlan[] {
+  const renamed = (one: SavedVolume): SavedVolume => ({ ...one, name: renames[volumeText(one)] ?? one.name });
+  const now = new Map(begun?.volumes.map((one) => [one.volume, one]));
+  const counts = new Map(hosts.map((host) => [host, 0]));
+  const plans: VolumePlan[] = [];
+  for (const group of groupsOf(saved).sort((a, b) => bytesOf(b) - bytesOf(a))) {
+    const names = group.map(volumeText);
+    const all = group.map(renamed);
+    const open = all.filter((one) => begun === undefined || now.get(volumeText(one))?.state === 'waiting');
+    const users = saved.work.filter(({ volumes }) => volumes.flat().some((name) => names.includes(name)));
+    const heir = heirOf(heirs, group[0]?.home);
+    const bound =
+      all.map((one) => now.get(volumeText(one))?.home).find(Boolean) ??
+      (group[0]?.isOfHost ? heir : undefined);
+    const able = hosts.filter(
+      (host) =>
+        (bound ?? host.name) === host.name &&
+        open.every(({ data }) => !('from' in data) || reaches(host, data.from)),
+    );
+    const fitting = able.filter((host) => users.every((work) => fits(work)(host)));
+    const ranked = (fitting.length > 0 ? fitting : able).toSorted(
+      (a, b) =>
+        Number(b.name === heir) - Number(a.name === heir) ||
+        (counts.get(a) ?? 0) - (counts.get(b) ?? 0) ||
+        (free.get(b) ?? 0) - (free.get(a) ?? 0),
+    );
+    const home = open.some(({ data }) => 'backup' in data) ? takeRoom(ranked, open, free) : undefined;
+    if (home !== undefined) counts.set(home, (counts.get(home) ?? 0) + 1);
+    plans.push(
+      ...open.map((one) => ({
+        ...one,
+        oldHome: one.home,
+        home: 'backup' in one.data ? home?.name : undefined,
+      })),
+    );
+  }
+  return plans.sort((a, b) => (volumeText(a) < volumeText(b) ? -1 : 1));
+}
+
+/** @param hosts the best first */
+function takeRoom(hosts: readonly NewHost[], volumes: readonly SavedVolume[], free: Free): NewHost {
+  const bytes = bytesOf(volumes);
+  const names = someOf(volumes.map(volumeText), 5);
+  const home = hosts.find((host) => (free.get(host) ?? 0) >= bytes);
+  if (home !== undefined) {
+    free.set(home, (free.get(home) ?? 0) - bytes);
+    return home;
+  }
+  if (hosts.length === 0)
+    throw new SkepError('InvalidStateTransition', `none of these hosts can be the home of ${names}`, {
+      hint: 'name all hosts of the restore, and mount the target on them if it is a directory',
+    });
+  const left = hosts.map((host) => `${host.name} has ${formatBytes(Math.max(0, free.get(host) ?? 0))}`);
+  throw new SkepError(
+    'InsufficientResources',
+    `the data of ${names} needs ${formatBytes(bytes)}, and no host has that much left: ${someOf(left, 5)}`,
+    {
+      hint: `Skep keeps ${formatBytes(reserveBytes)} free. Mount a larger disk at /var/lib/skep, or name more hosts. Nothing was changed`,
+    },
+  );
+}
+
+export const ordersOf = ({ volumes }: RestorePlan): VolumeOrder[] =>
+  volumes.flatMap(({ domain, name, home, data }) =>
+    'backup' in data && home !== undefined ? { domain, name, cell: home as CellId, ...data } : [],
+  );

@@ -1,0 +1,43 @@
+/** The shell scripts of `skep host add --restore`. */
+import { shellWord } from '../../../../base/core/text.ts';
+import { script, skepScript } from '../../core/scripts.ts';
+
+/** The input is the step. */
+export const stepScript = skepScript('backup', 'step');
+
+/** Prints the free KiB where volumes will lie, and then those of the directories that exist. */
+export const roomScript = (folders: readonly string[]): string =>
+  script(`data=$(setting dataDir); at=\${data:-$root/var/lib/skep}/volumes
+while [ ! -d "$at" ]; do at=$(dirname "$at"); done
+df -Pk "$at" | awk 'NR == 2 { print $4 }'
+for at in ${folders.map(shellWord).join(' ')}; do if [ -d "$at" ]; then echo "$at"; fi; done`);
+
+/** The input is the backup of the store. Prints where it is now. */
+export const receiveStoreScript = script(
+  'mkdir -p "$work" && cat >"$work/cluster.skep-backup" && echo "$work/cluster.skep-backup"',
+);
+
+/** The agent starts again whatever happens, so that the next run can ask it. */
+const replaceStore = `trap 'rm -f "$work/cluster.skep-backup"' EXIT
+case $(sed -n 's/^init.//p' "$root/var/lib/skep-install/choices") in
+  systemd) stop() { systemctl stop skep; }; start() { systemctl start skep; } ;;
+  openrc) stop() { rc-service skep stop; }; start() { rc-service skep start; } ;;
+  *)
+    stop() { pid=$(cat "$root/run/skep/agent.pid") && kill "$pid" && timeout 90 sh -c "while [ -e /proc/$pid/exe ]; do sleep 0.2; done"; }
+    start() { sh "$current/install.sh" --quiet; } ;;
+esac
+stop </dev/null
+skep backup step
+status=$?
+start </dev/null && exit $status`;
+
+/**
+ * Replaces the store in a session of its own, so that it survives the connection. It uses the lock and the log of an
+ * installation, so the same script follows it. The input is the step. A second call with the same `run` starts nothing.
+ */
+export const startStoreScript = (run: string): string =>
+  script(`cd "$work" && step=$(cat) && exec 7>lock || exit
+[ "$(cat run 2>/dev/null)" != ${shellWord(run)} ] || exit 0
+flock -w 5 7 || { echo 'another skep host add is at work here' >&2; exit 3; }
+rm -f status; echo '==> 1/1 Replacing the store...' >log; echo ${shellWord(run)} >run
+printf %s "$step" | setsid sh -c 'sh -c "$1" 7>&- >>log 2>&1; echo $? >status' sh ${shellWord(script(replaceStore))} >/dev/null 2>&1 &`);

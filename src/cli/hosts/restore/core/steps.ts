@@ -1,0 +1,45 @@
+/** What `skep host add --restore` asks of `skep backup step` on a host. It goes through the input, because it holds keys. */
+import { z } from 'zod';
+import { recoveryRoutes } from '../../../../api/recovery/recovery-routes.ts';
+import { SkepError } from '../../../../base/core/errors.ts';
+import { targetLoginSchema } from '../../../../model/backup-manifest.ts';
+import { moveSchema } from '../../../../model/recovery.ts';
+import { repositorySchema } from '../../../../model/volume-backup.ts';
+
+export const stepSchema = z.discriminatedUnion('step', [
+  /** Prints the answer of `showRecovery` on one line. With `follows` it prints each change, until nothing is on its way. */
+  z.object({ step: z.literal('show'), follows: z.boolean() }),
+  /** Fails when one of the old servers answers this host. */
+  z.object({ step: z.literal('probe'), clusterId: z.string(), servers: z.array(z.string()) }),
+  /** Replaces the store, while the agent is stopped. */
+  z.object({ step: z.literal('store'), file: z.string(), keys: z.array(z.string()), move: moveSchema }),
+  /** Makes this cluster the owner of the target. */
+  z.object({
+    step: z.literal('claim'),
+    target: z.string(),
+    login: targetLoginSchema,
+    passphrase: z.string(),
+  }),
+  /** Gives the engine of this host an image. */
+  z.object({
+    step: z.literal('image'),
+    from: repositorySchema,
+    snapshot: z.string(),
+    id: z.string(),
+    names: z.array(z.string()),
+  }),
+  z.object({ step: z.literal('continue'), body: recoveryRoutes.continueRecovery.body }),
+]);
+export type Step = z.infer<typeof stepSchema>;
+
+/** @param answering the addresses at which old servers answer */
+export function refuseLiving(answering: readonly string[]): void {
+  if (answering.length === 0) return;
+  throw new SkepError(
+    'ResourceConflict',
+    `the old cluster still answers at ${answering.join(', ')}, so nothing was restored`,
+    {
+      hint: 'a server that is left has newer data than a backup. If most servers are lost, type there: skep server recover. To restore the backup anyway, first switch all old hosts off',
+    },
+  );
+}

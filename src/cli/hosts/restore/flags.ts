@@ -1,0 +1,98 @@
+/** The flags of `skep host add` that belong to `--restore`. */
+import { type Command, Option } from 'commander';
+import { SkepError } from '../../../base/core/errors.ts';
+import { backupIdSchema } from '../../../model/volume-backup.ts';
+import type { Cli } from '../../cli.ts';
+import { parseTime } from '../../core/period.ts';
+import { type PassphraseFlags, readPassphrase } from '../../passphrase.ts';
+import { checkedTarget, type KeyFlags, keysOf, withKeyFlags } from '../../volumes/backup-flags.ts';
+import type { AddOptions } from '../survey.ts';
+import type { Moment, Source } from './core/saved.ts';
+import type { RestoreOptions } from './prepare.ts';
+
+export interface RestoreFlags extends KeyFlags, PassphraseFlags {
+  readonly restore?: string;
+  readonly at?: string;
+  readonly map?: readonly string[];
+  readonly withoutSecrets?: boolean;
+}
+
+export const withRestoreFlags = (command: Command): Command =>
+  withKeyFlags(
+    command
+      .optionsGroup('To bring a lost cluster back:')
+      .addOption(
+        new Option(
+          '--restore <target>',
+          "bring a lost cluster back, from the target of 'skep backup to' or a .skep-backup file",
+        ).conflicts('via'),
+      )
+      .option('--at <backup>', 'restore an earlier backup: its id, or a time')
+      .option(
+        '--map <old=new>',
+        'let a new host take the place of an old one; may be repeated',
+        (text, before: readonly string[] | undefined) => [...(before ?? []), text],
+      )
+      .option(
+        '--passphrase-file <file>',
+        'take the passphrase of the backup from this file instead of asking',
+      )
+      .option('--without-secrets', 'restore even if nothing opens the secrets'),
+  );
+
+export function refuseWithoutRestore({
+  at,
+  map,
+  passphraseFile,
+  withoutSecrets,
+  sshKey,
+  hostKey,
+}: RestoreFlags): void {
+  if ((at ?? map ?? passphraseFile ?? withoutSecrets ?? sshKey ?? hostKey) === undefined) return;
+  throw new SkepError(
+    'InvalidRequest',
+    '--at, --map, --passphrase-file, --without-secrets, --ssh-key and --host-key need --restore',
+  );
+}
+
+function sourceOf(cli: Cli, typed: string, flags: KeyFlags): Source {
+  if (typed.endsWith('.skep-backup') || (cli.io.exists(typed) && !cli.io.exists(`${typed}/`)))
+    return { file: typed };
+  const target = checkedTarget('--restore', typed);
+  return { target, login: keysOf(cli, target, flags, true) };
+}
+
+function momentOf({ io }: Cli, text: string): Moment {
+  // Nine to eleven digits are seconds since 1970.
+  if (backupIdSchema.safeParse(text).success && !/^\d{9,11}$/.test(text)) return { id: text.slice(0, 8) };
+  return { until: parseTime('--at', text, { now: io.clock.now(), offsetMinutes: io.offsetMinutes }) };
+}
+
+function mapOf(text: string): [string, string] {
+  const [, old, heir] = /^([^=]+)=(.+)$/.exec(text) ?? [];
+  if (old !== undefined && heir !== undefined) return [old, heir];
+  throw new SkepError('InvalidRequest', `--map: ${JSON.stringify(text)} is not OLD=NEW`, { field: '--map' });
+}
+
+export function restoreOptionsOf(
+  cli: Cli,
+  options: AddOptions,
+  typed: string,
+  flags: RestoreFlags,
+): RestoreOptions {
+  const source = sourceOf(cli, typed, flags);
+  const withoutSecrets = flags.withoutSecrets === true;
+  const isSkipped = withoutSecrets && 'file' in source && flags.passphraseFile === undefined;
+  let asked: Promise<string | undefined> | undefined;
+  return {
+    ...options,
+    source,
+    moment: flags.at === undefined ? undefined : momentOf(cli, flags.at),
+    maps: (flags.map ?? []).map(mapOf),
+    withoutSecrets,
+    passphrase() {
+      asked ??= isSkipped ? Promise.resolve(undefined) : readPassphrase(cli, flags);
+      return asked;
+    },
+  };
+}

@@ -1,0 +1,156 @@
+/** The first half of `skep host add --restore`: reads the backup, looks at the hosts, and makes the plan. It changes nothing. */
+import { X509Certificate } from 'node:crypto';
+import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
+import { madeBy } from '../../../base/certificates.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import { shellWord } from '../../../base/core/text.ts';
+import type { Cli } from '../../cli.ts';
+import type { Facts } from '../core/facts.ts';
+import type { AddPlan } from '../core/plan.ts';
+import { awaitInstaller } from '../install.ts';
+import type { Visited, Visits } from '../members.ts';
+import { type AddOptions, forHosts, type Survey, stopAt, survey } from '../survey.ts';
+import { type NewHost, type PlanInput, planRestore, type RestorePlan } from './core/plan.ts';
+import { momentText } from './core/prose.ts';
+import type { Moment, Saved, Source } from './core/saved.ts';
+import { roomScript } from './core/scripts.ts';
+import { refuseLiving } from './core/steps.ts';
+import { viewOn } from './host-steps.ts';
+import type { OpenedBackup } from './ports.ts';
+
+export interface RestoreOptions extends AddOptions, Pick<PlanInput, 'maps'> {
+  readonly source: Source;
+  readonly moment: Moment | undefined;
+  readonly withoutSecrets: boolean;
+  /** It asks only once. */
+  passphrase(): Promise<string | undefined>;
+}
+
+export interface Prepared {
+  readonly backup: OpenedBackup;
+  readonly found: Survey;
+  readonly plan: RestorePlan;
+  /** How far a run that was cut has come. Undefined: the store is not restored yet. */
+  readonly begun: RecoveryView | undefined;
+}
+
+export async function prepare(
+  cli: Cli,
+  visits: Visits,
+  options: RestoreOptions,
+  scratch: string,
+): Promise<Prepared> {
+  const { source, passphrase, maps } = options;
+  const hosts = await visitAll(cli, visits, options.destinations);
+  const begun = await progressOn(cli, hosts);
+  const backups = await cli.io.backups();
+  cli.note('Reading the backup…');
+  const earlier = begun?.recovery?.snapshot;
+  const moment = options.moment ?? (earlier === undefined ? undefined : { id: earlier });
+  const { remote } = hosts[0] as Visited;
+  const backup = await backups.open({
+    source,
+    moment,
+    host: remote,
+    scratch,
+    passphrase,
+    signal: cli.signal,
+  });
+  const { saved } = backup;
+  if (begun === undefined) {
+    refuseClosedSecrets(saved, options);
+    refuseLiving(await backups.answering(saved.clusterId, oldServersOf(cli, saved)));
+  } else refuseOtherBackup(begun, saved);
+  const found = await survey(cli, visits, { ...options, ...meshOf(saved, options, hosts), isNew: true });
+  const plan = planRestore({ saved, hosts: await newHostsOf(visits, found.plan, saved), maps, begun });
+  return { backup, found, plan, begun };
+}
+
+async function visitAll(cli: Cli, visits: Visits, destinations: readonly string[]): Promise<Visited[]> {
+  const named = destinations.map((destination) => ({ destination }));
+  const closed = await forHosts(cli, named, async ({ destination }) => {
+    const host = await visits.visit(destination);
+    if (!host.facts.isRunning) return;
+    cli.note(`${destination}: waiting for the work of an earlier run`);
+    await awaitInstaller(cli, host.remote, () => undefined);
+    await visits.revisit(host);
+  });
+  stopAt(cli, closed);
+  return await Promise.all(destinations.map((destination) => visits.visit(destination)));
+}
+
+/** A host must be bare, alone in an empty cluster, or in the cluster that an earlier run has restored. */
+async function progressOn(cli: Cli, hosts: readonly Visited[]): Promise<RecoveryView | undefined> {
+  const members = hosts.filter(({ facts }) => facts.cluster !== '' && facts.release !== '');
+  let view: RecoveryView | undefined;
+  for (const { remote } of members) view ??= await viewOn(cli, remote);
+  const others = members.filter(({ facts }) => view === undefined || !belongsTo(view, facts));
+  stopAt(
+    cli,
+    others.map(({ destination, facts }) => ({
+      destination,
+      error: new SkepError(
+        'InvalidStateTransition',
+        `it is in cluster ${facts.cluster}, and a restore needs new hosts`,
+        {
+          hint: `leave it out, or delete its data of Skep (volumes stay): ssh -t ${shellWord(destination)} sh /opt/skep/current/install.sh --uninstall --purge`,
+        },
+      ),
+    })),
+  );
+  return view?.recovery === undefined ? undefined : view;
+}
+
+/** An old host has the id of the restored cluster too, and perhaps the name of a new host. */
+function belongsTo({ clusterId, recovery, isEmpty, hosts }: RecoveryView, facts: Facts): boolean {
+  if (recovery === undefined) return isEmpty && hosts.join() === facts.name;
+  if (facts.cluster !== clusterId || facts.certificate === '') return false;
+  return madeBy(new X509Certificate(facts.certificate).validFromDate.getTime()) >= recovery.at;
+}
+
+function refuseClosedSecrets({ closedSecrets }: Saved, { withoutSecrets }: RestoreOptions): void {
+  if (closedSecrets.length === 0 || withoutSecrets) return;
+  throw new SkepError(
+    'InvalidRequest',
+    `nothing opens ${closedSecrets.slice(0, 10).join(', ')} in this backup`,
+    {
+      hint: 'give its passphrase with --passphrase-file FILE. If it has none, add --without-secrets, and set them again afterwards',
+    },
+  );
+}
+
+/** A context may know servers that came after the backup. */
+const oldServersOf = ({ context }: Cli, { clusterId, servers }: Saved): string[] => [
+  ...new Set([...servers, ...(context?.context.clusterId === clusterId ? context.context.servers : [])]),
+];
+
+function refuseOtherBackup({ clusterId, recovery }: RecoveryView, saved: Saved): void {
+  if (recovery === undefined || (clusterId === saved.clusterId && recovery.asOf === saved.at)) return;
+  const has = `cluster ${clusterId} from its backup of ${momentText(recovery.asOf)}`;
+  throw new SkepError('ResourceConflict', `these hosts have restored another backup already: ${has}`, {
+    hint: 'to continue that restore, name that backup. To begin again, type on each host: sh /opt/skep/current/install.sh --uninstall --purge',
+  });
+}
+
+/** Traffic that was encrypted stays so, unless the user says otherwise. */
+function meshOf(
+  { meshRange }: Saved,
+  options: RestoreOptions,
+  hosts: readonly Visited[],
+): Partial<AddOptions> {
+  const isOpen = options.mesh === undefined && hosts.every(({ facts }) => facts.cluster === '');
+  return isOpen && meshRange !== undefined ? { mesh: true, meshRange } : {};
+}
+
+function newHostsOf(visits: Visits, { hosts }: AddPlan, { volumes, images }: Saved): Promise<NewHost[]> {
+  const repositories = [...volumes.flatMap(({ data }) => ('from' in data ? data : [])), ...images];
+  const wanted = repositories.map(({ from }) => from.target).filter((target) => target.startsWith('/'));
+  return Promise.all(
+    hosts.map(async ({ name, destination, role, facts }) => {
+      const { remote } = await visits.visit(destination);
+      const [kib, ...folders] = (await remote.must(roomScript([...new Set(wanted)]))).trim().split('\n');
+      const freeBytes = Number(kib) * 1_024;
+      return { name, destination, arch: facts.arch ?? '', isServer: role === 'both', freeBytes, folders };
+    }),
+  );
+}

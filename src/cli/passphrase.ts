@@ -1,0 +1,33 @@
+/** Reads the passphrase of the backups. */
+import { messageOf, SkepError } from '../base/core/errors.ts';
+import type { Cli } from './cli.ts';
+import { mayAsk, readPassword } from './prompt.ts';
+
+export interface PassphraseFlags {
+  readonly passphraseFile?: string;
+}
+
+/** From the file, or else from the terminal. Undefined: there is neither. */
+export async function readPassphrase(
+  cli: Cli,
+  { passphraseFile }: PassphraseFlags,
+  question = 'Passphrase of the backup',
+): Promise<string | undefined> {
+  if (passphraseFile === undefined)
+    return mayAsk(cli) ? oneLine(await readPassword(cli, question)) : undefined;
+  const field = '--passphrase-file';
+  let text: string;
+  try {
+    text = cli.io.readFile(passphraseFile);
+  } catch (cause) {
+    throw new SkepError('InvalidRequest', `${field}: ${messageOf(cause)}`, { field, cause });
+  }
+  // An editor adds these, and nobody would type them at a restore.
+  return oneLine(text.replace(/^\ufeff|[\r\n]+$/g, ''));
+}
+
+/** An arrow key would become part of it unseen. */
+function oneLine(passphrase: string): string {
+  if (!/[\p{Cc}\ufffd]/u.test(passphrase)) return passphrase;
+  throw new SkepError('InvalidRequest', 'the passphrase must be one line of text, without special keys');
+}

@@ -1,0 +1,30 @@
+/** Finds out whether servers of a cluster are alive. It shows no certificate, and sends no request. */
+import { connect } from 'node:tls';
+import { splitPort } from '../../../model/address.ts';
+import { identityOfNames } from '../../../model/identity.ts';
+
+const deadlineMs = 3_000;
+
+/** A server whose certificate has expired is alive too, so only the name in it counts. */
+function clusterAt(address: string): Promise<string | undefined> {
+  const place = splitPort(address);
+  if (place === undefined) return Promise.resolve(undefined);
+  return new Promise((resolve) => {
+    const socket = connect({ ...place, rejectUnauthorized: false });
+    const late = setTimeout(() => socket.destroy(), deadlineMs);
+    socket.once('secureConnect', () => {
+      resolve(identityOfNames(socket.getPeerX509Certificate()?.subjectAltName)?.clusterId);
+      socket.destroy();
+    });
+    socket.on('error', () => undefined);
+    socket.once('close', () => {
+      clearTimeout(late);
+      resolve(undefined);
+    });
+  });
+}
+
+export async function answering(clusterId: string, addresses: readonly string[]): Promise<string[]> {
+  const found = await Promise.all(addresses.map(clusterAt));
+  return addresses.filter((_, place) => found[place] === clusterId);
+}

@@ -1,0 +1,276 @@
+/** Opens a backup for `skep host add --restore`, and checks that each part which it names is there. */
+import { createWriteStream, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { backupsAmong, snapshotsIn, taggedIn } from '../../../agent/volumes/core/restic-text.ts';
+import { messageOf, SkepError } from '../../../base/core/errors.ts';
+import { someOf } from '../../../base/core/text.ts';
+import { readJson } from '../../../base/image-wire.ts';
+import { idOfKey, keyIdIn, openValue, publicKeyOf, unwrapKey } from '../../../base/node/sealing.ts';
+import { systemClock } from '../../../base/node/system-clock.ts';
+import { type BackupSecrets, secretsIn, unlock } from '../../../daemon/backup-secrets.ts';
+import { closedNames } from '../../../daemon/core/sealed-values.ts';
+import {
+  backupsIn,
+  imagesPath,
+  type Manifest,
+  manifestFile,
+  parseManifest,
+  repositoryAt,
+  repositoryOfVolume,
+  storeFile,
+  storePath,
+  type Tagged,
+} from '../../../model/backup-manifest.ts';
+import { isWithin } from '../../../model/host-mounts.ts';
+import type { Volume } from '../../../model/volume.ts';
+import { type Backup, type Repository, repositorySchema } from '../../../model/volume-backup.ts';
+import { volumeText } from '../../../model/volume-use.ts';
+import { inspectBackup } from '../../../store/backup-file.ts';
+import { backupKeysKey } from '../../../store/core/keys.ts';
+import { momentText } from '../../hosts/restore/core/prose.ts';
+import type { Moment, Saved, SavedVolume, Source } from '../../hosts/restore/core/saved.ts';
+import type { Backups, OpenedBackup, Reading } from '../../hosts/restore/ports.ts';
+import { answering } from './answering.ts';
+import { type RemoteRestic, withRemoteRestic } from './remote-restic.ts';
+import { factsIn, lostImagesOf, SavedRecords, volumesIn } from './saved-records.ts';
+
+/** The only directory in which a new host reads backups. */
+const backupFolder = '/var/backups/skep';
+/** sshd drops logins when more than ten wait. */
+const listingsAtOnce = 4;
+
+type Target = Extract<Source, { target: string }>;
+/** By id. */
+type Keys = ReadonlyMap<string, string>;
+
+interface Contents {
+  readonly records: SavedRecords;
+  readonly keys: Keys;
+  readonly snapshot: string | undefined;
+  readonly images: Saved['images'];
+  /** Where the backups of a volume are, and which of them counts. A text says why it has none. */
+  placeOf(volume: Volume): { from: Repository; choose(all: readonly Backup[]): Backup | undefined } | string;
+}
+
+export const backups: Backups = {
+  answering,
+  open: (reading) =>
+    withRemoteRestic(reading.host, async (restic) => {
+      const { source } = reading;
+      const contents = await ('file' in source
+        ? ofFile(source.file, reading)
+        : ofTarget(source, reading, restic));
+      return await opened(contents, restic, reading.signal);
+    }),
+};
+
+async function opened(contents: Contents, restic: RemoteRestic, signal: AbortSignal): Promise<OpenedBackup> {
+  const { records, keys, snapshot, images } = contents;
+  const facts = factsIn(records, systemClock.now());
+  const volumes: SavedVolume[] = [];
+  const waiting = volumesIn(records).values();
+  const work = async (): Promise<void> => {
+    for (const volume of waiting) {
+      const { domain, name, home, isOfHost } = volume;
+      volumes.push({ domain, name, home, isOfHost, data: await dataOf(contents.placeOf(volume), restic) });
+      signal.throwIfAborted();
+    }
+  };
+  await Promise.all(Array.from({ length: listingsAtOnce }, work));
+  const saved: Saved = {
+    ...facts,
+    snapshot,
+    images,
+    volumes: volumes.sort((a, b) => (volumeText(a) < volumeText(b) ? -1 : 1)),
+    lostImages: lostImagesOf(records, facts.work, images),
+    closedSecrets: closedNames((await secretsIn(records.file))?.values ?? [], keys),
+  };
+  return { saved, file: records.file.path, keys: [...keys.values()] };
+}
+
+const isOutside = (target: string): boolean => target.startsWith('/') && !isWithin(target, backupFolder);
+
+async function dataOf(
+  place: ReturnType<Contents['placeOf']>,
+  restic: RemoteRestic,
+): Promise<SavedVolume['data']> {
+  if (typeof place === 'string') return { lack: place };
+  const { from, choose } = place;
+  if (isOutside(from.target))
+    return { lack: `its backups are in ${from.target}, which is not below ${backupFolder}` };
+  try {
+    const backup = choose(backupsAmong(snapshotsIn(await restic.snapshots(from))));
+    return backup === undefined ? { lack: `its backup is not in ${from.target}` } : { from, backup };
+  } catch (error) {
+    const isGone = error instanceof SkepError && error.code === 'ResourceNotFound';
+    return { lack: isGone ? `${from.target} holds no repository` : messageOf(error) };
+  }
+}
+
+/** @throws SkepError when the backup has another passphrase */
+function keysIn(secrets: BackupSecrets | undefined, passphrase: string | undefined): Keys {
+  if (secrets?.ring.passphrase === undefined || passphrase === undefined) return new Map();
+  const own = unlock(secrets, passphrase);
+  const keys = secrets.ring.keys.flatMap(({ wraps }) => unwrapKey(wraps[publicKeyOf(own)] ?? '', own) ?? []);
+  return new Map(keys.map((key) => [idOfKey(key), key]));
+}
+
+/** @param all the newest first */
+const newestOf = (volume: Volume, all: readonly Backup[], until = Infinity): Backup | undefined =>
+  all.find((one) => one.at <= until && one.volume === volumeText(volume.backedUpAs ?? volume));
+
+async function ofFile(path: string, { moment, passphrase, signal }: Reading): Promise<Contents> {
+  if (moment !== undefined && 'id' in moment)
+    throw new SkepError(
+      'InvalidRequest',
+      'with a file, --at takes a time, which chooses the backups of the volumes',
+    );
+  const records = await SavedRecords.read(path, signal);
+  const secrets = await secretsIn(records.file);
+  const keys = keysIn(secrets, secrets?.ring.passphrase && (await passphrase()));
+  return {
+    records,
+    keys,
+    snapshot: undefined,
+    images: [],
+    placeOf(volume) {
+      if (volume.backup === undefined) return 'it has no backup';
+      const key = backupKeysKey('backup', volume);
+      const sealed = records.sealed(key);
+      if (sealed === undefined)
+        return `its backups belong to those of the cluster: name that target, and not the file`;
+      const opener = keys.get(keyIdIn(sealed) ?? '');
+      const from = opener && readJson(repositorySchema, `${openValue(opener, key, sealed)}`);
+      if (!from) return 'nothing opens the password of its backups';
+      return { from, choose: (all) => newestOf(volume, all, moment?.until) };
+    },
+  };
+}
+
+async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic): Promise<Contents> {
+  const { target, login } = source;
+  const { moment, scratch, signal } = reading;
+  const store = await storeOf(source, reading);
+  const all = await backupsAt(target, store, restic);
+  const { id: snapshot } = chosen(all, moment);
+  const fetch = async (id: string, file: string): Promise<string> => {
+    const path = join(scratch, `${id}-${file}`);
+    await restic.dump(store, id, file, createWriteStream(path, { mode: 0o600 })).catch((error: unknown) => {
+      signal.throwIfAborted();
+      throw new SkepError('InvalidRequest', `backup ${id} cannot be read: ${messageOf(error)}`, {
+        hint: choices(all),
+      });
+    });
+    return path;
+  };
+  const [manifestPath, path] = await Promise.all([fetch(snapshot, manifestFile), fetch(snapshot, storeFile)]);
+  const manifest = parseManifest(readFileSync(manifestPath, 'utf8'));
+  const records = await SavedRecords.read(path, signal);
+  if (records.file.header.clusterId !== manifest.clusterId)
+    throw new SkepError('InvalidRequest', `the parts of backup ${snapshot} are of different clusters`, {
+      hint: choices(all),
+    });
+  // The passphrase may have changed since. The newest backup has the older keys too.
+  const newest = all[0]?.id ?? snapshot;
+  const ring = await secretsIn(
+    newest === snapshot ? records.file : await inspectBackup(await fetch(newest, storeFile)),
+  );
+  const keys = await keysOfAny([ring, await secretsIn(records.file)], store.keys.password);
+  return {
+    records,
+    keys,
+    snapshot,
+    images: await imagesAt(source, manifest, restic),
+    placeOf(volume) {
+      const entry = manifest.volumes.find(({ id }) => id === volume.id);
+      const gap = manifest.gaps.find(({ name }) => name === volumeText(volume));
+      if (entry === undefined) return gap?.kind === 'off' ? 'its backup was turned off' : 'it has no backup';
+      const from = repositoryOfVolume(target, login, entry);
+      // A target of its own may have a later backup. Volumes that are mounted together stay of one moment.
+      const isFree = 'target' in entry.repository && entry.mountedWith.length === 0;
+      const until =
+        moment !== undefined && snapshot !== newest ? Math.max(manifest.at, entry.backup.at) : Infinity;
+      const named = (one: Backup): boolean => one.id === entry.backup.id;
+      return {
+        from,
+        choose: (found) => (isFree ? newestOf(volume, found, until) : undefined) ?? found.find(named),
+      };
+    },
+  };
+}
+
+/** The passphrase has opened the target, so a keyring with another one is no reason to stop. */
+function keysOfAny(rings: readonly (BackupSecrets | undefined)[], passphrase: string): Keys {
+  for (const ring of rings) {
+    try {
+      const keys = keysIn(ring, passphrase);
+      if (keys.size > 0) return keys;
+    } catch (error) {
+      if (!(error instanceof SkepError)) throw error;
+    }
+  }
+  return new Map();
+}
+
+async function storeOf({ target, login }: Target, reading: Reading): Promise<Repository> {
+  if (isOutside(target))
+    throw new SkepError(
+      'InvalidRequest',
+      `new hosts read backups only below ${backupFolder}, and not in ${target}`,
+      {
+        hint: `mount it on each host at ${backupFolder}/NAME, and name that directory`,
+      },
+    );
+  const passphrase = await reading.passphrase();
+  if (passphrase) return repositoryAt(target, storePath, login, passphrase.normalize('NFC'));
+  throw new SkepError('InvalidRequest', 'the backup needs its passphrase', {
+    hint: 'type it at a terminal, or add --passphrase-file FILE',
+  });
+}
+
+/** The newest first. */
+async function backupsAt(target: string, store: Repository, restic: RemoteRestic): Promise<Tagged[]> {
+  const listed = await restic.snapshots(store).catch((error: unknown) => {
+    const code = error instanceof SkepError ? error.code : undefined;
+    if (code === 'ResourceExists')
+      throw new SkepError('InvalidRequest', `this is not the passphrase of ${target}`);
+    if (code !== 'ResourceNotFound') throw error;
+    throw new SkepError('ResourceNotFound', `${target} holds no backup of a cluster`, {
+      hint: "name the target as you gave it to 'skep backup to'. It has the directory store",
+    });
+  });
+  const all = backupsIn(taggedIn(listed));
+  if (all.length > 0) return all;
+  throw new SkepError('ResourceNotFound', `${target} holds no complete backup: the first one has not ended`, {
+    hint: "if you have a file of 'skep backup save', name that",
+  });
+}
+
+const choices = (all: readonly Tagged[]): string =>
+  `choose one with --at: ${someOf(
+    all.map(({ id, at }) => `${id} (${momentText(at)})`),
+    20,
+  )}`;
+
+function chosen(all: readonly Tagged[], moment: Moment | undefined): Tagged {
+  const found = all.find(({ id, at }) => !moment || ('id' in moment ? id === moment.id : at <= moment.until));
+  if (found !== undefined) return found;
+  throw new SkepError('ResourceNotFound', 'the target has no such backup', {
+    field: '--at',
+    hint: choices(all),
+  });
+}
+
+/** Those that are there. The plan names the others as lost. */
+async function imagesAt(
+  { target, login }: Target,
+  manifest: Manifest,
+  restic: RemoteRestic,
+): Promise<Saved['images']> {
+  if (manifest.images.length === 0) return [];
+  const from = repositoryAt(target, imagesPath, login, manifest.imagesPassword);
+  const there = taggedIn(await restic.snapshots(from).catch(() => 'null'));
+  return manifest.images
+    .filter(({ snapshot }) => there.some(({ id }) => snapshot.startsWith(id)))
+    .map((image) => ({ ...image, from }));
+}

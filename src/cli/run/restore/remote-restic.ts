@@ -1,0 +1,131 @@
+/** Reads repositories with restic on a host that may be bare. The keys go through the input, and lie only in memory. */
+import type { Writable } from 'node:stream';
+import {
+  lastingFailure,
+  resticFailure,
+  resticVariables,
+  sshAlias,
+  sshConfig,
+} from '../../../agent/volumes/core/restic-text.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import { shellWord } from '../../../base/core/text.ts';
+import { parseTarget } from '../../../model/backup-target.ts';
+import type { Repository } from '../../../model/volume-backup.ts';
+import type { HostShell } from '../../hosts/restore/ports.ts';
+
+const fetchDeadlineMs = 10 * 60_000;
+/** restic would try again for a quarter of an hour. */
+const listSeconds = 90;
+const dumpSeconds = 3_600;
+const statusOfTimeout = 124;
+const sshMark = 'ssh said:';
+
+/** Prints the path of restic. Without one, it unpacks that of the distribution, and leaves apt's own files alone. */
+const findScript = `command -v restic && exit
+at=$(mktemp -d -p /var/tmp skep-restic.XXXXXX) && cd "$at" && mkdir -p lists/partial cache || exit
+apt() { apt-get -q -o APT::Sandbox::User=root "$@" >&2; }
+own="-o Dir::State::Lists=$at/lists -o Dir::Cache=$at/cache"
+{ cp /var/cache/apt/archives/restic_*.deb . 2>/dev/null || apt download restic || { apt $own update; apt $own download restic; }; } &&
+  dpkg-deb --fsys-tarfile "$(ls ./*.deb | tail -n 1)" | tar -xO ./usr/bin/restic >restic && chmod 755 restic &&
+  ./restic version >&2 && echo "$at/restic" || { rm -rf "$at"; exit 1; }`;
+
+export interface RemoteRestic {
+  /** What `restic snapshots --json` prints. */
+  snapshots(repository: Repository): Promise<string>;
+  dump(repository: Repository, snapshot: string, file: string, output: Writable): Promise<void>;
+}
+
+/** It fetches restic only if `work` needs it. */
+export async function withRemoteRestic<T>(
+  host: HostShell,
+  work: (restic: RemoteRestic) => Promise<T>,
+): Promise<T> {
+  let found: Promise<string> | undefined;
+  const run = async (
+    repository: Repository,
+    words: readonly string[],
+    seconds: number,
+    output?: Writable,
+  ) => {
+    found ??= findRestic(host);
+    return await runRestic(host, { program: await found, repository, words, seconds, output });
+  };
+  try {
+    return await work({
+      // A note about the repository may come first.
+      snapshots: async (repository) =>
+        /^(\[|null).*/m.exec(await run(repository, ['snapshots', '--json'], listSeconds))?.[0] ?? 'null',
+      dump: async (repository, snapshot, file, output) =>
+        void (await run(repository, ['dump', '--quiet', '--', snapshot, `/${file}`], dumpSeconds, output)),
+    });
+  } finally {
+    const [unpacked] = /^\/var\/tmp\/skep-restic\.\w+/.exec((await found?.catch(() => '')) ?? '') ?? [];
+    if (unpacked !== undefined) await host.run(`rm -rf ${unpacked}`).catch(() => undefined);
+  }
+}
+
+async function findRestic(host: HostShell): Promise<string> {
+  const { code, stdout, stderr } = await host.run(findScript, { deadlineMs: fetchDeadlineMs });
+  if (code === 0) return stdout.trim();
+  const why = stderr.trim().split('\n').at(-1);
+  throw new SkepError(
+    'InvalidStateTransition',
+    `${host.destination} has no restic to read the backup: ${why}`,
+    {
+      hint: "make 'apt-get download restic' work there, or put restic on its PATH",
+    },
+  );
+}
+
+/** Shell lines that set the variables and write the files. */
+function keyLines({ target: typed, keys }: Repository): string {
+  const target = parseTarget(typed);
+  if (target === undefined) throw new SkepError('InvalidRequest', `${typed} is no target`);
+  const files = target.kind === 'sftp' &&
+    keys.ssh && {
+      key: `${keys.ssh.key.replaceAll('\r', '').trimEnd()}\n`,
+      known_hosts: keys.ssh.hostKeys.map((one) => `${sshAlias} ${one}\n`).join(''),
+      config: sshConfig(target, { key: 'key', knownHosts: 'known_hosts' }),
+    };
+  return [
+    ...Object.entries(resticVariables(target, keys)).map(
+      ([name, value]) => `export ${name}=${shellWord(value)}`,
+    ),
+    ...Object.entries(files || {}).map(([name, text]) => `printf %s ${shellWord(text)} >${name}`),
+  ].join('\n');
+}
+
+interface Call {
+  readonly program: string;
+  readonly repository: Repository;
+  readonly words: readonly string[];
+  readonly seconds: number;
+  readonly output: Writable | undefined;
+}
+
+async function runRestic(
+  host: HostShell,
+  { program, repository, words, seconds, output }: Call,
+): Promise<string> {
+  const { target } = repository;
+  const sftp = target.startsWith('sftp:')
+    ? [`--option=sftp.command=ssh -F config -E log ${sshAlias} -s sftp`]
+    : [];
+  const command = [program, '--no-lock', '--no-cache', ...sftp, ...words].map(shellWord).join(' ');
+  const script = `umask 077; keys=$(mktemp -d -p /run 2>/dev/null || mktemp -d) || exit
+trap 'rm -rf "$keys"' EXIT; trap 'exit 1' HUP PIPE TERM
+cd "$keys" && : >log && eval "$(cat)" || exit
+timeout ${seconds} ${command} </dev/null; status=$?
+echo '${sshMark}' >&2; cat log >&2; exit $status`;
+  const options = {
+    input: keyLines(repository),
+    deadlineMs: (seconds + 60) * 1_000,
+    ...(output && { output }),
+  };
+  const { code, stdout, stderr } = await host.run(script, options);
+  if (code === 0) return stdout;
+  const [said = '', sshSaid = ''] = stderr.split(`${sshMark}\n`);
+  const lasting = said.split('\n').map((line) => lastingFailure(target, line, () => sshSaid));
+  const late = new SkepError('Timeout', `${target} has not answered ${host.destination} within ${seconds} s`);
+  throw lasting.find(Boolean) ?? (code === statusOfTimeout ? late : resticFailure(target, said, sshSaid));
+}

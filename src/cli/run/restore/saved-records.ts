@@ -1,0 +1,227 @@
+/** Reads from a backup of the store what the plan of a restore tells. */
+import { z } from 'zod';
+import { SkepError } from '../../../base/core/errors.ts';
+import { readJson } from '../../../base/image-wire.ts';
+import { splitPort, withPort } from '../../../model/address.ts';
+import { userSchema } from '../../../model/auth.ts';
+import { newestFormat } from '../../../model/capabilities.ts';
+import { cellLabels } from '../../../model/cell-labels.ts';
+import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
+import { boundDirectory, systemPath } from '../../../model/host-mounts.ts';
+import { fullImageName, imagesToRun } from '../../../model/image-name.ts';
+import type { Schedule } from '../../../model/schedule.ts';
+import type { Volume } from '../../../model/volume.ts';
+import { allMounts, type Mounting, volumesOf, volumeText } from '../../../model/volume-use.ts';
+import { pushedSchema } from '../../../server/images/pushed.ts';
+import {
+  type BackupFile,
+  readBackup,
+  type VerifiedBackup,
+  verifyBackup,
+} from '../../../store/backup-file.ts';
+import { decode } from '../../../store/core/codec.ts';
+import { caSetKey, parseKey, pushedImagePrefix, sealedPrefix, userPrefix } from '../../../store/core/keys.ts';
+import type { Kind, RecordOf } from '../../../store/core/kinds.ts';
+import { hadData } from '../../../store/core/new-hosts.ts';
+import type { Saved, SavedWork } from '../../hosts/restore/core/saved.ts';
+
+export class SavedRecords {
+  readonly file: BackupFile;
+  readonly #byKind = new Map<string, string[]>();
+  /** The values that the replica does not read, by key. */
+  readonly #others = new Map<string, string>();
+
+  private constructor(file: BackupFile) {
+    this.file = file;
+  }
+
+  /** @throws SkepError when the file is damaged, or this release cannot read all of it */
+  static async read(path: string, signal: AbortSignal): Promise<SavedRecords> {
+    const file = await verifyBackup(path, signal);
+    await refuseUnreadable(file);
+    const records = new SavedRecords(file);
+    for await (const portion of readBackup(file))
+      for (const { key, value } of portion) records.#add(key, value);
+    if (records.#others.has(caSetKey)) return records;
+    throw new SkepError('InvalidRequest', 'this backup is of a cluster without TLS, and new hosts get TLS', {
+      hint: 'restore it by hand, on a host with "insecure: true": skep backup restore FILE',
+    });
+  }
+
+  #add(key: string, value: string): void {
+    const kind = parseKey(key)?.kind;
+    if (kind === undefined) {
+      if ([caSetKey, userPrefix, pushedImagePrefix, sealedPrefix].some((one) => key.startsWith(one)))
+        this.#others.set(key, value);
+    } else if (kind !== 'event' && (kind !== 'actual' || value.includes('"imageData"'))) {
+      const known = this.#byKind.get(kind) ?? [];
+      known.push(value);
+      this.#byKind.set(kind, known);
+    }
+  }
+
+  all<K extends Kind>(kind: K): RecordOf<K>[] {
+    return (this.#byKind.get(kind) ?? []).flatMap((text) => {
+      const record = decode(kind, text);
+      return record.ok ? [record.value] : [];
+    });
+  }
+
+  below(prefix: string): string[] {
+    return [...this.#others].flatMap(([key, value]) => (key.startsWith(prefix) ? value : []));
+  }
+
+  sealed(key: string): string | undefined {
+    return this.#others.get(key);
+  }
+}
+
+const formatSchema = z.object({ v: z.number() });
+
+async function hasLaterRecord(file: BackupFile): Promise<boolean> {
+  for await (const portion of readBackup(file))
+    if (portion.some(({ value }) => (readJson(formatSchema, value)?.v ?? 0) > newestFormat)) return true;
+  return false;
+}
+
+async function refuseUnreadable(file: VerifiedBackup): Promise<void> {
+  const { corrupt, header } = file;
+  const [first] = corrupt;
+  if (first === undefined) return;
+  if (await hasLaterRecord(file))
+    throw new SkepError('InvalidRequest', `a later release of Skep has made this backup: ${header.version}`, {
+      hint: 'use that release, or a newer one',
+    });
+  throw new SkepError(
+    'InvalidRequest',
+    `the backup has a record that cannot be read: ${first.key} (${first.reason})`,
+    {
+      hint: 'choose another backup, or restore this one by hand: skep backup restore --skip-corrupt',
+    },
+  );
+}
+
+const liveLrps = (records: SavedRecords): DesiredLrp[] =>
+  records.all('desired').filter(({ removedAt, rehearsal }) => (removedAt ?? rehearsal) === undefined);
+
+/** Those that had data, without the copies of rehearsals. */
+export function volumesIn(records: SavedRecords): (Volume & { readonly isOfHost: boolean })[] {
+  const rehearsals = records.all('rehearsal').map(({ name }) => name);
+  const ofHosts = new Set(
+    liveLrps(records)
+      .filter(({ everyCell }) => everyCell === true)
+      .flatMap((lrp) => instanceVolumes(lrp).flat()),
+  );
+  return records
+    .all('volume')
+    .filter((volume) => hadData(volume) && !rehearsals.includes(volume.domain))
+    .map((one) => ({ ...one, isOfHost: ofHosts.has(volumeText(one)) && one.name.endsWith(`.${one.home}`) }));
+}
+
+const mounted = (work: Mounting, index: number, cellId?: string | null): string[] =>
+  volumesOf(work, { index, cellId: cellId ?? undefined }).map(volumeText);
+
+function instanceVolumes(lrp: DesiredLrp): string[][] {
+  const indexes = allMounts(lrp).length === 0 ? [] : [...new Set([0, ...wantedIndexes(lrp)])];
+  return indexes.map((index) => mounted(lrp, index, lrp.cells?.[index]));
+}
+
+function workOfLrp(lrp: DesiredLrp): SavedWork {
+  const { constraints = [], tags, arch } = lrp.placement;
+  return { name: lrp.guid, constraints, tags, arch, images: imagesToRun(lrp), volumes: instanceVolumes(lrp) };
+}
+
+function workOfSchedule({ name, job }: Schedule, lrps: readonly DesiredLrp[]): SavedWork[] {
+  if (job.kind === 'in') return [];
+  const service = job.kind === 'like' ? lrps.find(({ guid }) => guid === job.service) : undefined;
+  const own = job.kind === 'like' ? job.change : job.task;
+  const { constraints = [], tags = [], arch } = own.placement ?? {};
+  const domain = job.kind === 'image' ? job.task.domain : (service?.domain ?? '');
+  const volumes = [mounted({ domain, mounts: own.mounts ?? undefined }, 0)];
+  const images = job.kind === 'image' ? [job.task.image] : [];
+  return [{ name: `schedule ${name}`, constraints, tags, arch, images, volumes }];
+}
+
+function hostsIn(records: SavedRecords): Saved['hosts'] {
+  const [presences, specs] = [records.all('presence'), records.all('cellSpec')];
+  const names = [
+    ...presences.map(({ cellId }) => cellId),
+    ...records.all('server').map(({ server }) => server),
+    ...records.all('roster').flatMap(({ cells }) => Object.keys(cells)),
+  ];
+  return [...new Set(names)].sort().map((name) => {
+    const isIts = ({ cellId }: { cellId: string }): boolean => cellId === name;
+    return { name, labels: cellLabels(presences.find(isIts) ?? {}, specs.find(isIts)) };
+  });
+}
+
+/** The address in a mesh may be that of a new host. */
+function serversIn(records: SavedRecords): string[] {
+  const mesh = records.all('meshHost');
+  return records.all('server').flatMap(({ server, apiAddress }) => {
+    if (mesh.length === 0) return apiAddress;
+    const outer = splitPort(mesh.find(({ name }) => name === server)?.endpoint ?? '');
+    const inner = splitPort(apiAddress);
+    return outer && inner ? withPort(outer.host, inner.port) : [];
+  });
+}
+
+function uncoveredIn(records: SavedRecords, lrps: readonly DesiredLrp[]): string[] {
+  const folders = lrps.flatMap((lrp) =>
+    allMounts(lrp).flatMap((mount) =>
+      mount.kind === 'host' && !systemPath.test(mount.source)
+        ? `the host directory ${mount.source} of ${lrp.guid}`
+        : [],
+    ),
+  );
+  const bound = records.all('volume').flatMap((volume) => {
+    const folder = boundDirectory(volume);
+    return folder ? `the host directory ${folder.source} of volume ${volumeText(volume)}` : [];
+  });
+  const unmounted = records
+    .all('actual')
+    .flatMap(({ guid, imageData }) =>
+      (imageData?.folders ?? []).flatMap(({ path, place }) =>
+        place === 'volume' ? [] : `what ${guid} had in ${path}, a VOLUME of its image`,
+      ),
+    );
+  return [...new Set([...folders, ...bound, ...unmounted])];
+}
+
+/** The pushed images that this work runs, and that are not among those that come back. */
+export function lostImagesOf(
+  records: SavedRecords,
+  work: readonly SavedWork[],
+  back: Saved['images'],
+): string[] {
+  const pushed = new Set(
+    records.below(pushedImagePrefix).flatMap((text) => {
+      const one = readJson(pushedSchema, text);
+      return one ? [one.image, `${one.image}@${one.id}`].map(fullImageName) : [];
+    }),
+  );
+  for (const name of back.flatMap(({ names }) => names)) pushed.delete(fullImageName(name));
+  const lost = work.flatMap(({ images }) => images).filter((image) => pushed.has(fullImageName(image)));
+  return [...new Set(lost.map((image) => image.replace(/@.*/, '')))];
+}
+
+export function factsIn(records: SavedRecords, now: number) {
+  const lrps = liveLrps(records);
+  const users = records.below(userPrefix).flatMap((text) => readJson(userSchema, text) ?? []);
+  return {
+    clusterId: records.file.header.clusterId,
+    at: records.file.header.at,
+    hosts: hostsIn(records),
+    servers: serversIn(records),
+    meshRange: records.all('meshHost')[0]?.range,
+    users: users
+      .filter(({ expiresAt, renews }) => renews === true || expiresAt > now)
+      .map(({ name, role, application }) => `${name} (${role}${application ? ` of ${application}` : ''})`),
+    work: [...lrps.map(workOfLrp), ...records.all('schedule').flatMap((one) => workOfSchedule(one, lrps))],
+    uncovered: uncoveredIn(records, lrps),
+    siteNames: [...new Set(records.all('route').flatMap(({ host }) => host || []))],
+    edgeHosts: records.all('edgeSettings')[0]?.hosts ?? [],
+    publicAddresses: records.all('publicAddresses').flatMap(({ all }) => all.map(({ address }) => address)),
+    follows: records.all('follow').map(({ name }) => name),
+  } satisfies Partial<Saved>;
+}

@@ -1,0 +1,42 @@
+/** A recovery brings a cluster back on new hosts, after all old ones are lost: `skep host add --restore`. */
+import { z } from 'zod';
+import { cellLabelsSchema } from './cell-spec.ts';
+import { clusterBackupSchema } from './cluster-backup.ts';
+import { cellIdSchema } from './ids.ts';
+
+/** By the name of an old host: the new one that takes its place. */
+const heirsSchema = z.record(z.string(), cellIdSchema);
+export type Heirs = Readonly<z.infer<typeof heirsSchema>>;
+
+/** How the records of a backup change for the new hosts. */
+export const moveSchema = z.object({
+  heirs: heirsSchema,
+  /** By the name of a new host: the labels that it inherits. */
+  labels: z.record(cellIdSchema, cellLabelsSchema),
+  /** By volume: its new name. The volumes of an LRP that runs on every cell are named after their hosts. */
+  renames: z.record(z.string(), z.string()),
+  /** The backup in its target, which the store in it cannot know yet. Absent: it is a file. */
+  backup: clusterBackupSchema.shape.last,
+});
+export type Move = Readonly<z.infer<typeof moveSchema>>;
+
+/** Under `brain/recovery`. It stays for ever, because it keeps the old hosts out. */
+export const recoverySchema = z.object({
+  v: z.literal(1),
+  heirs: heirsSchema,
+  /** The id of the backup in its target. Absent: it is a file. */
+  snapshot: z.string().optional(),
+  /** When the store was restored. The certificates of hosts from before then do not count. */
+  at: z.number(),
+  /** When the backup was made. */
+  asOf: z.number(),
+  /** When the new hosts and the images were there. Until then nothing is placed. */
+  startedAt: z.number().optional(),
+});
+export type Recovery = Readonly<z.infer<typeof recoverySchema>>;
+
+export const heirOf = (heirs: Heirs, host: string | undefined) =>
+  host !== undefined && Object.hasOwn(heirs, host) ? heirs[host] : undefined;
+
+/** The owner in the restored settings of the backups. No target names it, so nothing is written until it is taken over. */
+export const noOwner = 'nobody';

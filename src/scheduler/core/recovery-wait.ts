@@ -1,0 +1,21 @@
+/** Why work must wait while the cluster comes back on new hosts. */
+import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { instanceName } from '../../model/ids.ts';
+import type { Storage } from '../../model/storage.ts';
+import { awaitedService, awaitsHosts } from '../../store/core/recovery.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+/** @param instance undefined for a task */
+export function recoveryWait(state: ClusterState, instance: ActualLrp | undefined): Storage['wait'] {
+  if (awaitsHosts(state))
+    return {
+      cause: { code: 'recovery' },
+      change: 'wait. If skep host add --restore has ended, type it again',
+    };
+  const service = instance && awaitedService(state, instance);
+  if (instance === undefined || service === undefined) return undefined;
+  return {
+    cause: { code: 'recovery', wanted: [service] },
+    change: `see why it does not run: skep why ${service}. To start without it: skep stop ${instanceName(instance.guid, instance.index)}`,
+  };
+}

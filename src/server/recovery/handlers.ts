@@ -1,0 +1,109 @@
+/** The second half of a recovery. The restore of the store has held every volume, and every instance. */
+
+import { authorize } from '../../api/access.ts';
+import type { RecoveryView, VolumeOrder } from '../../api/recovery/recovery-routes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { type DesiredLrp, wantedIndexes } from '../../model/desired-lrp.ts';
+import { noOwner } from '../../model/recovery.ts';
+import { isHeldBack } from '../../model/refusal-cause.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumesOf, volumeText } from '../../model/volume-use.ts';
+import { backupKeysKey, recoveryKey } from '../../store/core/keys.ts';
+import { awaitedService, isOnItsWay } from '../../store/core/recovery.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
+import { serviceHealth } from '../applications/service-health.ts';
+import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { sealedPut } from '../routes/https/sealed.ts';
+import { beginNewData, receivingCell } from '../volumes/backups/restore-job.ts';
+import { decodeRecord, latestState, put, write } from '../write.ts';
+
+const shownMax = 1_000;
+
+function volumeView(volume: Volume): RecoveryView['volumes'][number] {
+  const { job, hold, isNew, home, ended } = volume;
+  const name = volumeText(volume);
+  if (isNew !== true || hold === undefined) return { volume: name, state: 'ready', home, text: '' };
+  if (job?.kind === 'restore' || job?.kind === 'import')
+    return { volume: name, state: 'restoring', home: job.to, text: job.progress?.text ?? '' };
+  return { volume: name, state: 'waiting', text: ended?.['restore']?.text ?? hold.text };
+}
+
+/** The reason in the record of an instance may be over already, so this looks at what it has waited for. */
+function isStarting(state: ClusterState, lrp: DesiredLrp, instance: ActualLrp | undefined): boolean {
+  if (instance === undefined) return true;
+  if (!isHeldBack(instance.placementError?.cause)) return isOnItsWay(instance);
+  const isHeld = volumesOf(lrp, {
+    index: instance.index,
+    cellId: lrp.cells?.[instance.index] ?? undefined,
+  }).some((use) => volumeOf(state, use)?.hold !== undefined);
+  return !isHeld && awaitedService(state, instance) === undefined;
+}
+
+function lrpView(state: ClusterState, lrp: DesiredLrp, now: number): RecoveryView['lrps'] {
+  const open = [...wantedIndexes(lrp)]
+    .map((index) => state.actual.get(lrp.guid)?.get(index)?.ordinary?.value)
+    .filter((one) => one?.state !== 'RUNNING' && one?.state !== 'COMPLETED');
+  if (open.length === 0) return [];
+  const { why } = serviceHealth(state, lrp, now);
+  return [{ guid: lrp.guid, isStarting: open.some((one) => isStarting(state, lrp, one)), text: why }];
+}
+
+const showRecovery: Handler<'showRecovery'> = async (context, _input, call) => {
+  const state = await currentState(context, call.signal);
+  const { recovery, desired, tasks, secrets, schedules, volumes, cells, servers, roster, edge } = state;
+  const lrps: RecoveryView['lrps'] = [];
+  for (const { value } of desired.values())
+    if (lrps.length < shownMax) lrps.push(...lrpView(state, value, context.clock.now()));
+  return {
+    clusterId: context.clusterId,
+    recovery: recovery?.value,
+    hosts: [...new Set([...servers.keys(), ...cells.keys(), ...Object.keys(roster?.value.cells ?? {})])],
+    cells: [...cells.keys()],
+    isEmpty: [desired, tasks, secrets, schedules, volumes.all, edge.routes].every(({ size }) => size === 0),
+    ownsTarget: (state.clusterBackup?.value.owner ?? noOwner) !== noOwner,
+    volumes: [...volumes.all.values()].map(({ value }) => volumeView(value)),
+    lrps,
+  };
+};
+
+async function orderRestore(context: ApiContext, order: VolumeOrder, call: Call): Promise<void> {
+  const { state } = context.replica;
+  const volume = volumeOf(state, order);
+  if (volume === undefined || volumeView(volume).state !== 'waiting') return;
+  const job = {
+    kind: 'restore',
+    id: randomName(context.rng),
+    by: call.actor,
+    since: context.clock.now(),
+    to: receivingCell(state, volume, order.cell),
+    backup: order.backup,
+    isForeign: true,
+  } as const;
+  const keys = JSON.stringify(order.from);
+  await beginNewData(context, call, volume, job, [
+    await sealedPut(context, backupKeysKey('restore', volume), keys, call.signal),
+  ]);
+}
+
+const continueRecovery: Handler<'continueRecovery'> = async (context, { body }, call) => {
+  // The cells dial for the caller, as in a restore from another repository.
+  if (call.caller) authorize(call.caller, 'console');
+  await latestState(context, call.signal);
+  if (context.replica.state.recovery === undefined)
+    throw new SkepError('InvalidStateTransition', 'this cluster was not restored on new hosts', {
+      hint: 'to restore a volume: skep volume restore NAME',
+    });
+  for (const order of body.volumes) await orderRestore(context, order, call);
+  if (!body.start) return {};
+  await write(context, call, [recoveryKey], ([record]) => {
+    const recovery = decodeRecord('recovery', record);
+    if (recovery === undefined || recovery.startedAt !== undefined) return { result: undefined };
+    return { puts: [put(recoveryKey, { ...recovery, startedAt: context.clock.now() })], result: undefined };
+  });
+  return {};
+};
+
+export const recoveryHandlers = { showRecovery, continueRecovery };

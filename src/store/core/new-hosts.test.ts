@@ -1,0 +1,116 @@
+import { expect, test } from 'vitest';
+import {
+  buildActual,
+  buildDesired,
+  buildDrained,
+  buildTask,
+  clusterRecords,
+} from '../../../test/kit/builders.ts';
+import { buildVolume, nfs } from '../../../test/kit/volumes/volume-play.ts';
+import type { CellId } from '../../model/ids.ts';
+import { placementSchema } from '../../model/placement.ts';
+import type { Move } from '../../model/recovery.ts';
+import type { Volume } from '../../model/volume.ts';
+import { decode, encode } from './codec.ts';
+import { certificatePrefix, edgeSettingsKey, hostPrefix, keyOf, volumeKey } from './keys.ts';
+import type { Kind, RecordOf } from './kinds.ts';
+import { onNewHosts } from './new-hosts.ts';
+
+const [old, heir] = ['old', 'new'] as [CellId, CellId];
+const move: Move = { heirs: { old: heir }, labels: {}, renames: { 'cache.old': 'cache.new' } };
+
+function moved<K extends Kind>(kind: K, key: string, record: RecordOf<K>): RecordOf<K> | undefined {
+  const put = onNewHosts({ key, value: encode(kind, record) }, move, 5_000);
+  const read = put && decode(kind, put.value);
+  if (read?.ok === false) throw new Error(read.reason);
+  return read?.value;
+}
+
+const movedVolume = (volume: Volume) => moved('volume', volumeKey(volume), volume);
+
+test('a volume that had data is held without a home, and its old copy can never count again', () => {
+  const standby = { id: 's', kind: 'standby', cellId: old, epoch: 1, at: 1 } as const;
+  const before = buildVolume('shop/data', old, { sets: [standby], restoredEpoch: 1 });
+  const after = movedVolume(before);
+  expect(after).toMatchObject({ id: before.id, isNew: true, epoch: 2, sets: [] });
+  expect(after?.hold?.text).toContain('skep volume cancel shop/data');
+  expect([after?.home, after?.restoredEpoch]).toEqual([undefined, undefined]);
+  expect(after?.data).not.toBe(before.data);
+});
+
+test('only a volume that never had data may start empty, and one with a driver stays as it is', () => {
+  expect(movedVolume(buildVolume('fresh', old, { isNew: true }))?.hold).toBeUndefined();
+  const filling = buildVolume('filling', old, {
+    isNew: true,
+    hold: { text: 'it gets imported data', since: 1 },
+  });
+  expect(movedVolume(filling)?.hold).toBeDefined();
+  const shared = buildVolume('shared', undefined, { driver: nfs });
+  expect(movedVolume(shared)).toEqual(shared);
+});
+
+test('the volume of a host gets the name of its heir', () => {
+  const volume = buildVolume('cache.old', old);
+  const put = onNewHosts({ key: volumeKey(volume), value: encode('volume', volume) }, move, 1);
+  expect(put?.key).toBe(volumeKey({ domain: 'default', name: 'cache.new' }));
+  expect(movedVolume(volume)).toMatchObject({ name: 'cache.new', backedUpAs: { name: 'cache.old' } });
+});
+
+test('constraints and edge hosts name the heir', () => {
+  const constraints = [
+    'node.hostname==OLD',
+    'node.id != old',
+    'node.hostname == other',
+    'node.labels.rack == old',
+  ];
+  const lrp = buildDesired({ placement: placementSchema.parse({ constraints }) });
+  expect(moved('desired', keyOf('desired', lrp), lrp)?.placement.constraints).toEqual([
+    'node.hostname == new',
+    'node.id != new',
+    ...constraints.slice(2),
+  ]);
+  const edge = (...hosts: string[]) =>
+    moved('edgeSettings', edgeSettingsKey, { v: 1, proxyFrom: [], hosts: hosts as CellId[] })?.hosts;
+  expect([edge('old', 'other'), edge('other')]).toEqual([['new'], undefined]);
+});
+
+test('no record places anything on an old host, and what has completed stays so', () => {
+  const records = clusterRecords({
+    actual: [
+      buildActual({ state: 'RUNNING', cellId: old, home: old, definition: 3 }),
+      buildActual({ state: 'RUNNING', cellId: old, presence: 'SUSPECT' }),
+      buildActual({ guid: 'migrate', state: 'COMPLETED' }),
+    ],
+    tasks: [buildTask({ state: 'RUNNING', cellId: old })],
+    specs: [buildDrained(old)],
+    domains: [],
+  });
+  const after = records.flatMap(([key, value]) => onNewHosts({ key, value }, move, 1) ?? []);
+  const [web, migrate, task, ...others] = after.map(({ value }) => JSON.parse(value) as object);
+  expect(web).toMatchObject({ state: 'UNCLAIMED', definition: 3 });
+  expect(JSON.stringify(web)).not.toContain('"old"');
+  expect([migrate, task, others]).toMatchObject([
+    { state: 'COMPLETED' },
+    { state: 'COMPLETED', failed: true },
+    [],
+  ]);
+});
+
+test('the names of old hosts are free, and the certificates of users stay', () => {
+  const kept = (key: string, roles: string[]) => {
+    const record = {
+      v: 1,
+      serial: '1',
+      name: 'x',
+      roles,
+      notAfter: 1,
+      issuedAt: 1,
+      issuedBy: '',
+      keyHash: '',
+    };
+    return onNewHosts({ key, value: JSON.stringify(record) }, move, 1) !== undefined;
+  };
+  expect(kept(`${hostPrefix}x`, ['cell'])).toBe(false);
+  expect(kept(`${certificatePrefix}1`, ['server', 'cell'])).toBe(false);
+  expect(kept(`${certificatePrefix}1`, ['admin'])).toBe(true);
+});

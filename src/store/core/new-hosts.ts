@@ -1,0 +1,171 @@
+/**
+ * What becomes of the records of a backup when all its hosts are lost. Nothing names an old host afterwards, and no
+ * volume that had data can start empty.
+ */
+import { type ActualLrp, awaitingHome } from '../../model/actual-lrp.ts';
+import { certificateSchema } from '../../model/auth.ts';
+import { withHeirs } from '../../model/constraint.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { hasHostRole } from '../../model/identity.ts';
+import type { CellId, Millis } from '../../model/ids.ts';
+import type { PlacementRules } from '../../model/placement.ts';
+import { type Heirs, heirOf, type Move, noOwner } from '../../model/recovery.ts';
+import type { Restored } from '../../model/restored.ts';
+import type { EdgeSettings } from '../../model/route.ts';
+import type { Schedule } from '../../model/schedule.ts';
+import { failTask, type Task } from '../../model/task.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { kindOf } from './backup-format.ts';
+import { decode, encode } from './codec.ts';
+import {
+  cellSpecKey,
+  certificatePrefix,
+  hostPrefix,
+  recoveryKey,
+  trustConfirmationPrefix,
+  volumeKey,
+} from './keys.ts';
+import type { Kind, RecordOf } from './kinds.ts';
+import type { Put } from './records.ts';
+
+interface Moving extends Move {
+  readonly now: Millis;
+}
+
+function placed<T extends { readonly placement?: PlacementRules | undefined }>(work: T, heirs: Heirs): T {
+  const { placement } = work;
+  if (placement?.constraints === undefined) return work;
+  const constraints = placement.constraints.map((text) => withHeirs(text, heirs));
+  return { ...work, placement: { ...placement, constraints } };
+}
+
+function movedLrp(lrp: DesiredLrp, { heirs }: Moving): DesiredLrp {
+  // The brain finds out again which cells fit.
+  const { cells: _lost, ...rest } = placed(lrp, heirs);
+  return lrp.everyCell === true ? { ...rest, instances: 0 } : rest;
+}
+
+/** What has completed, or waits for a person, must not run again. */
+function movedInstance(instance: ActualLrp, { now }: Moving): ActualLrp | undefined {
+  const { home: _home, imageData: _data, ...rest } = instance;
+  if (instance.presence !== 'ORDINARY') return undefined;
+  return instance.state === 'COMPLETED' || instance.isFinal === true ? rest : awaitingHome(rest, now);
+}
+
+function movedTask(task: Task, { now }: Moving): Task {
+  const failed = failTask(task, 'its host is lost, and the cluster was restored on other hosts', now);
+  return failed.ok ? failed.next : task;
+}
+
+function movedSchedule(schedule: Schedule, { heirs }: Moving): Schedule {
+  const { job } = schedule;
+  if (job.kind === 'image') return { ...schedule, job: { ...job, task: placed(job.task, heirs) } };
+  return job.kind === 'like' ? { ...schedule, job: { ...job, change: placed(job.change, heirs) } } : schedule;
+}
+
+/** Without an heir, the servers take the clients. */
+function movedEdge({ hosts = [], ...rest }: EdgeSettings, { heirs }: Moving): EdgeSettings {
+  const next = [...new Set(hosts.flatMap((host) => heirOf(heirs, host) ?? []))];
+  return next.length === 0 ? rest : { ...rest, hosts: next };
+}
+
+/** Whether a host held its data, or was about to get it. */
+export const hadData = ({ driver, isNew, hold }: Volume): boolean =>
+  driver === undefined && (isNew !== true || hold !== undefined);
+
+function movedVolume(volume: Volume, moving: Moving): Volume {
+  if (volume.driver !== undefined) return volume;
+  const { home, job, hold, spares, adopted, restoredEpoch, laterWriters, ...kept } = renamed(volume, moving);
+  const { standby, backup, epoch } = kept;
+  const homeless: Volume = {
+    ...kept,
+    sets: [],
+    ...(standby && { standby: { ...standby, cell: heirOf(moving.heirs, standby.cell), failed: undefined } }),
+    ...(backup && { backup: { ...backup, localTo: undefined } }),
+  };
+  if (!hadData(volume)) return homeless;
+  // As after a restore that has failed: only new data or a person lifts the hold.
+  const lost = `its data was lost with ${home ?? 'its host'}`;
+  const text = `${lost}. Restore it, or let it begin empty: skep volume cancel ${volumeText(homeless)}`;
+  return {
+    ...homeless,
+    isNew: true,
+    // An old host that is added later must not take its copy for the active one.
+    data: `recovered-${moving.now}-${volume.id}`.slice(0, 64),
+    epoch: epoch + 1,
+    hold: { text, since: moving.now },
+    ended: { ...kept.ended, restore: { id: 'recovery', at: moving.now, outcome: 'failed', text: lost } },
+  };
+}
+
+/** The password of a target of its own is sealed under the old name, so that target does not follow. */
+function renamed(volume: Volume, { renames }: Moving): Volume {
+  const { domain, name, backedUpAs = { domain, name }, backup, ...rest } = volume;
+  const next = Object.hasOwn(renames, volumeText(volume)) ? renames[volumeText(volume)] : undefined;
+  return next === undefined ? volume : { ...rest, domain, name: next, backedUpAs };
+}
+
+type Change<K extends Kind> = (record: RecordOf<K>, moving: Moving) => RecordOf<K> | undefined;
+
+/** The other kinds name no host, or only in their history. */
+const changes: { readonly [K in Kind]?: Change<K> | 'goes' } = {
+  desired: movedLrp,
+  definition: (definition, { heirs }) => placed(definition, heirs),
+  revision: (revision, { heirs }) => ({
+    ...revision,
+    services: revision.services.map((service) => ({ ...service, lrp: placed(service.lrp, heirs) })),
+  }),
+  actual: movedInstance,
+  task: movedTask,
+  schedule: movedSchedule,
+  edgeSettings: movedEdge,
+  volume: movedVolume,
+  clusterBackup: (settings, { backup = settings.last }) => ({
+    ...settings,
+    last: backup,
+    owner: noOwner,
+    localTo: undefined,
+  }),
+  discard: 'goes',
+  cellSpec: 'goes',
+  meshHost: 'goes',
+  rebalance: 'goes',
+  recovery: 'goes',
+};
+
+/** Servers refuse these by their age. A record would only list them as valid, and keep their names taken. */
+function isOfHost({ key, value }: Put): boolean {
+  if (key.startsWith(hostPrefix) || key.startsWith(trustConfirmationPrefix)) return true;
+  if (!key.startsWith(certificatePrefix)) return false;
+  try {
+    return hasHostRole(certificateSchema.parse(JSON.parse(value)).roles);
+  } catch {
+    return false;
+  }
+}
+
+function changed<K extends Kind>(kind: K, put: Put, moving: Moving): Put | undefined {
+  const change: Change<K> | 'goes' | undefined = Object.hasOwn(changes, kind) ? changes[kind] : undefined;
+  if (change === 'goes') return undefined;
+  const record = change && decode(kind, put.value);
+  if (change === undefined || record?.ok !== true) return put;
+  const next = change(record.value, moving);
+  return next && { key: kind === 'volume' ? volumeKey(next as Volume) : put.key, value: encode(kind, next) };
+}
+
+/** The record in the store of the new hosts. Undefined: it has none. */
+export const onNewHosts = (put: Put, move: Move, now: Millis): Put | undefined =>
+  isOfHost(put) ? undefined : changed(kindOf(put.key) as Kind, put, { ...move, now });
+
+/** The records that only the store of the new hosts has. */
+export function recordsOfMove({ heirs, labels, backup }: Move, { at, asOf }: Restored): Put[] {
+  const specs = Object.entries(labels).map(([name, own]) => {
+    const cellId = name as CellId;
+    return { key: cellSpecKey(cellId), value: encode('cellSpec', { v: 1, cellId, labels: own }) };
+  });
+  return [
+    ...specs,
+    { key: recoveryKey, value: encode('recovery', { v: 1, at, asOf, heirs, snapshot: backup?.id }) },
+  ];
+}

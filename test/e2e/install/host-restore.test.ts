@@ -1,0 +1,232 @@
+/**
+ * What `skep host add --restore` makes of good and bad backups, through a real sshd and a real restic. Rows 130 and 131
+ * restore whole clusters.
+ */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { idOfKey, lockOf, randomKey, sealValue, wrapKey } from '../../../src/base/node/sealing.ts';
+import {
+  clusterTag,
+  type Manifest,
+  manifestFile,
+  manifestText,
+  storeFile,
+} from '../../../src/model/backup-manifest.ts';
+import { backupDefaults } from '../../../src/model/volume-backup.ts';
+import { writeBackupFile } from '../../../src/store/backup-file.ts';
+import { backupBytes } from '../../../src/store/backup-writer.ts';
+import { encode } from '../../../src/store/core/codec.ts';
+import { backupKeysKey, caSetKey, keyringKey, sealedKey, serverKey } from '../../../src/store/core/keys.ts';
+import { buildDesired, clusterRecords } from '../../kit/builders.ts';
+import { run } from '../../kit/e2e-cluster.ts';
+import { sshHosts } from '../../kit/install/ssh-hosts.ts';
+import { skepProgram } from '../../kit/program.ts';
+import { because, noRoot } from '../../kit/skips.ts';
+import { startTlsServer } from '../../kit/tls-server.ts';
+import { cheapRepository, cheapPassword as password } from '../../kit/volumes/restic.ts';
+import { buildVolume, mountOf, volumeTexts } from '../../kit/volumes/volume-play.ts';
+
+const hosts = sshHosts();
+const top = mkdtempSync(join(tmpdir(), 'skep-restore-'));
+/** Where the hosts see `top`. They cannot write to it, as to a target that is full. */
+const mounted = '/var/backups/skep';
+afterAll(() => {
+  hosts.remove();
+  rmSync(top, { recursive: true });
+});
+
+const [key, lock] = [randomKey(), lockOf(password)];
+const ring = {
+  v: 1,
+  passphrase: lock,
+  keys: [{ id: idOfKey(key), epoch: 0, wraps: { [lock.publicKey]: wrapKey(key, lock.publicKey) } }],
+};
+const sealed = (at: string, text: string) => ({ [at]: sealValue(key, at, Buffer.from(text)) });
+const data = buildVolume('data', 'old');
+
+/** Returns the id of the snapshot. */
+function snapshot(repository: string, cwd: string, ...words: string[]): string {
+  const env = {
+    ...process.env,
+    RESTIC_PASSWORD: password,
+    RESTIC_REPOSITORY: cheapRepository(join(top, repository)),
+  };
+  const said = execFileSync('restic', ['--no-cache', 'backup', '--json', ...words], {
+    cwd,
+    env,
+    encoding: 'utf8',
+  });
+  return /"snapshot_id":"(\w{8})/.exec(said)?.[1] ?? '';
+}
+
+function backUpVolume(repository: string, bytes = 5): string {
+  const folder = mkdtempSync(join(top, 'data-'));
+  writeFileSync(join(folder, 'rows'), 'rows');
+  return snapshot(repository, folder, `--tag=skep-backup,volume=data,bytes=${bytes}`, 'rows');
+}
+
+async function writeStore(
+  path: string,
+  raw: Record<string, string> = {},
+  clusterId = 'skep-old',
+): Promise<void> {
+  const records = clusterRecords({
+    cells: ['old'],
+    desired: [buildDesired({ guid: 'db', mounts: [mountOf('data'), mountOf('queue')] })],
+    raw: {
+      ...volumeTexts(data, buildVolume('queue', 'old')),
+      [caSetKey]: '{}',
+      [keyringKey]: JSON.stringify(ring),
+      ...sealed(sealedKey('secret', 'word/1'), 'sesame'),
+      ...raw,
+    },
+  }).map(([name, value]) => ({ key: name, value, leased: false }));
+  async function* pages() {
+    yield { revision: 1, records };
+  }
+  const origin = { clusterId, server: 'old', version: '0.3.0', at: Date.now() };
+  await writeBackupFile(path, backupBytes(pages(), origin), new AbortController().signal);
+}
+
+interface Change {
+  readonly manifest?: object;
+  readonly bytes?: number;
+  readonly clusterId?: string;
+}
+
+/** Adds a backup to the target, and returns its id. */
+async function backUp(name: string, change: Change = {}): Promise<string> {
+  const folder = mkdtempSync(join(top, 'files-'));
+  await writeStore(join(folder, storeFile), {}, change.clusterId);
+  const backup = {
+    id: backUpVolume(`${name}/volumes/v`, change.bytes),
+    at: 1,
+    volume: 'data',
+    bytes: 5,
+    writers: [],
+  };
+  const volumes: Manifest['volumes'] = [
+    { ...data, home: 'old', repository: { path: 'volumes/v', password }, backup, mountedWith: [] },
+  ];
+  const about = { release: '0.4.0', clusterId: 'skep-old', at: Date.now(), hasMesh: false, hosts: [] };
+  const manifest = { ...about, volumes, imagesPassword: password, images: [], gaps: [], ...change.manifest };
+  writeFileSync(join(folder, manifestFile), manifestText(manifest));
+  return snapshot(`${name}/store`, folder, `--tag=${clusterTag}`, storeFile, manifestFile);
+}
+
+/** On a new host of this name, which must stay as it was. */
+async function restore(name: string, words: string[] = ['--yes'], phrase = password) {
+  const before = `mount -t tmpfs tmpfs /var/backups && mkdir ${mounted} && mount --bind -o ro ${top} ${mounted}`;
+  const host = `${name}${readdirSync(top).length}`;
+  const root = hosts.add(host, { before, address: '10.9.2.1' });
+  const file = join(mkdtempSync(join(top, 'phrase-')), 'phrase');
+  writeFileSync(file, phrase);
+  const source = words.includes('--restore') ? [] : ['--restore', `${mounted}/${name}`];
+  const [node, ...program] = skepProgram;
+  const line = [...program, 'host', 'add', ...source, '--passphrase-file', file, ...words, host];
+  const { code, stdout, stderr } = await run(node, line, { env: hosts.env, deadlineMs: 150_000 });
+  expect(readdirSync(root)).toEqual([]);
+  return { code, text: stdout + stderr };
+}
+
+describe.skipIf(because(noRoot))('skep host add --restore', () => {
+  it('shows the plan from a target that takes no writes, waits for a yes, and takes an earlier backup', async () => {
+    const [first, second] = [await backUp('good'), await backUp('good')];
+    const { code, text } = await restore('good', []);
+    expect(text).toMatch(new RegExp(`Backup ${second} of cluster skep-old[^]*volume data .* good\\d+\\n`));
+    expect(text).toMatch(/volume queue: it has no backup[^]*Are the old hosts off\? .* There is no terminal/);
+    expect(code).toBe(2);
+    expect(await restore('good', ['--plan', '--at', first])).toMatchObject({
+      code: 0,
+      text: expect.stringContaining(`Backup ${first}`),
+    });
+    expect((await restore('good', ['--at', 'ffffffff'])).text).toMatch(
+      new RegExp(`no such backup\\n.*${second} .*${first} `),
+    );
+  });
+
+  it('refuses a wrong passphrase', async () => {
+    await backUp('locked');
+    expect(await restore('locked', ['--yes'], 'guess')).toMatchObject({
+      code: 2,
+      text: expect.stringContaining('this is not the passphrase'),
+    });
+  });
+
+  it('refuses a target that is empty, or whose first backup has not ended', async () => {
+    mkdirSync(join(top, 'empty'));
+    expect((await restore('empty')).text).toContain('holds no backup of a cluster');
+    backUpVolume('half/volumes/v');
+    cheapRepository(join(top, 'half/store'));
+    expect((await restore('half')).text).toContain('holds no complete backup');
+  });
+
+  it('names a volume whose repository is gone, before anything changes', async () => {
+    await backUp('torn');
+    rmSync(join(top, 'torn/volumes'), { recursive: true });
+    expect((await restore('torn', ['--plan'])).text).toMatch(
+      /Missing afterwards:\n {2}volume data: .* holds no repository/,
+    );
+  });
+
+  it.each([
+    [
+      'a later release',
+      { manifest: { storeFormat: 99, release: '9.0.0' } },
+      'a later release of Skep has made this backup: 9.0.0',
+    ],
+    ['a store of another cluster', { clusterId: 'skep-other' }, 'are of different clusters'],
+    ['more data than the disk takes', { bytes: 2 ** 50 }, 'no host has that much left'],
+  ])('refuses a backup with %s', async (what, change, words) => {
+    const name = what.replaceAll(' ', '').slice(0, 8);
+    await backUp(name, change);
+    expect((await restore(name)).text).toContain(words);
+  });
+
+  it('finds the volumes of a file in their own targets, and refuses a file that is cut or of a later release', async () => {
+    backUpVolume('own');
+    const repository = { target: `${mounted}/own`, keys: { password } };
+    const path = join(top, 'one.skep-backup');
+    await writeStore(path, {
+      ...volumeTexts({ ...data, backup: { ...backupDefaults, target: repository.target, since: 1 } }),
+      ...sealed(backupKeysKey('backup', data), JSON.stringify(repository)),
+    });
+    expect((await restore('file', ['--restore', path, '--plan'])).text).toMatch(/volume data .* file\d+\n/);
+    expect((await restore('file', ['--restore', path], 'guess')).text).toContain(
+      'not the passphrase of the backup',
+    );
+    truncateSync(path, 300);
+    expect((await restore('file', ['--restore', path])).text).toContain('is damaged or was cut off');
+    await writeStore(path, { [serverKey('old')]: '{"v":99}' });
+    expect((await restore('file', ['--restore', path])).text).toContain('a later release of Skep has made');
+  });
+
+  it('stops while a server of the old cluster answers, but not for one of another cluster', async () => {
+    const server = await startTlsServer();
+    try {
+      const { address } = server.listening;
+      const record = {
+        v: 1,
+        server: 'old',
+        apiAddress: address,
+        memberId: '',
+        version: '',
+        startedAt: 0,
+      } as const;
+      const path = join(top, 'living.skep-backup');
+      await writeStore(path, { [serverKey('old')]: encode('server', record) }, server.clusterId);
+      const words = ['--restore', path, '--plan'];
+      expect(await restore('living', words)).toMatchObject({
+        code: 4,
+        text: expect.stringContaining(`still answers at ${address}`),
+      });
+      await writeStore(path, { [serverKey('old')]: encode('server', record) });
+      expect((await restore('living', words)).code).toBe(0);
+    } finally {
+      await server.close();
+    }
+  });
+});
