@@ -1,7 +1,5 @@
 /** The backups of a server, in its data directory. */
 import { join } from 'node:path';
-import type { ResticOptions } from '../agent/host/restic-program.ts';
-import { secretDirectory } from '../agent/host/secret-directory.ts';
 import { randomName } from '../base/core/rng.ts';
 import { BackupKeeper } from '../store/backup-keeper.ts';
 import { encode } from '../store/core/codec.ts';
@@ -12,17 +10,6 @@ import type { StoreAccess } from './etcd-member.ts';
 
 /** The directory for a server's own backups. */
 export const backupDirectoryOf = (dataDir: string): string => join(dataDir, 'backups');
-
-/** @param cache the name of a directory in the data directory */
-export function resticOptions(
-  { config, clock, rng }: Pick<AgentContext, 'config' | 'clock' | 'rng'>,
-  cache: string,
-): ResticOptions {
-  const cacheFolder = join(config.dataDir, cache);
-  // Another data directory gives another place in memory, which the secrets of containers do not share.
-  const keyFolder = secretDirectory({ socket: config.socket, dataDir: cacheFolder });
-  return { backupFolders: config.cell.backupFolders, cacheFolder, keyFolder, clock, rng };
-}
 
 export interface ServerBackupsOptions {
   readonly store: StoreAccess;

@@ -5,6 +5,7 @@
  */
 
 import { resticFileRepositories } from '../agent/host/restic-files.ts';
+import { resticOptions } from '../agent/host/restic-program.ts';
 import { secretDirectory } from '../agent/host/secret-directory.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { tcpProblem } from '../base/node/tcp-probe.ts';
@@ -45,7 +46,7 @@ import type { LeaderTerm } from '../store/election.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import type { Replica } from '../store/replica.ts';
 import { alertCopyFile } from './alert-copy.ts';
-import { resticOptions, startBackups } from './backups.ts';
+import { startBackups } from './backups.ts';
 import { renewServer, settleTrust } from './certificates.ts';
 import { agreeClusterId, announceServer, persist } from './cluster-records.ts';
 import type { AgentContext } from './context.ts';

@@ -8,7 +8,6 @@
  * A backup is the snapshot with the store and the manifest. It is written last, so it names only what is there.
  */
 import { z } from 'zod';
-import { SkepError } from '../base/core/errors.ts';
 import { backupTargetSchema } from './backup-target.ts';
 import { newestFormat } from './capabilities.ts';
 import { type BackupKeys, backupKeysSchema, backupSchema, type Repository } from './volume-backup.ts';
@@ -36,7 +35,7 @@ export const repositoryAt = (
   password: string,
 ): Repository => ({ target: `${target}/${path}`, keys: { password, s3, ssh } });
 
-const manifestFormat = 1;
+export const manifestFormat = 1;
 
 const placeSchema = z.union([
   /** Below the target, wherever that is now. */
@@ -84,7 +83,7 @@ export const gapSchema = z.object({
 /** Something that a backup does not hold. */
 export type Gap = Readonly<z.infer<typeof gapSchema>>;
 
-const manifestSchema = z.object({
+export const manifestSchema = z.object({
   format: z.literal(manifestFormat),
   /** The release that wrote it, and the newest format of records that this release reads. */
   release: z.string(),
@@ -113,30 +112,6 @@ export type Manifest = Readonly<z.infer<typeof manifestSchema>>;
 
 export const manifestText = (manifest: Omit<Manifest, 'format' | 'storeFormat'>): string =>
   `${JSON.stringify({ format: manifestFormat, storeFormat: newestFormat, ...manifest }, undefined, 2)}\n`;
-
-const headSchema = manifestSchema.pick({ release: true, storeFormat: true }).extend({ format: z.number() });
-
-/** Throws when it is damaged, or of a release whose records this one would not read. */
-export function parseManifest(text: string): Manifest {
-  const json = jsonOrNothing(text);
-  const head = headSchema.safeParse(json).data;
-  if (head !== undefined && (head.format > manifestFormat || head.storeFormat > newestFormat))
-    throw new SkepError('InvalidRequest', `a later release of Skep has made this backup: ${head.release}`, {
-      hint: 'use that release, or a newer one',
-    });
-  const manifest = manifestSchema.safeParse(json).data;
-  if (manifest !== undefined) return manifest;
-  throw new SkepError('InvalidRequest', 'the manifest of this backup cannot be read');
-}
-
-/** The parser's own message would quote the passwords. */
-function jsonOrNothing(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
 
 export const repositoryOfVolume = (
   target: string,

@@ -2,6 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
+import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Rng, randomName } from '../../base/core/rng.ts';
@@ -19,6 +20,7 @@ import {
   sshAlias,
   sshConfig,
 } from '../volumes/core/restic-text.ts';
+import { secretDirectory } from './secret-directory.ts';
 
 export interface ResticOptions {
   /** Targets that are directories must lie below one of these. */
@@ -34,6 +36,22 @@ export interface ResticOptions {
 }
 
 const defaultSilenceMs = 5 * 60_000;
+
+interface Agent extends Pick<ResticOptions, 'clock' | 'rng'> {
+  readonly config: {
+    readonly socket: string;
+    readonly dataDir: string;
+    readonly cell: Pick<ResticOptions, 'backupFolders'>;
+  };
+}
+
+/** @param cache the name of a directory in the data directory */
+export function resticOptions({ config, clock, rng }: Agent, cache: string): ResticOptions {
+  const cacheFolder = join(config.dataDir, cache);
+  // Another data directory gives another place in memory, which the secrets of containers do not share.
+  const keyFolder = secretDirectory({ socket: config.socket, dataDir: cacheFolder });
+  return { backupFolders: config.cell.backupFolders, cacheFolder, keyFolder, clock, rng };
+}
 
 /** An agent that was killed has left these. */
 export function removeLeftKeys({ keyFolder }: ResticOptions): void {

@@ -1,7 +1,7 @@
 /** Gives volumes the backup settings of the file. The client does this, because the password is shown only once. */
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import type { BackupExtension, BackupWish } from '../../compose/translate/extension.ts';
+import type { BackupExtension, BackupRequest } from '../../compose/translate/extension.ts';
 import { targetKey } from '../../model/backup-target.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
@@ -28,7 +28,7 @@ const textOf = (value: unknown): string =>
 export async function dueBackups(
   cli: Cli,
   domain: string,
-  options: readonly { volume: string; settings: BackupWish }[] = [],
+  options: readonly { volume: string; settings: BackupRequest }[] = [],
 ): Promise<DueBackup[]> {
   const due: DueBackup[] = [];
   for (const { volume, settings: wished } of options) {

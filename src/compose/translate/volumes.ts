@@ -7,7 +7,7 @@ import { fillTemplates } from '../../model/templates.ts';
 import type { Volume } from '../read/project.ts';
 import { type Directory, directoryName, type Earlier, markedName, usualName } from './directory-names.ts';
 import { deviceOf, localPathOf } from './disk.ts';
-import { type BackupWish, volumeExtensionOf } from './extension.ts';
+import { type BackupRequest, volumeExtensionOf } from './extension.ts';
 import type { Job, Member } from './job.ts';
 import type { Spot } from './spot.ts';
 
@@ -27,7 +27,7 @@ export class Volumes {
   /** The directories that become volumes. None lies inside another. */
   readonly #directories: readonly Directory[];
   readonly #earlier: Earlier;
-  readonly backups: { readonly volume: string; readonly settings: BackupWish }[] = [];
+  readonly backups: { readonly volume: string; readonly settings: BackupRequest }[] = [];
 
   constructor(job: Job, earlier: Earlier) {
     this.#job = job;

@@ -19,8 +19,9 @@ import {
 } from '../../../test/kit/volumes/backed-up-shop.ts';
 import { BackupWorld, login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
 import { nfs } from '../../../test/kit/volumes/volume-play.ts';
+import { parseManifest } from '../../api/backups/parse-manifest.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { manifestText, parseManifest } from '../../model/backup-manifest.ts';
+import { manifestText } from '../../model/backup-manifest.ts';
 import type { CellId } from '../../model/ids.ts';
 import { scheduleSpecSchema } from '../../model/schedule.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';

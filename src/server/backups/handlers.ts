@@ -18,14 +18,14 @@ import { decodeRecord, putEvent, write } from '../write.ts';
 import { withoutBackups } from './core/coverage.ts';
 import { rowOf } from './core/manifest.ts';
 import { lossOf } from './core/problems.ts';
-import { doingText, dueRun } from './core/run.ts';
+import { activityText, dueRun } from './core/run.ts';
 import { setBackupPassphrase } from './passphrase.ts';
 import { planClusterBackup, setTarget } from './set-target.ts';
 import { changeClusterBackup, noTarget, repositoryIn, snapshotsAt, storedTarget } from './target.ts';
 
 function viewOf(state: ClusterState, now: number): ClusterBackupView {
   const backup = state.clusterBackup?.value;
-  const doing = backup?.run && doingText(state, backup.run, now);
+  const doing = backup?.run && activityText(state, backup.run, now);
   return { backup, nextAt: backup && dueRun(backup)?.at, doing, loss: lossOf(state, now).text };
 }
 

@@ -14,7 +14,6 @@ import {
 import { BackupWorld, login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
 import { claimTarget } from '../../base/file-repository.ts';
 import { repositoryAt } from '../../model/backup-manifest.ts';
-import type { Caller } from '../../model/identity.ts';
 import { keyringKey } from '../../store/core/keys.ts';
 
 describe('another owner', () => {
@@ -108,7 +107,7 @@ describe('the target', () => {
 
   test('needs the role console', async () => {
     const world = await shop();
-    const admin = { kind: 'user', name: 'ann', roles: ['admin'] } as unknown as Caller;
+    const admin = { kind: 'user', name: 'ann', roles: ['admin'] } as never;
     await expect(
       world.call('setClusterBackup', { body: { target, ...login, passphrase } }, admin),
     ).rejects.toThrow('may not enter');

@@ -29,7 +29,7 @@ import { sealedPut } from '../routes/https/sealed.ts';
 import { readKeyring } from '../secrets/keyring.ts';
 import { listing, refuseWrongKeys } from '../volumes/backups/repository.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
-import { coveredVolumes, standingGaps } from './core/coverage.ts';
+import { coveredVolumes, lastingGaps } from './core/coverage.ts';
 import { hostsOf } from './core/manifest.ts';
 import { neededImages, ownImages, shortName } from './images.ts';
 import { lockToSet, passphraseLine } from './passphrase.ts';
@@ -142,7 +142,7 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
       ownTarget: volume.backup?.ofCluster === undefined ? volume.backup?.target : undefined,
     })),
     images: images.map(({ name }) => shortName(name)),
-    gaps: standingGaps(state).filter(({ kind }) => kind !== 'empty'),
+    gaps: lastingGaps(state).filter(({ kind }) => kind !== 'empty'),
     warnings: [
       ...(localTo === undefined
         ? []
@@ -156,11 +156,11 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
   };
 };
 
-type Wish = HandlerInput<'setClusterBackup'>['body'];
+type Options = HandlerInput<'setClusterBackup'>['body'];
 
 function settingsOf(
   old: ClusterBackup | undefined,
-  { target, schedule, timeZone, keep, pauseLimitMs }: Wish,
+  { target, schedule, timeZone, keep, pauseLimitMs }: Options,
 ) {
   const before = old ?? backupDefaults;
   const calendar = calendarToStore(
@@ -182,7 +182,7 @@ const usualOwner = ({ clusterBackup, restored }: ClusterState, clusterId: string
   clusterBackup?.value.owner ?? `${clusterId}-${restored?.value.at ?? 0}`;
 
 /** The snapshots of the store, as far as the passphrase or the stored key opens it. It changes nothing. */
-async function openStore(context: ApiContext, call: Call, found: Found, { passphrase, takeOver }: Wish) {
+async function openStore(context: ApiContext, call: Call, found: Found, { passphrase, takeOver }: Options) {
   const { target, login, holds, opened } = found;
   if (passphrase === undefined) {
     if (opened !== undefined && takeOver !== true) return opened.snapshots;
@@ -237,21 +237,21 @@ async function makeKeys(
 }
 
 /** Whatever can be refused is refused before the first change. */
-export async function setTarget(context: ApiContext, call: Call, wish: Wish): Promise<void> {
+export async function setTarget(context: ApiContext, call: Call, options: Options): Promise<void> {
   const { signal } = call;
   const { clusterId } = context;
-  const found = await tryTarget(context, call, wish);
+  const found = await tryTarget(context, call, options);
   const old = context.replica.state.clusterBackup?.value;
-  const settings = settingsOf(old, wish);
-  const snapshots = await openStore(context, call, found, wish);
+  const settings = settingsOf(old, options);
+  const snapshots = await openStore(context, call, found, options);
   const owner =
-    wish.takeOver === true ? randomName(context.rng) : usualOwner(context.replica.state, clusterId);
-  if (wish.takeOver !== true) refuseForeign(wish.target, snapshots, owner, clusterId);
-  const lock = await lockToSet(context, call, wish.passphrase, found.holds !== 'empty');
+    options.takeOver === true ? randomName(context.rng) : usualOwner(context.replica.state, clusterId);
+  if (options.takeOver !== true) refuseForeign(options.target, snapshots, owner, clusterId);
+  const lock = await lockToSet(context, call, options.passphrase, found.holds !== 'empty');
   const { localTo } = await tryFromCells(context, call, found);
 
-  const keys = await makeKeys(context, call, found, wish.passphrase);
-  const target = { ...keys, target: wish.target };
+  const keys = await makeKeys(context, call, found, options.passphrase);
+  const target = { ...keys, target: options.target };
   await withRepository(context, repositoryIn(target, storePath), signal, (store) =>
     claimTarget(store, { id: owner, clusterId }),
   );
@@ -276,7 +276,7 @@ export async function setTarget(context: ApiContext, call: Call, wish: Wish): Pr
       localTo,
     } as const;
     const message = clipReason(
-      `the backups of the cluster go to ${wish.target}, schedule ${settings.schedule}`,
+      `the backups of the cluster go to ${options.target}, schedule ${settings.schedule}`,
     );
     const line = putEvent(context, call, { type: 'backup.changed', subject: 'backups', message });
     return { puts: [put(clusterBackupKey, next), sealed, line], result: undefined };

@@ -1,6 +1,7 @@
 /** How a server opens the target of the cluster, and makes sure that this cluster still owns it. */
 
 import { createHmac } from 'node:crypto';
+import { parseManifest } from '../../api/backups/parse-manifest.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type FileRepository, readText } from '../../base/file-repository.ts';
@@ -9,7 +10,6 @@ import {
   type Manifest,
   manifestFile,
   ownerIn,
-  parseManifest,
   repositoryAt,
   storePath,
   type Tagged,

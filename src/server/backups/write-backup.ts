@@ -20,7 +20,7 @@ import type { ApiContext, Call } from '../context.ts';
 import { backupsOf } from '../quorum/store.ts';
 import { storedRepository } from '../volumes/backups/repository.ts';
 import { latestState } from '../write.ts';
-import { coveredVolumes, standingGaps } from './core/coverage.ts';
+import { coveredVolumes, lastingGaps } from './core/coverage.ts';
 import { type Contents, hostsOf, summaryOf, tagsOf, volumePart } from './core/manifest.ts';
 import { backUpImages, neededImages, ownImages } from './images.ts';
 import { checkOwner, readManifest, repositoryIn, type Target, withRepository } from './target.ts';
@@ -32,7 +32,7 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
   const at = context.clock.now();
   const store = await buffer(backupsOf(context).stream({ signal }));
   const state = await latestState(context, signal);
-  const [hosts, gaps] = [hostsOf(state), standingGaps(state)];
+  const [hosts, gaps] = [hostsOf(state), lastingGaps(state)];
   const needed = await neededImages(context, signal);
   const volumes = await volumeEntries(context, target, run, signal);
   // A damaged backup must not keep the next one from being made.

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { parseManifest } from '../../../src/model/backup-manifest.ts';
+import { parseManifest } from '../../../src/api/backups/parse-manifest.ts';
 import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
 import { sftpServer } from '../../kit/volumes/sftp-server.ts';
 

@@ -2,6 +2,7 @@
 import { onTestFinished } from 'vitest';
 import { sendControl, sendData } from '../../../src/agent/links/send.ts';
 import { backupsAmong } from '../../../src/agent/volumes/core/restic-text.ts';
+import { parseManifest } from '../../../src/api/backups/parse-manifest.ts';
 import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
 import { type RouteInput, type RouteName, type RouteOutput, routes } from '../../../src/api/endpoints.ts';
 import type { BackupAsk, BackupPart } from '../../../src/api/volumes/backup-asks.ts';
@@ -14,7 +15,6 @@ import {
   imageTag,
   type Manifest,
   manifestFile,
-  parseManifest,
   repositoryAt,
   storePath,
 } from '../../../src/model/backup-manifest.ts';

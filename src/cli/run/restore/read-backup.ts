@@ -1,7 +1,9 @@
 /** Opens a backup for `skep host add --restore`, and checks that each part which it names is there. */
+
 import { createWriteStream, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { backupsAmong, snapshotsIn, taggedIn } from '../../../agent/volumes/core/restic-text.ts';
+import { parseManifest } from '../../../api/backups/parse-manifest.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { readJson } from '../../../base/image-wire.ts';
@@ -14,7 +16,6 @@ import {
   imagesPath,
   type Manifest,
   manifestFile,
-  parseManifest,
   repositoryAt,
   repositoryOfVolume,
   storeFile,

@@ -34,7 +34,7 @@ export const coveredVolumes = (state: ClusterState): Volume[] =>
   realVolumes(state).filter((volume) => gapOfVolume(volume) === undefined);
 
 /** What no backup of the cluster holds, however well it goes. */
-export const standingGaps = (state: ClusterState): Gap[] => [
+export const lastingGaps = (state: ClusterState): Gap[] => [
   ...realVolumes(state).flatMap((volume) => gapOfVolume(volume) ?? []),
   ...gapsOf('host', hostPlaces(state), 'is in no volume'),
   ...gapsOf('unmounted', unmountedPlaces(state), 'is in no volume'),

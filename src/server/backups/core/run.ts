@@ -89,7 +89,7 @@ export function failureOf(state: ClusterState, run: BackupRun, volume: Volume): 
 }
 
 /** What the run does now, for people. */
-export function doingText(state: ClusterState, run: BackupRun, now: number): string {
+export function activityText(state: ClusterState, run: BackupRun, now: number): string {
   switch (run.step) {
     case 'open':
       return 'opens the target';

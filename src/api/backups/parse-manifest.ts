@@ -1,0 +1,29 @@
+/** Reads the manifest of a backup of the cluster. */
+import { z } from 'zod';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Manifest, manifestFormat, manifestSchema } from '../../model/backup-manifest.ts';
+import { newestFormat } from '../../model/capabilities.ts';
+
+const headSchema = manifestSchema.pick({ release: true, storeFormat: true }).extend({ format: z.number() });
+
+/** Throws when it is damaged, or of a release whose records this one would not read. */
+export function parseManifest(text: string): Manifest {
+  const json = jsonOrNothing(text);
+  const head = headSchema.safeParse(json).data;
+  if (head !== undefined && (head.format > manifestFormat || head.storeFormat > newestFormat))
+    throw new SkepError('InvalidRequest', `a later release of Skep has made this backup: ${head.release}`, {
+      hint: 'use that release, or a newer one',
+    });
+  const manifest = manifestSchema.safeParse(json).data;
+  if (manifest !== undefined) return manifest;
+  throw new SkepError('InvalidRequest', 'the manifest of this backup cannot be read');
+}
+
+/** The parser's own message would quote the passwords. */
+function jsonOrNothing(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
