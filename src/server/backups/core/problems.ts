@@ -134,11 +134,12 @@ export function lossOf(state: ClusterState, now: number): Loss {
 
 function lossWithoutCluster(state: ClusterState, volumes: readonly Volume[], now: number): Loss {
   const madeAt = ({ backup }: Volume) => (backup?.localTo === undefined ? backup?.last?.at : undefined);
+  const where = volumes.some(({ backup }) => backup?.localTo !== undefined) ? ' on another machine' : '';
   const times = volumes.flatMap((one) => madeAt(one) ?? []);
   const parts = [
     `the store, because ${whyNoBackup(state.clusterBackup?.value)}`,
     ...(times.length === 0 ? [] : [`${upTo(now - Math.min(...times))} of ${plural(times.length, 'volume')}`]),
-    ...withoutBackup(volumes.filter((one) => madeAt(one) === undefined)),
+    ...withoutBackup(volumes.filter((one) => madeAt(one) === undefined)).map((text) => text + where),
   ];
   return { text: parts.join('; '), isOpen: true };
 }
