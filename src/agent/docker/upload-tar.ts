@@ -20,7 +20,8 @@ export async function uploadTar(
 ): Promise<void> {
   // Without keep-alive, an engine that refuses would close before its reason can be read.
   const headers = { 'content-type': 'application/x-tar', connection: 'keep-alive' };
-  const upload = request({ ...target, headers, signal, createConnection: () => openConnection(address) });
+  const connection = openConnection(address);
+  const upload = request({ ...target, headers, signal, createConnection: () => connection });
   upload.on('error', () => undefined);
   const send = async (): Promise<void> => {
     for await (const chunk of tar) if (await new Promise((ended) => upload.write(chunk, ended))) return;
@@ -38,5 +39,7 @@ export async function uploadTar(
     await Promise.race([answered, send().then(() => answered)]);
   } finally {
     upload.destroy();
+    // A request that has ended leaves its connection open, and that would keep a command alive.
+    connection.destroy();
   }
 }
