@@ -4,7 +4,8 @@
  * the same target: `skep host add --restore`. Clock: from the first command until the database has answered.
  */
 import { writeFileSync } from 'node:fs';
-import { type Manifest, parseManifest } from '../../src/model/backup-manifest.ts';
+import { parseManifest } from '../../src/api/backups/parse-manifest.ts';
+import { type Manifest } from '../../src/model/backup-manifest.ts';
 import { whyNoHosts } from '../../test/kit/rig.ts';
 import { imageOf, loadImage } from '../../test/reliability/hosts/images.ts';
 import { laptop } from '../../test/reliability/hosts/laptop.ts';
