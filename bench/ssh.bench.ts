@@ -1,6 +1,7 @@
 /**
  * `skep ps` through ssh, beside `ssh HOST docker ps`, in turns, from a laptop whose line adds 60 ms to each round trip.
- * The cluster has three servers and ten LRPs. `ps_ms`: both share a connection that is open. `login_ms`: both log in.
+ * The cluster has ten LRPs and three servers, or one with --quick.
+ * `ps_ms`: both share a connection that is open. `login_ms`: both log in.
  */
 import { eventually, testImage } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
@@ -10,18 +11,18 @@ import { type BenchOptions, type Measured, median } from './report.ts';
 
 export const ratioOf = { figure: 'ps_ms', better: 'less' } as const;
 
-const hosts = ['h1', 'h2', 'h3'];
-const laptop = 'h4';
+const laptop = 'h2';
 const lrps = 10;
 const docker = 'ssh -o ControlMaster=auto -o ControlPersist=60 -S /tmp/peer h1 docker ps';
 const endConnections =
   'for socket in /tmp/peer /tmp/skep-ssh-0/*; do if [ -S $socket ]; then ssh -q -S $socket -O exit h1; fi; done';
 
 export async function measure(options: BenchOptions): Promise<Measured> {
+  const hosts = options.quick ? ['h1'] : ['h1', 'h3', 'h4'];
   if (!isOnHosts()) return measureOnHosts('ssh', hosts.length + 1, options);
   const samples = options.quick ? 5 : 30;
   const skep = `env NODE_COMPILE_CACHE=/root/cache ${programOnHosts().join(' ')}`;
-  await setUp(skep);
+  await setUp(skep, hosts);
   const ps = `${skep} ps`;
   // The first run fills the cache of compiled code.
   await timed(ps);
@@ -34,8 +35,9 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   };
 }
 
-async function setUp(skep: string): Promise<void> {
+async function setUp(skep: string, hosts: readonly string[]): Promise<void> {
   const here = rigHere();
+  await rig(['weigh', '4']);
   await rig(['line', laptop, 'public'], 120_000);
   const cluster = await foundCluster({ rig: here, hosts, servers: hosts.length, program: programOnHosts() });
   const limits = { signal: AbortSignal.timeout(180_000) };
