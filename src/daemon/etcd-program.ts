@@ -3,7 +3,7 @@
  * had. Otherwise a copy of the earlier program runs, so neither an upgrade nor a rollback changes the format of the data.
  */
 import { execFile } from 'node:child_process';
-import { createReadStream, existsSync, globSync, realpathSync, statSync } from 'node:fs';
+import { createReadStream, existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -47,13 +47,14 @@ async function copy(from: string, to: string): Promise<void> {
 function etcdOfReleaseBefore(offered: string): string | undefined {
   const own = realpathSync(dirname(offered));
   if (basename(dirname(own)) !== 'releases') return undefined;
-  const [before] = globSync(`${dirname(own)}/*`)
-    .filter((release) => release !== own)
+  const [before] = readdirSync(dirname(own))
+    .map((name) => join(dirname(own), name))
+    .filter((release) => release !== own && !basename(release).startsWith('.'))
     .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
   if (before === undefined) return undefined;
-  const folders = [before, ...(process.env['PATH'] ?? '').split(':')];
-  return folders
-    .map((folder) => join(folder, 'etcd'))
+  const places = [before, ...(process.env['PATH'] ?? '').split(':')];
+  return places
+    .map((place) => join(place, 'etcd'))
     .find((program) => existsSync(program) && realpathSync(dirname(program)) !== own);
 }
 
@@ -77,9 +78,9 @@ export async function etcdProgram(
     await forget(spare).catch(warn);
     return { binary: etcdBinary };
   }
-  const folder = join(dataDir, 'etcd');
-  const living = await findEtcd(offered, folder);
-  const isFromOlderSkep = !existsSync(dirname(spare)) && existsSync(etcdDataDirectory(folder));
+  const memberDir = join(dataDir, 'etcd');
+  const living = await findEtcd(offered, memberDir);
+  const isFromOlderSkep = !existsSync(dirname(spare)) && existsSync(etcdDataDirectory(memberDir));
   const stopped = isFromOlderSkep ? etcdOfReleaseBefore(offered) : spare;
   const earlier = living === undefined ? stopped : `/proc/${living.pid}/exe`;
   const [next, before, kept] = await Promise.all(

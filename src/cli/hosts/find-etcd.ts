@@ -4,25 +4,12 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { etcdVersionIn, minorOf } from '../../model/etcd-version.ts';
 import type { Cli } from '../cli.ts';
 import { downloadFiles, unpackFiles } from './archives.ts';
-import {
-  type EtcdFacts,
-  type EtcdNeeds,
-  type EtcdPlace,
-  placesToLook,
-  programFacts,
-  whyUnfit,
-} from './core/etcd-choice.ts';
+import { type EtcdNeeds, type EtcdPlace, placesToLook, programFacts, whyUnfit } from './core/etcd-choice.ts';
 import type { Arch } from './core/facts.ts';
 import { etcdScript } from './core/scripts.ts';
 import { patiently } from './install.ts';
 import type { Visited } from './members.ts';
-
-export interface Etcd extends EtcdFacts {
-  readonly bytes: Buffer;
-  readonly arch: Arch;
-  /** Where it is from, for the plan. */
-  readonly from: string;
-}
+import type { Etcd } from './release.ts';
 
 export interface EtcdSearch {
   readonly arches: readonly Arch[];

@@ -14,8 +14,9 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
 import { pinning, releaseFileBytes, sha256Of } from '../upgrade/release-bytes.ts';
 import { downloadFiles, type Files, packFiles, unpackFiles } from './archives.ts';
+import type { EtcdFacts } from './core/etcd-choice.ts';
+import type { Arch } from './core/facts.ts';
 import { programScript } from './core/scripts.ts';
-import type { Etcd } from './find-etcd.ts';
 import type { Remote } from './ssh.ts';
 
 const toolDeadlineMs = 20 * 60_000;
@@ -76,6 +77,13 @@ export async function ownProgram(cli: Cli): Promise<Program> {
 
 export async function programOfHost(remote: Remote, release: string): Promise<Program> {
   return { ...programOf(await downloadFiles(remote, programScript)), release };
+}
+
+export interface Etcd extends EtcdFacts {
+  readonly bytes: Buffer;
+  readonly arch: Arch;
+  /** Where it is from, for the plan. */
+  readonly from: string;
 }
 
 export interface ReleaseOptions {

@@ -18,7 +18,7 @@ import {
   refusalsOf,
 } from './core/plan.ts';
 import { checkScript } from './core/scripts.ts';
-import { type Etcd, findEtcds, readEtcdRelease } from './find-etcd.ts';
+import { findEtcds, readEtcdRelease } from './find-etcd.ts';
 import { awaitInstaller } from './install.ts';
 import {
   cellsOf,
@@ -29,7 +29,7 @@ import {
   type Visited,
   type Visits,
 } from './members.ts';
-import { installerOf, ownProgram, type Program, programOfHost } from './release.ts';
+import { type Etcd, installerOf, ownProgram, type Program, programOfHost } from './release.ts';
 
 /** sshd drops logins when more than ten wait, and a jump host sees them all. */
 const hostsAtOnce = 8;

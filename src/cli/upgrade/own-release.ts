@@ -8,7 +8,7 @@ import { allPages } from '../../client/pages.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import type { Arch } from '../hosts/core/facts.ts';
-import { type Etcd, findEtcds, readEtcdRelease } from '../hosts/find-etcd.ts';
+import { findEtcds, readEtcdRelease } from '../hosts/find-etcd.ts';
 import { loginsOf } from '../hosts/logins.ts';
 import {
   fromAny,
@@ -18,7 +18,7 @@ import {
   type Visits,
   withVisits,
 } from '../hosts/members.ts';
-import { inScratch, makeRelease, ownProgram } from '../hosts/release.ts';
+import { type Etcd, inScratch, makeRelease, ownProgram } from '../hosts/release.ts';
 import { forHosts } from '../hosts/survey.ts';
 import { openReleaseFile, type ReleaseFile } from './release-file.ts';
 
