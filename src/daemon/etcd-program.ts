@@ -84,7 +84,7 @@ export async function etcdProgram(
   const stopped = isFromOlderSkep ? etcdOfReleaseBefore(offered) : spare;
   const earlier = living === undefined ? stopped : `/proc/${living.pid}/exe`;
   const [next, before, kept] = await Promise.all(
-    [offered, earlier, spare].map((one) => one && versionOf(one)),
+    [offered, earlier, spare].map(async (one) => one && (await versionOf(one))),
   );
   if (earlier && before && (next === undefined || minorOf(next) !== minorOf(before))) {
     if (before !== kept) await copy(earlier, spare);

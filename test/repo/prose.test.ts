@@ -23,6 +23,7 @@ const readers: Readonly<Record<string, string>> = {
   'src/store/etcd/': 'what etcd says',
   'src/store/core/etcd-': 'what etcd says',
   'src/cli/applications/build-docker.ts': 'what the docker command says',
+  'src/cli/run/user-engine.ts': 'what the docker command says',
   'src/cli/copy/read-tar.ts': 'what tar-stream says',
   'src/cli/hosts/core/ssh-words.ts': 'what ssh says',
   'src/cli/hosts/core/tunnel-words.ts': 'what ssh says',

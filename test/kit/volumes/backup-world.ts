@@ -159,7 +159,7 @@ export class BackupWorld {
           await sendData(right, answer);
           await sendControl(right, { kind: 'exit' });
         },
-        ({ code = 'Unavailable', message }: SkepError) =>
+        ({ code = 'Unavailable', message }: Error & Partial<Pick<SkepError, 'code'>>) =>
           sendControl(right, { kind: 'error', code, message }),
       )
       .catch(() => undefined);

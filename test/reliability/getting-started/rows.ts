@@ -64,7 +64,7 @@ async function backUpTo(notes: Notes, command: string): Promise<void> {
   };
   const talk = async (): Promise<void> => {
     await answer('Are they the same?', 'y');
-    authorise(/restrict ssh-ed25519 \S+/.exec(await shows('Press Enter'))?.[0] ?? '');
+    await authorise(/restrict ssh-ed25519 \S+/.exec(await shows('Press Enter'))?.[0] ?? '');
     await answer('Press Enter', '');
     await answer('Back the cluster up', 'y');
     for (const question of ['New passphrase', 'Once more'])

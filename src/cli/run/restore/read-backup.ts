@@ -176,7 +176,7 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
   const ring = await secretsIn(
     newest === snapshot ? records.file : await inspectBackup(await fetch(newest, storeFile)),
   );
-  const keys = await keysOfAny([ring, await secretsIn(records.file)], store.keys.password);
+  const keys = keysOfAny([ring, await secretsIn(records.file)], store.keys.password);
   return {
     records,
     keys,

@@ -58,12 +58,14 @@ async function runStep(cli: Cli): Promise<undefined> {
     case 'show':
       return await show(cli, step);
     case 'probe':
-      return void refuseLiving(await answering(step.clusterId, step.servers));
+      refuseLiving(await answering(step.clusterId, step.servers));
+      return;
     case 'store':
       return await replaceStore(cli, step);
     case 'claim': {
       const body = { target: step.target, passphrase: step.passphrase, ...step.login, takeOver: true };
-      return void (await client.call('setClusterBackup', { body }, { signal, deadlineMs: targetDeadlineMs }));
+      await client.call('setClusterBackup', { body }, { signal, deadlineMs: targetDeadlineMs });
+      return;
     }
     case 'image':
       return await loadImage(cli, step);
