@@ -38,6 +38,8 @@ test.each<[string, NameQuestion, object]>([
     { isWhole: true },
     { message: 'nothing has the name "shop_d"', hint: 'did you mean "shop_db"?' },
   ],
+  ['db', {}, { hint: 'write the name with its application: shop_db' }],
+  ['data', {}, { hint: 'write the name with its application: shop/data' }],
   ['host:web', {}, { code: 'ResourceNotFound', message: 'there is no host "web"' }],
   ['app:web', { kinds: ['lrp'] }, { message: 'there is no LRP "app:web"' }],
   ['', { kinds: ['host'] }, { code: 'ResourceNotFound' }],

@@ -78,12 +78,16 @@ export function meaningOf(typed: string, known: readonly Named[], question: Name
   const what = only === undefined ? 'nothing has the name' : `there is no ${question.noun ?? kindWord(only)}`;
   throw new SkepError('ResourceNotFound', `${what} ${JSON.stringify(kinds.length === 0 ? typed : name)}`, {
     field: 'name',
-    hint:
-      didYouMean(
-        name,
-        all.map((one) => one.name),
-      ) ?? 'to see the names: skep ps, skep task ls, skep cells',
+    hint: nearHint(name, all) ?? 'to see the names: skep ps, skep task ls, skep cells',
   });
+}
+
+/** Outside the directory of an application, people still type the short names of its services and volumes. */
+function nearHint(name: string, known: readonly Named[]): string | undefined {
+  const names = known.map((one) => one.name);
+  const whole = names.filter((one) => one.endsWith(`_${name}`) || one.endsWith(`/${name}`));
+  if (whole.length === 0) return didYouMean(name, names);
+  return `write the name with its application: ${someOf(whole.sort(), listedMax)}`;
 }
 
 /** The same among the names of one kind. */

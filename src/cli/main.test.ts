@@ -15,6 +15,9 @@ describe('usage', () => {
   test.each([
     [['frobnicate'], /there is no command "frobnicate"/],
     [['pss'], /did you mean "ps"/],
+    [['nodes'], /hint: .*skep hosts/],
+    [['get', 'pods'], /hint: a plural lists/],
+    [['env', 'web'], /hint: .*skep update NAME --env KEY=VALUE/],
     [['ps', '--frob'], /--frob/],
     [['run', 'web'], /^skep: IMAGE is missing.*\n {2}hint: usage: skep run \[OPTIONS\] NAME IMAGE /],
     [['run', 'web', 'busybox', '-n', '-3'], /-3/],
@@ -26,6 +29,7 @@ describe('usage', () => {
     [['run', 'we b', 'busybox'], /letters, digits/],
     [['run', 'web', 'Bad Image'], /image/],
     [['scale', 'web', 'lots'], /lots/],
+    [['scale', 'web=3'], /hint: leave out the "=": skep scale web 3/],
     [['ps', '-o', 'xml'], /-o: "xml" is not one of/],
     [['logs', 'web', '--grep', '('], /--grep/],
     [['delete', 'web'], /Remove web with 1 instance\? There is no terminal/],

@@ -5,7 +5,7 @@
 import type { Command, CommanderError } from 'commander';
 import { SkepError } from '../base/core/errors.ts';
 import { plural } from '../base/core/text.ts';
-import { wayForFlag } from './core/compose-words.ts';
+import { wayForArguments, wayForFlag } from './core/compose-words.ts';
 
 /** The command with its parents: `skep task run`. */
 export function pathOf(command: Command): string {
@@ -52,7 +52,8 @@ export function wrongUse(command: Command, error: CommanderError): Error {
     `usage: ${usageOf(command)}`,
     `(for more: ${pathOf(command)} --help)`,
   ];
-  return new SkepError('InvalidRequest', reasonOf(command, error.code, said), { hint: hints.join(' ') });
+  const hint = wayForArguments(wordsOf(command), command.args) ?? hints.join(' ');
+  return new SkepError('InvalidRequest', reasonOf(command, error.code, said), { hint });
 }
 
 function reasonOf(command: Command, code: string, said: string): string {

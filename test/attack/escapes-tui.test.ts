@@ -75,6 +75,7 @@ const targetsOf = (pages: PageFactories): Page[] => {
     pages.cordonDialog(cells),
     pages.uncordonDialog(cells),
     pages.imageDialog(lrps[0] as (typeof lrps)[0]),
+    pages.variableDialog(lrps[0] as (typeof lrps)[0]),
     pages.rollbackDialog('shop-api', 3),
   ];
 };

@@ -27,12 +27,17 @@ export function withProjectFlag(before: ProjectFlags | undefined, flag: string, 
 }
 
 const commands: Readonly<Record<string, string>> = {
+  apply: 'skep up runs or changes what a Compose file describes',
   build: 'skep up builds what has changed, and skep up --pull builds everything again',
   compose: "leave that word out: 'skep up' and 'skep logs' work in the directory of a Compose file",
   config: 'skep up --check prints what Skep reads, and skep export NAME what runs',
   create: 'skep up creates and starts; skep up --plan only shows what it would do',
+  env: 'skep update NAME --env KEY=VALUE sets a variable, and skep edit NAME has them all',
+  get: 'a plural lists: skep apps, skep hosts, skep volumes. skep ps lists what runs',
   kill: 'skep stop NAME stops it. To send a signal: skep exec NAME kill -HUP 1',
   ls: 'skep apps lists the applications, and skep ps what runs',
+  node: 'Skep calls it a host: skep host ls',
+  nodes: 'Skep calls them hosts: skep hosts',
   port: 'skep services lists the ports, and skep forward NAME PORT brings one to this machine',
   pull: 'skep up --pull asks the registries for newer images, and updates to them',
   push: 'skep up sends what it builds to the cells; for another image: skep image push IMAGE',
@@ -94,3 +99,11 @@ export const wayForCommand = (verb: string): string | undefined => own(commands,
 /** @param flag as typed, also with `=VALUE` */
 export const wayForFlag = (command: string, flag: string): string | undefined =>
   own(flags, `${command} ${flag.split('=')[0]}`);
+
+/** Compose writes `scale web=3`. */
+export function wayForArguments(command: string, [first = '']: readonly string[]): string | undefined {
+  const [, name, count] = /^([\w-]+)=(\d+)$/.exec(first) ?? [];
+  return command === 'scale' && name !== undefined
+    ? `leave out the "=": skep scale ${name} ${count}`
+    : undefined;
+}

@@ -110,7 +110,7 @@ async function restart(cli: Cli, names: readonly string[], flags: Flags): Promis
   const tellWatches = (): void => watched.forEach((from, guid) => cli.warn(endsWatchText(guid, from)));
   if (flags.plan === true) {
     tellWatches();
-    const pace = `${flags.maxParallel} at a time. A new instance starts first, if both can run`;
+    const pace = `${flags.maxParallel} at a time. A new instance starts first, if both can run. One that writes to a volume stops first`;
     return await printPlans(cli, lrps, ({ guid, indexes }) =>
       planEnd(cli, guid, `Skep would replace the instances of ${guid} below, ${pace}.`, indexes),
     );

@@ -101,6 +101,7 @@ export interface PageFactories {
   editDialog(target: Target): Page;
   /** Asks for another image of an LRP. */
   imageDialog(target: Target): Page;
+  variableDialog(target: Target): Page;
   /** Updates an LRP to an earlier definition. */
   rollbackDialog(guid: string, to: number): Page;
   /** Ends an update in progress, and returns to the definition before. */

@@ -56,6 +56,7 @@ export const stubPages: PageFactories = {
   uncordonDialog: factory('uncordonDialog'),
   editDialog: factory('editDialog'),
   imageDialog: factory('imageDialog'),
+  variableDialog: factory('variableDialog'),
   rollbackDialog: factory('rollbackDialog'),
   abortDialog: factory('abortDialog'),
   update: factory('update'),

@@ -21,6 +21,7 @@ import { editDialog } from '../dialogs/edit-dialog.ts';
 import { restartDialog } from '../dialogs/restart-dialog.ts';
 import { scaleDialog, stopDialog } from '../dialogs/scale-dialog.ts';
 import { abortDialog, imageDialog, rollbackDialog } from '../dialogs/update-dialog.ts';
+import { variableDialog } from '../dialogs/variable-dialog.ts';
 import { viewPage } from '../lists/view-kinds.ts';
 import { logsPage } from '../logs/logs-page.ts';
 import { metricsPage } from '../metrics/metrics-page.ts';
@@ -94,6 +95,7 @@ export function allPages({ yaml, linear }: PageParts): PageFactories {
     uncordonDialog,
     editDialog: (target) => editDialog(target, pages, yaml),
     imageDialog: (target) => imageDialog(target, pages),
+    variableDialog: (target) => variableDialog(target, pages),
     rollbackDialog: (guid, to) => rollbackDialog(guid, to, pages),
     abortDialog,
     update: (guid) => updatePage(guid, pages),

@@ -328,7 +328,9 @@ function runEffect(model: AppModel, key: PageKey, effect: Effect, parts: AppPart
       return shown(gone(model), parts);
     case 'dialog': {
       const entry = { key: `p${model.nextKey}`, page: effect.dialog };
-      const next = { ...model, dialogs: [...model.dialogs, entry], nextKey: model.nextKey + 1 };
+      // The last line must tell the keys of the dialog, and not what happened before it.
+      const flash = model.flash?.level === 'info' ? undefined : model.flash;
+      const next = { ...model, flash, dialogs: [...model.dialogs, entry], nextKey: model.nextKey + 1 };
       return toEntry(next, entry.key, { kind: 'shown' }, parts);
     }
     case 'close':

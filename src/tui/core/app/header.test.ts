@@ -66,6 +66,12 @@ describe('at the right of the tabs', () => {
     const two = { changes: [restart, { ...restart, name: 'api' }] };
     expect(line(open('healthy', { change: two }), 2)).toMatch(/ restart web 2\/5 \+1$/);
   });
+  test('a long change leaves room for the filter', () => {
+    const app = open('healthy', { change: { changes: [{ ...restart, name: 'shop_worker-of-the-night' }] } });
+    app.press('/');
+    app.type('shop');
+    expect(line(app, 2)).toMatch(/ \/shop.* restart shop_w/);
+  });
   test('old data comes before changes, and these before the filter', () => {
     const app = open('healthy', { change: { changes: [restart] } });
     app.press('/');
@@ -74,6 +80,21 @@ describe('at the right of the tabs', () => {
     stale(app);
     expect(line(app, 2)).toMatch(/restart web 2\/5 {2}STALE since 22:10$/);
   });
+});
+
+test('the past says on a narrow screen too that lists show now', () => {
+  const app = open('healthy', { columns: 60 });
+  app.press('@');
+  app.type('5m');
+  app.press('enter');
+  expect(line(app, 1)).toMatch(/PAST .*, but lists show now\./);
+});
+
+test('an old message does not cover the keys of a dialog', () => {
+  const app = open('healthy');
+  app.send({ kind: 'flash', level: 'info', text: 'db/0: exited 0' });
+  app.press('s');
+  expect(line(app, 24)).toContain('Esc cancel');
 });
 
 describe('a new cluster', () => {

@@ -20,13 +20,19 @@ interface Fact {
 
 const gap = 3;
 
+/** The end matters most: without it, the lists would pass for the past. */
+function pastText(time: string, columns: number): string {
+  const whole = ` PAST ${time} in logs, charts and reasons. Lists show now.`;
+  return widthOf(whole) <= columns ? whole : ` PAST ${time}, but lists show now.`;
+}
+
 export function drawHeader(model: AppModel, canvas: Canvas, theme: Theme, keysOf: AppParts['keysOf']): void {
   const { glyphs } = theme;
   let x = canvas.text(1, 0, clip(model.context, 24, glyphs.more), theme.attr('strong')) + 2;
   if (model.settings.readOnly) x = canvas.text(x, 0, 'READ-ONLY', theme.attr('strong')) + 2;
   const { at, times } = model.settings;
   if (at !== undefined) {
-    const text = ` PAST ${formatTime(at, times === 'utc' ? 'utc' : 'local')} in logs, charts and reasons. Lists show now.`;
+    const text = pastText(formatTime(at, times === 'utc' ? 'utc' : 'local'), canvas.columns - x);
     canvas.text(x, 0, fit(text, canvas.columns - x), theme.attr('flashWarn'));
     return;
   }

@@ -54,14 +54,16 @@ function drawSign(
 interface Aside {
   readonly text: string;
   readonly role: Role;
+  /** How many columns it leaves to the next text, even if it is cut for that. */
+  readonly leaves?: number;
 }
 
 /** Draws from the right edge on, the most important text first. The last one that fits may be cut. */
 function drawAside(model: AppModel, canvas: Canvas, theme: Theme): void {
   let end = canvas.columns;
-  for (const { text, role } of asidesOf(model)) {
+  for (const { text, role, leaves = 0 } of asidesOf(model)) {
     if (end < Math.min(leastColumns, widthOf(text))) return;
-    const shown = clip(text, end, theme.glyphs.more);
+    const shown = clip(text, Math.max(leastColumns, end - leaves), theme.glyphs.more);
     canvas.text(end - widthOf(shown), 0, shown, theme.attr(role));
     end -= widthOf(shown) + gap;
   }
@@ -74,7 +76,9 @@ function asidesOf(model: AppModel): readonly Aside[] {
   if (connection.state === 'connected' && connection.reason !== '')
     asides.push({ text: `STALE since ${formatClock(connection.since, settings.times)}`, role: 'bad' });
 
-  if (isChanging(model)) asides.push(...changes(model));
+  // Without its filter in sight, a list seems to have lost rows.
+  const leaves = page.filter !== '' && asides.length === 0 ? leastColumns + gap : 0;
+  if (isChanging(model)) asides.push(...changes(model).map((change) => ({ ...change, leaves })));
   const place = page.place?.(contextOf(model)) ?? (page.filter === '' ? '' : `/${page.filter}`);
   if (place !== '') asides.push({ text: place, role: 'text' });
   if (!isTabPage(page)) asides.push({ text: page.title, role: 'strong' });

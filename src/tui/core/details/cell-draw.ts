@@ -95,7 +95,7 @@ function factsOf({ cell, stats }: CellState): readonly string[] {
   const load = stats?.host?.load[0];
   return [
     `${formatMb(used.memoryMb)} of ${formatMb(memoryMb)} reserved`,
-    `${grouped(cell.instances)} instances`,
+    `${grouped(cell.instances)} ${cell.instances === 1 ? 'instance' : 'instances'}`,
     `${grouped(cell.tasks)} ${cell.tasks === 1 ? 'task' : 'tasks'}`,
     `zone ${presence.zone}`,
     ...(load === undefined ? [] : [`load ${load.toFixed(1)}`]),

@@ -70,6 +70,11 @@ describe('its instances', () => {
 });
 
 describe('its host', () => {
+  test('one instance is no plural', () => {
+    const { driver } = open();
+    driver.send(answer('cell', { ...cellViewOf('host-05'), instances: 1 }));
+    expect(driver.screen()).toContain(' 1 instance  ');
+  });
   test('the history of measures has an end', () => {
     const { driver } = open();
     for (let i = 0; i < 3 * historyMax; i += 1)

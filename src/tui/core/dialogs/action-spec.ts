@@ -134,6 +134,7 @@ export function obstacle(spec: ActionSpec, state: ActionState): string {
   }
   const unready = spec.ready?.(values, state.seen) ?? '';
   const isTyping = spec.isPlannedLate === true && state.focus < spec.fields.length;
+  if (unready !== '' && state.planProblem !== '') return 'there is no plan, for the reason above';
   if (unready !== '') return isTyping ? 'Enter shows the plan' : unready;
   const name = wantedName(spec, state);
   return name !== undefined && state.typed.text.trim() !== name ? `type ${name} to confirm` : '';

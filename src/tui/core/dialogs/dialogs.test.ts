@@ -332,6 +332,7 @@ describe('restart', () => {
   test('asks once and leaves the rest to the server', () => {
     const driver = drivePage(restartDialog([lrp('web', 5), lrp('db', 1)]));
     expect(driver.screen()).toContain('6 instances. A new one starts first');
+    expect(driver.screen()).toContain('An instance that writes to a volume stops first');
     driver.press('ctrl-u');
     driver.type('2');
     driver.press('enter');

@@ -106,7 +106,7 @@ function lossText({ cell, cellCount, worstCells, zone, worstZones }: Survives): 
   const [worstZone] = worstZones;
   const zones = zone ? ', or of any zone' : worstZone === undefined ? '' : `, not of zone ${worstZone.name}`;
   if (cell) return `the loss of any one cell${zones}`;
-  if (worstCells.length === 0 || worstCells.length >= cellCount) return 'no loss of a cell';
+  if (worstCells.length === 0 || worstCells.length >= cellCount) return 'not the loss of a cell';
   const names = worstCells.map(({ name }) => name);
   return `the loss of any cell but ${someOf(names, lossesMax)}`;
 }

@@ -82,7 +82,8 @@ function replacedLines(total: number | undefined): readonly Line[] {
   const what =
     total === undefined ? 'all instances' : total === 1 ? 'one instance' : `${grouped(total)} instances`;
   return say(
-    `${what}. A new one starts first, if there is room for both`,
+    `${what}. A new one starts first, if both can run`,
+    'An instance that writes to a volume stops first, and is down meanwhile',
     'Skep continues when this terminal closes, and stops when a new one does not run',
   );
 }

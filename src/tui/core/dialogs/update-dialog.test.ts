@@ -50,6 +50,17 @@ describe('u', () => {
     ]);
   });
 
+  test('does not promise a plan that the server has refused', () => {
+    const driver = askImage();
+    driver.press('enter');
+    driver.send({
+      kind: 'failed',
+      id: 'plan',
+      error: { code: 'ResourceConflict', message: 'a restart goes on' },
+    });
+    expect(driver.screen()).toMatch(/a restart goes on[^]*there is no plan, for the reason above/);
+  });
+
   test('drops the plan when another image is typed', () => {
     const driver = askImage();
     driver.press('enter');

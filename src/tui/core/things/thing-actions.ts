@@ -129,6 +129,7 @@ const service: Entries<Things['service']> = {
   start: ({ name, values }) =>
     Number(values['desired']) > 0 ? `${name} is not stopped` : prompts(`start ${name}`),
   ...updating,
+  setVariable: dialog((one, pages) => pages.variableDialog(one)),
   shell: consoleOfService(inPane),
   attach: consoleOfService({ kind: 'attach' }),
   ...copying,

@@ -11,6 +11,13 @@ export const updateActions = {
     pages: ofRows,
     changes: true,
   },
+  setVariable: {
+    hint: 'variable',
+    help: 'Set or remove an environment variable; shows the plan first',
+    keys: ['E'],
+    pages: ofRows,
+    changes: true,
+  },
   updateProgress: {
     hint: 'update',
     help: 'Show its update: the old and the new definition side by side',

@@ -206,7 +206,8 @@ export function firstBackupDialog({ text, home }: VolumeView): Page {
     ],
     parts: () => ({
       changes: say(
-        `It has no backups yet. Name a directory on ${home}, such as /var/backups/skep/NAME, or sftp:USER@HOST:/PATH`,
+        `It has no backups yet. Name /var/backups/skep/NAME on ${home}, or sftp:USER@HOST:/PATH`,
+        'Another directory must be below one of cell.backupFolders in its agent.yaml',
         'For S3 and other targets: skep volume backup --help',
       ),
     }),
