@@ -34,8 +34,20 @@ const up: Groups = {
   'Existing containers and data': 'refill take-over adopt empty delete-data',
 };
 
+const volumeBackups: Groups = {
+  'A target of its own': 'to password-stdin ssh-key host-key',
+  'When, and how many': 'schedule time-zone keep',
+  'Commands and the pause': 'before after in pause-limit',
+};
+
 /** By a flag that only such commands have. */
-const families = { '--memory': containers, '--grep': logs, '--strip-path': routes, '--refill': up };
+const families = {
+  '--memory': containers,
+  '--grep': logs,
+  '--strip-path': routes,
+  '--refill': up,
+  '--after': volumeBackups,
+};
 
 /** Returns the headings in their order. */
 export function groupFlags({ options }: Command): string[] {
