@@ -38,6 +38,7 @@ const needRealHost = [
   'backup show',
   'cert rotate-ca start',
   'doctor',
+  'host add',
   'image push',
   'server recover',
   'upgrade',
@@ -63,7 +64,8 @@ async function allProblemsOf({ context, replica: { state }, signal }: ApiServer)
 /** No brain and no cell plays along. So a command has passed when it ends well, writes a record, or asks a cell. */
 async function refusalOf(api: ApiServer, command: readonly string[]): Promise<string | undefined> {
   const before = api.bbs.store.revision;
-  const run = runCli([...command, '--yes'], { server: api.socketPath });
+  // The hosts of these states do not exist, so no command may find ssh.
+  const run = runCli([...command, '--yes'], { server: api.socketPath, env: { PATH: '/nonexistent' } });
   let code: number | undefined;
   void run.code.then((ended) => {
     code = ended;

@@ -113,7 +113,7 @@ const awayFrom = (authority: string): Scenario => ({
     ),
   ),
   records: [lostHosts(['b'])],
-  advises: ['host rm b --no-uninstall'],
+  advises: ['host add root@b', 'host rm b --no-uninstall'],
 });
 
 const unreached: Scenario['prepare'] = ({ context }) =>
