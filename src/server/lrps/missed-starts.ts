@@ -96,6 +96,12 @@ function olderImage(lrp: DesiredLrp, used: WrittenPlace): MissedStart {
   };
 }
 
+/** A task that gets the image and the mounts of a definition may start only if an instance of it may. */
+export function refuseOlderTask(state: ClusterState, lrp: DesiredLrp, now: Millis): void {
+  const missed = missedStart(state, lrp, now);
+  if (missed !== undefined) throw new SkepError('InvalidStateTransition', missed.text, { hint: missed.hint });
+}
+
 /** The cells that run connect within this time. Their notes may be the newest. */
 const gatherMs = 15_000;
 

@@ -6,7 +6,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { type DataPlace, placeText, writtenByBoth } from '../../model/data-places.ts';
 import { cellOfIndex, type DesiredLrp, isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
-import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import type { Millis, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { directoriesAt } from '../../model/image-data.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { type TaskSpec, taskSpecSchema } from '../../model/task.ts';
@@ -18,6 +18,7 @@ import { lrpOf, lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { noSuchInstance, noSuchLrp, sidecarService } from '../lookup.ts';
 import { lastCellOf, localPlaces, onlyCell } from '../volumes/data-places.ts';
+import { refuseOlderTask } from './missed-starts.ts';
 import { refuseBypass, sidecarsLeftOut } from './without-sidecars.ts';
 
 export interface Like {
@@ -45,7 +46,7 @@ export interface LikeSpec {
  * `ResourceNotFound` for an unknown service, and `ResourceConflict` for a second copy of a program that writes data,
  * or a task that would bypass a VPN.
  */
-export function specLike(state: ClusterState, like: Like): LikeSpec {
+export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec {
   const { guid, service, index: named, change = {} } = like;
   const desired = state.desired.get(service)?.value;
   if (desired === undefined || desired.removedAt !== undefined) throw unknownService(state, service);
@@ -64,6 +65,7 @@ export function specLike(state: ClusterState, like: Like): LikeSpec {
   const cellId = instance && claimant(instance);
   const isRunning = instance !== undefined && cellId !== undefined;
   const lrp = (isRunning && lrpOf(state, instance)) || lrpToStart(state, desired, index, instance);
+  refuseOlderTask(state, lrp, now);
   const lastCell = cellId ?? cellOfIndex(desired, index) ?? (instance && lastCellOf(instance));
   const hint = `run it inside an instance: skep exec ${service}, or a schedule with --in ${service}`;
   // During an update that adds a VPN, the instance may not have it yet.

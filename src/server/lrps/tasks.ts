@@ -128,7 +128,8 @@ const desireTask: Handler<'desireTask'> = (context, { body }, call) => createTas
 const desireTaskLike: Handler<'desireTaskLike'> = async (context, { params, body }, call) => {
   const service = params.guid;
   const guid = body.guid ?? (`${service.slice(0, 100)}-run-${randomName(context.rng, 6)}` as TaskGuid);
-  const { spec, notes } = specLike(await latestState(context, call.signal), { ...body, guid, service });
+  const state = await latestState(context, call.signal);
+  const { spec, notes } = specLike(state, { ...body, guid, service }, context.clock.now());
   return { ...(await createTask(context, spec, call, service)), notes };
 };
 

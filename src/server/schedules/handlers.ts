@@ -69,10 +69,11 @@ const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, 
   const state = await latestState(context, call.signal);
   const job = withKnownService(state, given.job);
   const spec = specToStore({ ...given, job }, state.schedules.get(name)?.value);
-  refuseUnusable(state, name, spec, context.clock.now());
+  const now = context.clock.now();
+  refuseUnusable(state, name, spec, now);
   // What the first run would refuse in the night is refused now.
   if (job.kind !== 'in') await taskOfRun(context, { name, job }, name as TaskGuid, call.signal);
-  const lacks = job.kind === 'like' ? specLike(state, { ...job, guid: name as TaskGuid }).notes : [];
+  const lacks = job.kind === 'like' ? specLike(state, { ...job, guid: name as TaskGuid }, now).notes : [];
   const check = (before: Schedule | undefined): void => {
     if (before !== undefined && replace !== true) {
       const hint = `to change it: skep schedule set ${name}, or add --replace`;

@@ -23,9 +23,11 @@ export async function taskOfRun(
   const { state } = context.replica;
   const fault = serviceFault(state, job);
   if (fault !== undefined) throw new SkepError('InvalidStateTransition', fault, { hint: 'see: skep ps' });
+  const now = context.clock.now();
   const own = { schedule: name, ...(timeLimitMs && { timeLimitMs }) };
-  if (job.kind === 'in') return { ...taskInside(state, job, guid, context.clock.now()), ...own };
-  const spec: TaskSpec = job.kind === 'like' ? specLike(state, { ...job, guid }).spec : { ...job.task, guid };
+  if (job.kind === 'in') return { ...taskInside(state, job, guid, now), ...own };
+  const spec: TaskSpec =
+    job.kind === 'like' ? specLike(state, { ...job, guid }, now).spec : { ...job.task, guid };
   const admitted = await admitTask(context, spec, signal);
   return { ...desireTask(admitTaskMounts(state, pinSecrets(state, admitted)), context.clock.now()), ...own };
 }

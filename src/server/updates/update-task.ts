@@ -1,17 +1,16 @@
 /** The command that runs once before an update, such as the migration of a database. */
 
-import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { optionsOf } from '../../model/container-options.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Millis, TaskGuid } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import type { Mount } from '../../model/mount.ts';
-import type { Rollout } from '../../model/rollout.ts';
 import { desireTask, type Task, taskSpecSchema } from '../../model/task.ts';
 import { networkRulesOf } from '../../model/task-like.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { refuseOlderTask } from '../lrps/missed-starts.ts';
 import { refuseBypass, sidecarsLeftOut } from '../lrps/without-sidecars.ts';
 
 const guidMaxChars = 100;
@@ -48,6 +47,7 @@ export function taskBefore(
   refuseBypass('the command before the update', next, {
     hint: `leave --before out. --setup runs a command in each new instance, and skep exec ${next.guid} in one that runs`,
   });
+  refuseOlderTask(state, next, now);
   const service = networkRulesOf(next);
   if (service !== undefined) refuseOlderHosts(state, capabilities.likeTasks);
   const { domain, action, env, memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged, placement } = next;
@@ -69,24 +69,4 @@ export function taskBefore(
     ...(service && { service }),
   };
   return desireTask(taskSpecSchema.parse({ guid, domain, image, ...run, ...limits }), now);
-}
-
-/**
- * The command of the update in progress, if it has not ended. An update that takes over waits for it too, and must not
- * start a second one beside it.
- */
-export function unfinishedTask(
-  { tasks }: ClusterState,
-  running: Rollout | undefined,
-  hasOwn: boolean,
-): NonNullable<Rollout['change']>['before'] {
-  const before = running?.change?.before;
-  const state = before === undefined ? undefined : tasks.get(before.task)?.value.state;
-  if (before?.isDone === true || (state !== 'PENDING' && state !== 'RUNNING')) return undefined;
-  if (!hasOwn) return before;
-  const message = `the command of the update in progress has not ended: task ${before?.task}`;
-  throw new SkepError('ResourceConflict', message, {
-    field: 'before',
-    hint: `wait for it, or end it: skep task cancel ${before?.task}`,
-  });
 }

@@ -32,8 +32,9 @@ import { storageUniques } from '../volumes/admit.ts';
 import { admitNewVolumes } from '../volumes/known.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { firstDefinition, newDefinition } from './definitions.ts';
+import { unfinishedTask } from './unfinished-task.ts';
 import { openRollout, type PinnedRequest, type RequestedUpdate, requestedUpdate } from './update-request.ts';
-import { taskBefore, taskName, unfinishedTask } from './update-task.ts';
+import { taskBefore, taskName } from './update-task.ts';
 
 interface Begun {
   readonly definition: number;

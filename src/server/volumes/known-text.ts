@@ -38,9 +38,12 @@ export function knownText({ wanted, data, dockerName, wasRenamed }: KnownDataMat
     : `${start} volume ${volumeText(data)} ${alike} and ${data.cellId} ${place}`;
 }
 
-/** The commands that end all use of a volume. */
-export function stopCommands(state: ClusterState, id: VolumeId): string[] {
-  const services = state.applications.get(id.domain)?.value.services ?? [];
+/**
+ * The commands that end all use of a volume. The other services of its application run on.
+ * @param to where its data goes. Another application takes the place of this one, which therefore goes down
+ */
+export function stopCommands(state: ClusterState, id: VolumeId, to = id): string[] {
+  const services = to.domain === id.domain ? [] : (state.applications.get(id.domain)?.value.services ?? []);
   const commands = usersOf(state, id).map(({ kind, guid, isSchedule }) => {
     if (kind === 'task') return `skep ${isSchedule ? 'schedule rm' : 'task cancel'} ${guid}`;
     return services.some((one) => one.guid === guid) ? `skep down ${id.domain}` : `skep rm ${guid}`;
@@ -66,7 +69,7 @@ export function knownRefusal(state: ClusterState, all: readonly KnownDataMatch[]
   const holders = shown.flatMap(({ data }) => (isFound(data) ? [] : data));
   const users = [...new Set(holders.flatMap((one) => usersOf(state, one).map(({ guid }) => guid)))];
   const bring = new Set([
-    ...holders.flatMap((one) => stopCommands(state, one)),
+    ...shown.flatMap(({ data, wanted }) => (isFound(data) ? [] : stopCommands(state, data, wanted))),
     ...shown.flatMap(bringCommands),
   ]);
   const more = all.length > shown.length ? [`${all.length - shown.length} more volumes have known data`] : [];

@@ -8,7 +8,13 @@ import { encode } from '../../store/core/codec.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';
 import { definitionKey } from '../../store/core/keys.ts';
 import { snapshotDue, type Writing, withWriter } from './core/volume-snapshots.ts';
-import { dataAfterReturn, dataReturnAdvice, snapshotOutlook, undoPlan } from './undo-plan.ts';
+import {
+  changedByUpdate,
+  dataAfterReturn,
+  dataReturnAdvice,
+  snapshotOutlook,
+  undoPlan,
+} from './undo-plan.ts';
 
 const db = { lrp: 'db', lrpEpoch: 'epoch' };
 const policy = { steadyMs: 0, watchMs: 0, stopFirst: false };
@@ -135,4 +141,22 @@ test('the advice after a failed image names only a way that exists', () => {
   const plain = written('data', 2, [], 'ext4');
   expect(hint(written('data', 2, [snapshot(1, 2)]))).toMatch(/skep rollback db --data$/);
   expect(hint(plain)).toMatch(/Volume data has no snapshot and no backup/);
+});
+
+test.each([
+  ['was made before it', -1, 'skep volume restore data'],
+  ['was made after it', 1, 'skep volume backups data'],
+  ['is still to come', undefined, 'skep volume backups data'],
+])('the advice after a failed update fits a last backup that %s', (_name, offset, words) => {
+  const { state, desired } = fixture(1, []);
+  const at = 1_000;
+  const last = offset && { id: '4f2a91c0', at: at + offset };
+  const volume = { ...written('data', 2, [], 'ext4'), backup: { last } } as Volume;
+  const rollout = {
+    id: 'u2',
+    guid: desired.guid,
+    at,
+    change: { ...policy, from: 1, to: 2, back },
+  } as Rollout;
+  expect(changedByUpdate(state, volume, rollout)?.hint).toContain(words);
 });

@@ -5,14 +5,15 @@ import { type Advice, advice } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { Millis } from '../../model/ids.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import { allMounts, volumeMounts, volumeText } from '../../model/volume-use.ts';
-import { lrpAt } from '../../store/core/definitions.ts';
+import { historyOf, lrpAt } from '../../store/core/definitions.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
-import { unfinishedTask } from '../updates/update-task.ts';
+import { unfinishedTask } from '../updates/unfinished-task.ts';
 import { snapshotsKept, writerOf } from './core/volume-snapshots.ts';
 
 /** One transaction changes them all. */
@@ -189,18 +190,26 @@ export function snapshotOutlook(state: ClusterState, desired: DesiredLrp, next: 
 const toSnapshot = (text: string, guid: string): Advice =>
   advice({ text, command: ['rollback', guid, '--data'], loses: 'the writes since the update began' });
 
-const toBackup = (text: string, volume: Volume): Advice =>
-  advice({ text, command: ['volume', 'restore', volumeText(volume)], loses: 'the writes since the backup' });
+/** A restore takes the newest backup, and one from after the update holds the damage too. */
+function toBackup(text: string, volume: Volume, updatedAt: Millis): Advice {
+  const name = volumeText(volume);
+  const lastAt = volume.backup?.last?.at;
+  return advice(
+    lastAt !== undefined && lastAt < updatedAt
+      ? { text, command: ['volume', 'restore', name], loses: 'the writes since the backup' }
+      : { text: `${text} from before the update`, command: ['volume', 'backups', name] },
+  );
+}
 
 /** What an update that has returned may have done to one volume. Undefined: its definition never wrote to it. */
-export function changedByUpdate(state: ClusterState, volume: Volume, { id, guid, change }: Rollout) {
+export function changedByUpdate(state: ClusterState, volume: Volume, { id, guid, at, change }: Rollout) {
   if (change?.back === undefined || !volume.writers?.some(({ update }) => update === id)) return undefined;
   const text = `definition ${change.to} of ${guid} may have changed the data, which has not returned with the definition`;
   if (volume.sets.some(({ before }) => before?.update === id))
     return { text, ...toSnapshot('to return the data too', guid) };
   const why = whyNoSnapshots(state, volume) ?? 'there is no snapshot';
   if (volume.backup === undefined) return { text, hint: `${why}, and there is no backup. Check the data` };
-  return { text, ...toBackup(`${why}; if the data is damaged`, volume) };
+  return { text, ...toBackup(`${why}; if the data is damaged, restore a backup`, volume, at) };
 }
 
 /** The same for all volumes, as one sentence. */
@@ -227,7 +236,8 @@ export function dataReturnAdvice(
   );
   if (without === undefined) return toSnapshot('if the data is damaged, return to its snapshot', lrp.guid);
   const name = volumeText(without);
+  const at = historyOf(state, lrp).find(({ number }) => number === definition)?.at ?? 0;
   return without.backup === undefined
     ? advice({ text: `check the data. Volume ${name} has no snapshot and no backup to return to` })
-    : toBackup('if the data is damaged, restore a backup', without);
+    : toBackup('if the data is damaged, restore a backup', without, at);
 }

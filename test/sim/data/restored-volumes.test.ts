@@ -1,6 +1,7 @@
 /** The disks are ahead of a restored store. The checker of writes watches each case, too. */
 
 import { describe, expect, test } from 'vitest';
+import type { ProcessGuid } from '../../../src/model/ids.ts';
 import { missedStartProblems } from '../../../src/server/lrps/missed-starts.ts';
 import { foundSets } from '../../../src/server/volumes/found.ts';
 import { allVolumeProblems, oldCopyNotes } from '../../../src/server/volumes/problems.ts';
@@ -96,14 +97,15 @@ async function renamedAndRestored() {
   await shop.stage.advance(10_000);
   expect(shop.instance('db')?.state).toBe('CLAIMED');
   expect(problemsOf(shop).map(({ hint }) => hint)).toEqual([
-    `to repeat the rename: skep down shop && skep volume rename shop/data shop/old; or to keep this name: skep volume use shop/data ${old}`,
+    `to repeat the rename: skep rm shop_db && skep volume rename shop/data shop/old; or to keep this name: skep volume use shop/data ${old}`,
   ]);
   return { shop, old, newer };
 }
 
 test('a service waits on a volume that was renamed, and gets its newer data when the rename is repeated', async () => {
   const { shop, newer } = await renamedAndRestored();
-  await shop.down();
+  await shop.ask('removeLrp', { params: { guid: 'shop_db' } });
+  await shop.stage.until(() => !shop.state.desired.has('shop_db' as ProcessGuid), 60_000);
   await shop.rename('shop/data', 'shop/old');
   await expect(shop.up()).rejects.toMatchObject({
     hint: expect.stringContaining(`skep volume use shop/data ${newer}`),
@@ -161,6 +163,17 @@ describe.each([
     await shop.up();
     await shop.stage.until(() => shop.instance(service)?.state === 'RUNNING', 90_000);
     expect(missed(shop)).toEqual([]);
+  });
+
+  test('lends its restored definition to no job and no command before an update', async () => {
+    const shop = await restored();
+    await shop.stage.advance(10_000);
+    const params = { guid: `shop_${service}` };
+    const like = { change: { action: { kind: 'run', args: ['tidy'] } } };
+    const update = { change: { memoryMb: 77 }, before: ['tidy'], stopFirst: true };
+    const refusal = { message: expect.stringContaining('the store was restored') };
+    await expect(shop.ask('desireTaskLike', { params, body: like })).rejects.toMatchObject(refusal);
+    await expect(shop.ask('startUpdate', { params, body: update })).rejects.toMatchObject(refusal);
   });
 
   test('leaves its newer container running', async () => {
