@@ -158,6 +158,16 @@ test('skep image prune removes what nothing names, with its records, and keeps e
   ]);
 });
 
+test('a prune that leaves cells out does not say that they have no unused images', async () => {
+  const { a, b, server } = await withHistory();
+  for (const { exchange } of [a, b]) vi.spyOn(exchange, 'prune').mockRejectedValue(new Error('cannot tell'));
+  const run = runCli(['image', 'prune', '--yes'], { server: server.socketPath });
+  expect([await run.code, run.out.text + run.err.text]).toEqual([
+    9,
+    expect.stringContaining('No image can be removed now.'),
+  ]);
+});
+
 test('a prune keeps an image that has got a user since the list', async () => {
   const { a, on, assign } = await withHistory();
   const ids = (await a.exchange.prune()).map(({ id }) => id);

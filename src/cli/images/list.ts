@@ -112,7 +112,8 @@ async function prune(cli: Cli, { cell, plan }: PruneFlags): Promise<number> {
   const limits = { signal: cli.signal, deadlineMs };
   const { rows, silent } = await cli.client.call('listUnusedImages', { query: { cell } }, limits);
   const onlyLists = plan === true || rows.length === 0;
-  if (onlyLists || !isData(cli)) await printImages(cli, rows, 'No unused images were found.');
+  const none = silent.length === 0 ? 'No unused images were found.' : 'No image can be removed now.';
+  if (onlyLists || !isData(cli)) await printImages(cli, rows, none);
   const exitCode = tellCells(cli, 'is left out', silent);
   if (onlyLists) return exitCode;
   await confirm(cli, `Remove ${plural(rows.length, 'image')}?`);
