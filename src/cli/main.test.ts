@@ -105,6 +105,18 @@ describe('ps', () => {
     expect(one.out).toMatch(/^web\/0 +running +c-1 +10\.0\.0\.1:61001/);
     expect(one.out).toMatch(/^web\/1 +crashed .*Exited \^\[\[2J 17; about to restart/m);
     expect((await skep(['ps', 'web/1', '-o', 'name'])).out).toBe('web/1\n');
+    const old = buildActual({
+      guid: 'web',
+      index: 1,
+      state: 'RUNNING',
+      cellId: 'c-1',
+      presence: 'EVACUATING',
+    });
+    await fixture.api.seed({
+      puts: [{ key: actualKey('web' as ProcessGuid, 1, 'evacuating'), value: encode('actual', old) }],
+    });
+    expect((await skep(['ps'])).out).toContain('1 being replaced');
+    expect((await skep(['ps', 'web'])).out).toContain('(being replaced)');
   });
 
   test('while two definitions run, each instance tells its own', async () => {

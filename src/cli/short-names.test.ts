@@ -204,8 +204,21 @@ test('exec enters a task, and still the sidecar of an LRP named task', async () 
   expect((await skep('exec task:proxy id')).err).toMatch(/task\/0 has no sidecar/);
 });
 
+test('a shell in a sidecar says which instance it is in', async () => {
+  const sidecars = sidecarsSchema.parse([{ name: 'tools', image: 'tools:1' }]);
+  await fixture.seed({
+    desired: [buildDesired({ guid: 'shop_web', domain: 'shop', instances: 2, sidecars })],
+  });
+  expect((await execRequest('exec shop_web:tools', true)).err).toContain('-- shell in shop_web/0:tools --');
+});
+
 test('rollback without a name means the application', async () => {
   expect((await skep('rollback')).err).toContain('no revision of shop before 1 has worked');
+});
+
+test('rollback of an application names the service that somebody has changed', async () => {
+  await fixture.seed({ desired: [buildDesired({ guid: 'shop_web', domain: 'shop', generation: 2 })] });
+  expect((await skep('rollback shop --plan')).err).toMatch(/one service: skep rollback shop_web\n/);
 });
 
 test('restart without a name begins one for each service, and --stop ends them', async () => {

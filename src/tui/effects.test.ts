@@ -123,3 +123,12 @@ test('suspending and leaving are done', async () => {
   expect(terminal.said).toEqual(['suspend']);
   expect(quits()).toBe(1);
 });
+
+test('a form learns why its forward was refused', async () => {
+  const start = () => Promise.reject(new SkepError('InvalidRequest', 'port 80 is in use'));
+  const { run } = world({ forwards: { start, stop: () => undefined, list: () => [] } });
+  const request = { target: 'web', task: false, local: 80, remote: 80 };
+  expect(await run({ do: 'forward', id: 'do0', request })).toMatchObject([
+    { kind: 'failed', page: 'p3', id: 'do0', error: { message: 'port 80 is in use' } },
+  ]);
+});

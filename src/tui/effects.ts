@@ -79,12 +79,14 @@ export function runPageEffect(options: EffectsOptions, { page, effect }: PageEff
         closeConsole({ client: options.connection.client, signal: options.signal }, effect.session),
       );
       return;
-    case 'forward':
-      options.forwards.start(effect.request).then(
-        (text) => send({ kind: 'flash', level: 'info', text }),
-        (error: unknown) => failed(send, error),
-      );
+    case 'forward': {
+      const started = options.forwards
+        .start(effect.request)
+        .then((text) => send({ kind: 'flash', level: 'info', text }));
+      if (effect.id === undefined) started.catch((error: unknown) => failed(send, error));
+      else answer(options, page, effect.id, () => started);
       return;
+    }
     case 'endForward':
       return options.forwards.stop(effect.local);
     case 'context':

@@ -75,6 +75,7 @@ function join(
     size: () => size,
     onOutput: write,
     onOpen() {
+      if (!wasOpen) say(`${placeText(request, link.cell)}; ${keyTitle(options.prefix)} d leaves`);
       wasOpen = true;
       input.open();
       tellSize();
@@ -109,6 +110,12 @@ function join(
   });
   return { ended: link.run(signal), wasOpen: () => wasOpen };
 }
+
+/** The whole terminal has no title that says where the keys go. */
+const placeText = ({ kind, host, target }: ConsoleRequest, cell: string): string =>
+  host === true
+    ? `shell on the host ${target}`
+    : `${kind === 'shell' ? 'shell in' : 'output of'} ${target}${cell && ` on ${cell}`}`;
 
 function act(
   action: PrefixAction,

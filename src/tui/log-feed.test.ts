@@ -192,19 +192,25 @@ test('a pane gets the last words of a crash and the note at their end, and nothi
   await world.end();
 });
 
-test('a pane also gets them while the instance runs again, unless the crash was long ago', async () => {
-  const world = new World().begin({ isBrief: true });
-  const crashed = (index: number, agoMs: number) => {
-    const again = instance(index);
-    const crashes = [{ cellId: again.cellId!, at: world.clock.now() - agoMs }];
-    return { ...again, crashCount: 1, crashReason: 'exited with status 7', crashes };
-  };
-  await world.instances(crashed(0, 5_000), crashed(1, 3_600_000));
-  expect(world.logs.map(({ query }) => query).filter((query) => query.previous)).toMatchObject([
-    { target: 'web/0' },
-  ]);
-  await world.end();
-});
+test.each([
+  ['pane', { isBrief: true }],
+  ['page', {}],
+] as const)(
+  'a %s also gets them while the instance runs again, unless the crash was long ago',
+  async (_, request) => {
+    const world = new World().begin(request);
+    const crashed = (index: number, agoMs: number) => {
+      const again = instance(index);
+      const crashes = [{ cellId: again.cellId!, at: world.clock.now() - agoMs }];
+      return { ...again, crashCount: 1, crashReason: 'exited with status 7', crashes };
+    };
+    await world.instances(crashed(0, 5_000), crashed(1, 3_600_000));
+    expect(world.logs.map(({ query }) => query).filter((query) => query.previous)).toMatchObject([
+      { target: 'web/0' },
+    ]);
+    await world.end();
+  },
+);
 
 test('of many without a container a few are told, and how many more there are', async () => {
   const world = new World().begin();

@@ -148,7 +148,8 @@ class LogFeed {
       onStart: (instances) => {
         if (instances.length === 0) void this.#tellNone();
         this.#tellSilent(instances.filter((each) => each.instanceGuid === undefined));
-        if (isBrief) this.#readLateCrashes(instances);
+        // A page that resumes has these lines already.
+        if (since === undefined) this.#readLateCrashes(instances);
       },
       onAway: (text) => this.#note(`-- ${text} --`),
       onCrowd: (shown, waiting) =>
@@ -192,7 +193,7 @@ class LogFeed {
     for (const instance of crashed) this.#readEnded(instance, 'lastWords');
   }
 
-  /** In a crash loop the new container has often written nothing yet. A page has the stored logs for that, a pane has not. */
+  /** In a crash loop the new container has often written nothing yet. And stored logs do not say how the last one ended. */
   #readLateCrashes(instances: readonly ActualLrp[]): void {
     const since = this.#options.clock.now() - crashNewsMs;
     const again = instances.filter(

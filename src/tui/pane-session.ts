@@ -43,6 +43,8 @@ export interface PaneSessionOptions {
   onGone(): void;
 }
 
+const errorStart = 'skep: ';
+
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 export class PaneSession implements PaneScreen {
@@ -62,6 +64,7 @@ export class PaneSession implements PaneScreen {
   #resizing: Timer | undefined;
   #ending: Timer | undefined;
   #isEnding = false;
+  #hasFailed = false;
   /** When it ended, or when somebody typed after that. */
   #typedAt = 0;
   #closing: Timer | undefined;
@@ -101,6 +104,16 @@ export class PaneSession implements PaneScreen {
     if (this.state === 'open' && left > largePasteBytes)
       return `pasting: ${Math.ceil(left / 1024)} KiB are left`;
     return this.state === 'open' ? '' : this.#message;
+  }
+  /** Only the error of a `skep` command, because the lines before it may have a password. */
+  get failure(): string | undefined {
+    if (this.state !== 'ended' || !this.#hasFailed) return undefined;
+    const lines = this.text();
+    const first = lines.findLastIndex((line) => line.startsWith(errorStart));
+    if (first < 0) return this.#message;
+    const [error = '', ...rest] = lines.slice(first);
+    const hints = rest.filter((line) => line.startsWith('  hint: '));
+    return [error.slice(errorStart.length), ...hints.map((line) => line.trim())].join('; ');
   }
   get isTypedInto(): boolean {
     return this.state === 'ended' && this.#options.clock.monotonic() - this.#typedAt < typingMs;
@@ -257,6 +270,7 @@ export class PaneSession implements PaneScreen {
     this.state = 'ended';
     this.#typedAt = this.#options.clock.monotonic();
     this.#message = end.message;
+    this.#hasFailed = end.code !== 0;
     this.#input.drop();
     this.#ending?.cancel();
     if (this.#isEnding) this.#options.onGone();

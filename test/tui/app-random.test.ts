@@ -264,6 +264,7 @@ class World {
       if (!('effect' in each) || !('id' in each.effect)) continue;
       const { page, effect } = each;
       const { id } = effect;
+      if (id === undefined) continue;
       const isRefused = this.rng.next() < 0.2;
       const error = { code: 'Unavailable', message: 'it is \u0007away', hint: 'try again' } as const;
       if (isRefused) this.app.send({ kind: 'failed', page, id, error });

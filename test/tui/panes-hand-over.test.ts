@@ -36,6 +36,7 @@ describe('the whole screen', () => {
     wire.resized({ columns: 50, rows: 10 });
     await world.settle();
     expect(wire.output).toContain('\x1b[38;2;1;2;3mtrue');
+    expect(wire.output).toMatch(/^\s*\S*-- shell in web\/0 on cell-1; Ctrl-\] d leaves --/);
     expect(cell.input).toBe('ls\r\x1d');
     expect(cell.sizes().at(-1)).toEqual({ columns: 50, rows: 10 });
     cell.cut();

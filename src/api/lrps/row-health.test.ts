@@ -146,7 +146,13 @@ describe('an LRP', () => {
     ],
     ['waits for a storm to end', lrp([{ suspect: onLost }]), 'bad host-e is lost; Skep waits for it'],
     ['just starts', lrp([{ ordinary: { state: 'CLAIMED', cellId: 'host-a' } }]), 'ok starts on host-a'],
-    ['has no record yet', lrp([{}]), 'ok waits for a place'],
+    ['has no record yet', lrp([{}]), 'ok waits to start'],
+    [
+      'stops for a restart',
+      lrp([{ ordinary: { ...running, retire: { reason: 'restart', since: builtAt } } }]),
+      'ok waits to start',
+    ],
+    ['has stopped for a restart', lrp([{ ordinary: { home: 'host-a' as CellId } }]), 'ok waits to start'],
     [
       'starts for long',
       lrp([{ ordinary: { state: 'CLAIMED', cellId: 'host-c' } }], late),

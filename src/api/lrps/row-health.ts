@@ -117,6 +117,9 @@ export function instanceHealth(
   return { health, why, retryAt: retryOf(lrp) };
 }
 
+/** No cell has refused it. In a restart, it may only wait until the old instance has stopped. */
+export const waitsToStart = 'waits to start';
+
 const notRepeated = 'not repeated without asking';
 
 /** Nothing else can be done, because it runs nowhere else. */
@@ -180,7 +183,7 @@ function problemText(
     case 'starting':
       if (cellId !== undefined) return pulling === '' ? `starts on ${cellId}` : `${cellId}${pulling}`;
       return placementError === undefined
-        ? 'waits for a place'
+        ? waitsToStart
         : refusalShort(placementError, desired, facts.lostWith);
     case 'recovered': {
       const memory = facts.memoryOf(ordinary);
@@ -224,8 +227,7 @@ export function lrpHealth(lrp: LrpSituation, facts: RowFacts): RowHealth {
   if (problem === undefined || isPast(problem, since, facts.now))
     return full(memoryPercent, wanted === 1 ? '' : 'one ');
   const isOne = wanted > 1 && worst?.count === 1;
-  const text =
-    worst === undefined ? 'waits for a place' : problemText(problem, worst.records, desired, facts);
+  const text = worst === undefined ? waitsToStart : problemText(problem, worst.records, desired, facts);
   return {
     health: isOnItsWay(problem, since, facts.now) ? 'ok' : serving === 0 ? 'bad' : 'warn',
     why: isOne ? `/${worst.index} ${text}` : text,

@@ -52,8 +52,8 @@ export function survivesText(survives: Survives, servers: Servers = []): string 
 
 function roomText(survives: Survives, anyCell: string): string {
   const { cell, cellCount, worstCells, zone, zoneCount, worstZones } = survives;
-  if (cellCount === 0) return 'no loss: no cell is present';
-  if (cellCount === 1) return 'no loss of a cell: there is only one place to run anything';
+  if (cellCount === 0) return 'nothing: no cell is present';
+  if (cellCount === 1) return 'not the loss of its only cell';
   const yes = [cell ? anyCell : '', zone ? 'any one zone' : ''].filter((part) => part !== '');
   const no = [
     cell ? '' : lossText('cell', worstCells),

@@ -4,6 +4,7 @@ import type { ApplicationView } from '../../api/applications/application-shapes.
 import { followLines } from '../../api/follow/follow-text.ts';
 import { personOf } from '../../api/status/event-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { someOf } from '../../base/core/text.ts';
 import type { RevisionFacts } from '../../model/application-record.ts';
 import { type Cli, printListing } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -52,6 +53,14 @@ const ofLrps = {
   stopFirst: '--stop-first',
 } as const;
 
+/** A change of one service makes no revision of its application. Undefined: no service has ever changed. */
+function oneServiceText({ services }: ApplicationView): string | undefined {
+  const changed = services.filter(({ definition = 1 }) => definition > 1).map(({ guid }) => guid);
+  if (changed.length === 0) return undefined;
+  const which = changed.length === 1 ? changed[0] : `NAME (${someOf(changed, 5)})`;
+  return `to undo the last change of one service: skep rollback ${which}`;
+}
+
 export async function rollBackApplication(
   cli: Cli,
   view: ApplicationView,
@@ -70,13 +79,16 @@ export async function rollBackApplication(
   const target = history.find((one) =>
     number === undefined ? one.number < revision && one.outcome === 'done' : one.number === number,
   );
+  const ofOne = number === undefined ? oneServiceText(view) : undefined;
   if (target === undefined) {
     const message =
       number === undefined
         ? `no revision of ${name} before ${revision} has worked`
         : `${name} has no revision ${number}`;
-    throw new SkepError('ResourceNotFound', message, { hint: `to see all: skep history --app ${name}` });
+    const hint = ofOne ?? `to see all: skep history --app ${name}`;
+    throw new SkepError('ResourceNotFound', message, { hint });
   }
+  if (ofOne !== undefined && flags.plan === true) cli.note(`All of ${name} would return; ${ofOne}`);
   const said = target.message === '' ? '' : `, "${target.message}"`;
   cli.note(
     escapeText(

@@ -187,11 +187,8 @@ describe('skep status', () => {
   test.each<[Partial<Survives>, string]>([
     [{ zone: true, worstZones: [] }, 'the loss of any one cell, or of any one zone'],
     [{ zoneCount: 1, worstZones: [] }, 'the loss of any one cell; not of the zone: there is only one'],
-    [
-      { cellCount: 1, cell: false, zone: false },
-      'no loss of a cell: there is only one place to run anything',
-    ],
-    [{ cellCount: 0, cell: false, zone: false }, 'no loss: no cell is present'],
+    [{ cellCount: 1, cell: false, zone: false }, 'not the loss of its only cell'],
+    [{ cellCount: 0, cell: false, zone: false }, 'nothing: no cell is present'],
     [
       { cell: false, worstCells: [loss, { ...loss, name: 'c2' }] },
       'not the loss of cell c1 (or one other cell): 1 instance would not fit (disk); nor of zone b: 12 instances would not fit (memory)',

@@ -163,8 +163,10 @@ async function exec(cli: Cli, name: string, args: readonly string[], flags: Flag
   };
   const socket = await openOrFail(cli, () => cli.client.openStream(query, { signal: cli.signal }));
   if (socket === undefined) return exitCodes.transport;
+  const place = withSidecarName(picked.target, picked.sidecar);
+  if (isShell && args.length === 0 && picked.sidecar !== undefined) cli.note(`-- shell in ${place} --`);
   return await joinConsole(cli, socket, {
-    name: withSidecarName(picked.target, picked.sidecar),
+    name: place,
     stdin,
     tty,
     detachable: false,

@@ -80,7 +80,7 @@ function lrpState({ desired, counts, rollout, pull, step }: LrpView): string {
   if (pull !== undefined) parts.push(pullingWords(pull.progress));
   if (counts.running > counts.ready) parts.push(`${counts.running - counts.ready} not ready`);
   if (counts.stopping > 0) parts.push(`${counts.stopping} stopping`);
-  if (counts.evacuating > 0) parts.push(`${counts.evacuating} evacuating`);
+  if (counts.evacuating > 0) parts.push(`${counts.evacuating} being replaced`);
   if (counts.suspect > 0) parts.push(`${counts.suspect} ${desired.everyCell === true ? 'away' : 'suspect'}`);
   const { completed = 0 } = counts;
   if (completed > 0) parts.push(completed === desired.instances ? 'completed' : `${completed} completed`);
@@ -132,7 +132,8 @@ const stateWords = {
 export function instanceState(lrp: ActualLrp): string {
   if (lrp.retire !== undefined) return 'stopping';
   const state = lrp.state === 'RUNNING' && !lrp.routable ? 'not ready' : stateWords[lrp.state];
-  return lrp.presence === 'ORDINARY' ? state : `${state} (${lrp.presence.toLowerCase()})`;
+  if (lrp.presence === 'ORDINARY') return state;
+  return `${state} (${lrp.presence === 'EVACUATING' ? 'being replaced' : 'suspect'})`;
 }
 
 function instanceAddress(lrp: ActualLrp): string {

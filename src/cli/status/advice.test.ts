@@ -117,7 +117,7 @@ test('a lost host is one problem, with what it broke and the ways out', async ()
       /PROBLEM {2}a cell is away: b .*\n +- db is down.*\n +- volume data: its home b is away\n +Try: start that host/,
     );
     expect(run.out.text.match(/skep volume takeover data.*\n.*/g)).toEqual([
-      expect.stringMatching(/data\n +loses the writes since that copy$/),
+      expect.stringMatching(/data\n +loses the writes since .* ago$/),
     ]);
   }
   await expect(api.client.call('getCell', { params: { id: 'b' as CellId } }, api)).rejects.toThrow(

@@ -184,7 +184,13 @@ const cases: readonly Case[] = [
     'a: the disk',
   ],
   ['memory.low a', {}, unhealthy({ code: 'memory.low', figure: 9 }), '! a is low on memory', 'a: only 9 MiB'],
-  ['volume.home data', away, {}, '! volume data needs a look', 'volume data: its home gone is away; '],
+  [
+    'volume.home data',
+    away,
+    {},
+    '! volume data is on gone, which is away',
+    'volume data: its home gone is away; ',
+  ],
   [
     'volume.takeover data',
     { ...away, ...lrps({ web: [noPlace] }), desired: [buildDesired({ mounts: [mountOf('data')] })] },

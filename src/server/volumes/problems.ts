@@ -25,7 +25,7 @@ import { standbyProblems } from './standby.ts';
 import { changedByUpdate } from './undo-plan.ts';
 
 export const waysNow = (state: ClusterState, volume: Volume, now: Millis): Way[] =>
-  waysWithoutHome(state, volume, (at) => `from ${calmSpan(now - at)} ago`);
+  waysWithoutHome(state, volume, (at) => `${calmSpan(now - at)} ago`);
 
 /** Whether no instance can reach the active copy: its home is away, or has lost it. */
 export function isOutOfReach({ cells }: ClusterState, { home, data }: Volume): boolean {
@@ -210,7 +210,11 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
     const lostAt = volume.home === undefined ? undefined : state.roster?.value.cells[volume.home]?.lostAt;
     for (const [code, one] of codedProblems(state, volume, now)) {
       const name = volumeText(volume);
-      const draft = { ...draftOf(code, name, one), since: code === 'volume.home' ? lostAt : undefined };
+      const ofHome = code === 'volume.home' && {
+        since: lostAt,
+        short: `volume ${name} ${homeShort(state, volume)}`,
+      };
+      const draft = { ...draftOf(code, name, one), ...ofHome };
       problems.push(problem(code, draft));
       if (one.canTakeOver === true && one.severity === 'error')
         takeovers.push(
@@ -233,8 +237,9 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
   return [...takeovers, ...withFewLines(problems, shownMax, more)];
 }
 
-/** A phone shows only this, and "has a problem" would read as damaged data. */
+/** A phone shows only this, so it must say what is wrong. */
 const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>> = {
+  'volume.conflict': (volume) => `${volume} has two versions of its data`,
   'volume.newer': (volume) => `${volume} is newer than its service`,
   'volume.backup': (volume) => `backup of ${volume} failed`,
   'volume.drill': (volume) => `drill of ${volume} failed`,
@@ -244,12 +249,19 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.standby': (volume) => `standby copy of ${volume} needs a look`,
 };
 
+/** The problem `volume.home` in a few words. The cases are those of `homeProblems`. */
+function homeShort(state: ClusterState, volume: Volume): string {
+  const { home } = volume;
+  if (home === undefined) return 'has no data';
+  if (!state.cells.has(home)) return `is on ${home}, which is away`;
+  if (state.cells.get(home)?.value.volumeDisk?.problem !== undefined) return `cannot be read on ${home}`;
+  return isOutOfReach(state, volume) ? `is missing on ${home}` : 'is on a full disk';
+}
+
 const draftOf = (code: ProblemCode, name: string, { severity, text, hint, ways }: VolumeProblem): Draft => ({
   subject: name,
   severity,
-  short:
-    shortOf[code]?.(`volume ${name}`) ??
-    `volume ${name} ${severity === 'error' ? 'has a problem' : 'needs a look'}`,
+  short: shortOf[code]?.(`volume ${name}`) ?? `volume ${name} needs a look`,
   text: `volume ${name}: ${text}`,
   hint,
   ways,

@@ -9,7 +9,7 @@ import { linkedVolumes, volumeOf } from './volumes.ts';
 /**
  * Only what works now, the safest first.
  *
- * @param whenText says how old a copy is, such as `from 4 min ago`
+ * @param whenText says how old a copy is, such as `4 min ago`
  */
 export function waysWithoutHome(
   state: ClusterState,
@@ -22,19 +22,19 @@ export function waysWithoutHome(
   const holder = copy && state.cells.get(copy.cellId)?.value;
   if (copy && holder && !holder.volumeDisk?.missing?.includes(copy.id))
     ways.push({
-      text: `take over the copy on ${copy.cellId} ${whenText(copy.at)}`,
+      text: `take over the copy on ${copy.cellId} from ${whenText(copy.at)}`,
       command: ['volume', 'takeover', name],
-      loses: 'the writes since that copy',
+      loses: `the writes since ${whenText(copy.at)}`,
     });
   else if (copy && !holder && copy.cellId !== volume.home)
-    ways.push({ text: `bring cell ${copy.cellId} back, which has a copy ${whenText(copy.at)}` });
+    ways.push({ text: `bring cell ${copy.cellId} back, which has a copy from ${whenText(copy.at)}` });
   const cell = restoringCell(state, volume);
   const last = volume.backup?.last;
   if (cell !== undefined)
     ways.push({
       text: 'restore a backup',
       command: ['volume', 'restore', name, ...(cell === volume.home ? [] : ['--cell', cell])],
-      loses: `the writes since the backup${last === undefined ? '' : ` ${whenText(last.at)}`}`,
+      loses: `the writes since the backup${last === undefined ? '' : ` from ${whenText(last.at)}`}`,
     });
   const command = ['volume', 'rm', '--lost', name];
   return [...ways, { text: 'give up its data and begin empty', command, loses: 'all its data' }];

@@ -239,7 +239,7 @@ const table = {
 
   // Changing.
   shell: {
-    hint: 'shell',
+    hint: 'shell in a pane',
     help: 'Open a shell in a pane',
     keys: ['s'],
     pages: ofRows,
@@ -247,15 +247,15 @@ const table = {
     right: 'console',
   },
   shellFull: {
-    hint: 'full-screen shell',
-    help: 'Open a shell on the whole terminal',
+    hint: 'shell',
+    help: 'Open a shell on the whole terminal; of marked rows side by side',
     keys: ['S'],
     pages: ofRows,
     changes: true,
     right: 'console',
   },
   hostShell: {
-    hint: 'host shell',
+    hint: 'host shell in a pane',
     help: 'Open a shell on the host itself, if its settings allow that',
     keys: ['s'],
     pages: ofRows,

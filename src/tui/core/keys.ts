@@ -19,8 +19,11 @@ export const warn = (text: string, hint?: string): readonly Effect[] => [
 export const perform = (does: Does): readonly Effect[] => (typeof does === 'string' ? warn(does) : does());
 
 /** Runs the real `skep` command in a pane. */
+export const commandInPane = (args: readonly string[]) =>
+  ({ do: 'console', open: { target: commandText(args), kind: 'command', args } }) as const;
+
 export const runs =
   (...args: readonly string[]) =>
-  (): readonly Effect[] => [{ do: 'console', open: { target: commandText(args), kind: 'command', args } }];
+  (): readonly Effect[] => [commandInPane(args)];
 
 export const takesOneRow = 'this key takes one row: U clears the marks';

@@ -126,6 +126,8 @@ export type Effect =
   /** Opens a shell in an instance, or the program `args`, in a pane or on the whole screen. */
   | {
       readonly do: 'console';
+      /** With it, the end of the command in the pane is the answer. */
+      readonly id?: string;
       readonly open: ConsoleRequest;
       /** More consoles, to be opened side by side with this one. */
       readonly beside?: readonly ConsoleRequest[] | undefined;
@@ -134,8 +136,8 @@ export type Effect =
   | { readonly do: 'focusConsole'; readonly session: string }
   /** Ends a console session on its cell. The answer comes when it has ended. */
   | { readonly do: 'endConsole'; readonly id: string; readonly session: string }
-  /** A message says how it went. */
-  | { readonly do: 'forward'; readonly request: ForwardRequest }
+  /** A message says how it went. With `id`, the page gets an answer, and only the page gets a refusal. */
+  | { readonly do: 'forward'; readonly id?: string; readonly request: ForwardRequest }
   | { readonly do: 'endForward'; readonly local: number }
   /** Opens the text in the operator's editor. The answer is the saved text, or `undefined` when nothing was changed. */
   | { readonly do: 'edit'; readonly id: string; readonly text: string; readonly suffix: string }

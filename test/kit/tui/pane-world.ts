@@ -42,7 +42,7 @@ export class PaneWorld {
   size: Size = { columns: 80, rows: 24 };
   readonly consoles: Consoles;
 
-  constructor() {
+  constructor(runProgram = fakeProgram) {
     const client: Partial<Client> = {
       call: (async () => ({ rows: this.runsOn === undefined ? [] : [{ cellId: this.runsOn }] })) as never,
       openStream: async (query) => {
@@ -62,7 +62,7 @@ export class PaneWorld {
       clock: this.clock,
       rng: seededRng(1),
       createEmulator: paneEmulator(256),
-      runProgram: fakeProgram,
+      runProgram,
       saveText: async (_name, text) => `/tmp/${this.saved.push(text)}`,
       onDirty: () => {
         this.dirty += 1;

@@ -104,7 +104,7 @@ const problemList = [
       {
         text: 'take over the copy on host-b from 7 min ago',
         command: ['volume', 'takeover', 'shop/uploads'],
-        loses: 'the writes since that copy',
+        loses: 'the writes since 7 min ago',
       },
       {
         text: 'give up its data and begin empty',

@@ -83,7 +83,7 @@ const remedyOf = (state: ClusterState, volume: Homed): string =>
     ...waysWithoutHome(
       state,
       volume,
-      (at) => `from ${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
+      (at) => `${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
     ),
   ).hint;
 

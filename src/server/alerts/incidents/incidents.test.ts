@@ -98,7 +98,7 @@ describe('one cause is one incident', () => {
     expect(incidents[0]?.affected).toEqual([
       'shop_db is down',
       expect.stringMatching(/^volume shop\/data can be taken over: .*skep volume takeover/),
-      'volume shop/data has a problem',
+      'volume shop/data is on b, which is away',
       'server b does not answer',
       'route shop.test has no instance',
       'blog_web ran there, and is ready again',

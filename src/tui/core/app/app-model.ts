@@ -89,6 +89,8 @@ export interface AppModel {
   readonly flash?: Message | undefined;
   readonly messages: readonly Message[];
   readonly workspace: Workspace;
+  /** The form that waits for the end of the command in this pane. */
+  readonly awaited?: { readonly page: PageKey; readonly id: string; readonly pane: PaneId } | undefined;
   /** The screen shows the console panes instead of the pages. */
   readonly inPanes: boolean;
   readonly nextKey: number;

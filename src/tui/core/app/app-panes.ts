@@ -6,6 +6,7 @@ import { openTiles } from '../consoles/workspace-panes.ts';
 import type { Effect } from '../page.ts';
 import type { Key } from '../screen/key.ts';
 import {
+  type AppMessage,
   type AppModel,
   type AppParts,
   type AppStep,
@@ -17,7 +18,7 @@ import { startPrompt } from './app-prompt.ts';
 
 export function enterPanes(model: AppModel): AppModel {
   if (model.workspace.panes.length > 0) return { ...model, inPanes: true };
-  return flashed(model, 'info', 'no console is open', 's on an instance opens a shell');
+  return flashed(model, 'info', 'no console is open', '":shell" opens one for the selected row');
 }
 
 export function openConsole(
@@ -26,14 +27,27 @@ export function openConsole(
   effect: Extract<Effect, { do: 'console' }>,
 ): AppStep {
   if (effect.open.full) return { model, effects: [{ page: key, effect }] };
-  return {
-    model: {
-      ...model,
-      workspace: openTiles(model.workspace, [effect.open, ...(effect.beside ?? [])]),
-      inPanes: true,
-    },
-    effects: [],
-  };
+  const workspace = openTiles(model.workspace, [effect.open, ...(effect.beside ?? [])]);
+  const { id } = effect;
+  const awaited =
+    id === undefined ? model.awaited : { page: key, id, pane: String(model.workspace.nextPane) };
+  return { model: { ...model, workspace, awaited, inPanes: true }, effects: [] };
+}
+
+/** The answer for the form that waits for a command. Undefined: none waits, or the command still runs. */
+export function commandAnswer(
+  { awaited, workspace }: AppModel,
+  { screens }: AppParts,
+): AppMessage | undefined {
+  if (awaited === undefined) return undefined;
+  const { page, id, pane } = awaited;
+  const screen = screens(pane);
+  const hasEnded = screen?.state === 'ended';
+  if (!hasEnded && paneOf(workspace, pane) !== undefined) return undefined;
+  const message = hasEnded ? screen.failure : 'the command did not run to its end';
+  return message === undefined
+    ? { kind: 'answer', page, id, value: undefined }
+    : { kind: 'failed', page, id, error: { code: 'InvalidRequest', message } };
 }
 
 export function paneKey(model: AppModel, key: Key, parts: AppParts): AppStep {

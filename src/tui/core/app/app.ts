@@ -26,7 +26,7 @@ import {
   topOf,
 } from './app-model.ts';
 import { clickedTab, mouseEvents, mouseInPanes } from './app-mouse.ts';
-import { afterClosedPane, enterPanes, openConsole, paneKey } from './app-panes.ts';
+import { afterClosedPane, commandAnswer, enterPanes, openConsole, paneKey } from './app-panes.ts';
 import { type PromptTurn, promptKey, promptPaste, startPrompt } from './app-prompt.ts';
 import { newsFor, withLeftAt } from './app-return.ts';
 import { switchMouse, switchReadOnly, switchTimes, withSettings } from './app-settings.ts';
@@ -73,7 +73,12 @@ export function updateApp(model: AppModel, message: AppMessage, parts: AppParts)
   const told = inTurn(withLeftAt(model, next), newsFor(model, next), (now, event) =>
     toEntry(now, pageOf(next).key, event, parts),
   );
-  return { model: told.model, effects: [...step.effects, ...told.effects] };
+  const answer = commandAnswer(told.model, parts);
+  const last = answer && react({ ...told.model, awaited: undefined }, answer, parts);
+  return {
+    model: (last ?? told).model,
+    effects: [...step.effects, ...told.effects, ...(last?.effects ?? [])],
+  };
 }
 
 function react(model: AppModel, message: AppMessage, parts: AppParts): AppStep {

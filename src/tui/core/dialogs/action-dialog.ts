@@ -12,7 +12,6 @@ import { wantedInstances } from '../../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import {
-  type CallEffect,
   type Data,
   type Page,
   type PageContext,
@@ -29,6 +28,7 @@ import {
   type ActionSpec,
   type ActionState,
   type Field,
+  type Request,
   type Seen,
   valuesOf,
   type Work,
@@ -235,7 +235,7 @@ function begin(spec: ActionSpec, state: ActionState): Turn {
   if (calls.length === 0) return finished(spec, state);
   const started = Math.min(callsMax, calls.length);
   const work: Work = { calls, started, ended: 0, failures: [] };
-  return { page: pageOf(spec, { ...state, work }), effects: calls.slice(0, started) };
+  return { page: pageOf(spec, { ...state, work, refusals: undefined }), effects: calls.slice(0, started) };
 }
 
 function worked(
@@ -260,7 +260,11 @@ function worked(
     ended: work.ended + 1,
     started: work.started + (next === undefined ? 0 : 1),
   };
-  if (now.ended === now.calls.length && failures.length === 0) return finished(spec, state);
+  if (event.kind === 'answer' && now.ended === now.calls.length && failures.length === 0)
+    return finished(spec, state, event.value);
+  // Every call has failed, so the operator can correct the form. After a success, a second try would repeat that call.
+  if (failures.length === now.calls.length && spec.fields.length > 0)
+    return planned(spec, { ...state, work: undefined, refusals: failures, focus: 0, scroll: 0 }, context);
   const page = pageOf(spec, { ...state, work: now });
   return next === undefined ? { page } : { page, effects: [next] };
 }
@@ -276,22 +280,23 @@ function failureText({ calls }: Work, id: string, { message, hint }: ErrorBody):
 }
 
 /** The subject of a call, from its parameters. */
-function nameOf(effect: CallEffect | undefined): string {
-  const { params = {} } = (effect?.input ?? {}) as {
+function nameOf(effect: Request | undefined): string {
+  if (effect?.do !== 'call') return '';
+  const { params = {} } = (effect.input ?? {}) as {
     readonly params?: { readonly guid?: string; readonly id?: string; readonly index?: number };
   };
   const name = params.guid ?? params.id ?? '';
   return params.index === undefined ? name : instanceName(name, params.index);
 }
 
-function finished(spec: ActionSpec, state: ActionState): Turn {
+function finished(spec: ActionSpec, state: ActionState, answer?: unknown): Turn {
   const text = spec.done(valuesOf(state));
   return {
     page: pageOf(spec, state),
     effects: [
       { do: 'close' },
       ...(text === '' ? [] : [{ do: 'flash', level: 'info', text } as const]),
-      ...(spec.after?.(valuesOf(state), state.seen) ?? []),
+      ...(spec.after?.(valuesOf(state), state.seen, answer) ?? []),
     ],
   };
 }

@@ -5,7 +5,14 @@
 import type { Size } from '../screen/key.ts';
 import { wrap } from '../screen/text.ts';
 import type { Role } from '../screen/theme.ts';
-import { type ActionSpec, type ActionState, valuesOf, wantedName, workLines } from './action-spec.ts';
+import {
+  type ActionSpec,
+  type ActionState,
+  failureLines,
+  valuesOf,
+  wantedName,
+  workLines,
+} from './action-spec.ts';
 import { type Line, partNames } from './plan-lines.ts';
 
 /** The column where text begins, behind the names of the parts. */
@@ -62,9 +69,11 @@ const withGaps = (parts: readonly (readonly PlanRow[])[]): readonly PlanRow[] =>
 function partRows(spec: ActionSpec, state: ActionState, width: number): readonly (readonly PlanRow[])[] {
   const parts = spec.parts(valuesOf(state), state.seen);
   const fields = spec.fields.map((_, field): PlanRow => ({ label: '', text: '', role: 'text', field }));
+  const refusals = failureLines(state.refusals).flatMap((line) => rowsOf(line, width));
   const all = partNames.map((name) => {
     const own = (parts[name] ?? []).flatMap((line) => rowsOf(line, width));
-    const rows = name === 'changes' ? [...fields, ...own, ...stateRows(spec, state, width)] : own;
+    const rows =
+      name === 'changes' ? [...fields, ...refusals, ...own, ...stateRows(spec, state, width)] : own;
     return rows.map((row, at) => (at === 0 ? { ...row, label: name } : row));
   });
   return all.filter((rows) => rows.length > 0);

@@ -37,6 +37,9 @@ export interface Seen {
   readonly routes?: readonly RouteView[];
 }
 
+/** A request that the cluster or this machine may refuse. */
+export type Request = CallEffect | Extract<Effect, { do: 'console' | 'forward' }>;
+
 export interface ActionSpec {
   /** `Scale web`. The page asks "Scale web on prod?". */
   readonly title: string;
@@ -61,12 +64,12 @@ export interface ActionSpec {
   /** Why the button does not work yet; '' when it works. Absent: it works when the fields are right. */
   ready?(values: Values, seen: Seen): string;
   /** The calls that make the change, once the operator has confirmed. The page gives them their ids. */
-  act(values: Values, seen: Seen): readonly CallEffect[];
+  act(values: Values, seen: Seen): readonly Request[];
   command(values: Values, seen: Seen): string;
   /** The message when all calls have succeeded. */
   done(values: Values): string;
-  /** What follows then. */
-  after?(values: Values, seen: Seen): readonly Effect[];
+  /** What follows then. `answer` is that of the last call. */
+  after?(values: Values, seen: Seen, answer?: unknown): readonly Effect[];
   /** The change that it becomes, because the plan needs one more field at the end. Undefined: it stays. */
   becomes?(plan: Plan): ActionSpec | undefined;
   /** Where the operator returns who does not want the change after all. Absent: to the page below. */
@@ -94,11 +97,13 @@ export interface ActionState {
   /** How many lines of the plan are scrolled out at the top. */
   readonly scroll: number;
   readonly work?: Work | undefined;
+  /** Why the last try failed. The fields keep their texts for the next one. */
+  readonly refusals?: readonly string[] | undefined;
 }
 
 /** What happens after the operator has pressed the button. */
 export interface Work {
-  readonly calls: readonly CallEffect[];
+  readonly calls: readonly Request[];
   readonly started: number;
   readonly ended: number;
   readonly failures: readonly string[];
@@ -147,15 +152,16 @@ export function workLines({ work }: ActionState): readonly Line[] {
   if (work === undefined) return [];
   const { calls, ended, failures } = work;
   const running = ended < calls.length;
+  const waiting = calls[0]?.do === 'console' ? 'the command runs in a pane' : 'waiting for the server';
   const head: Line = running
-    ? {
-        text: calls.length === 1 ? 'waiting for the server' : `${ended} of ${calls.length} are done`,
-        role: 'warn',
-      }
+    ? { text: calls.length === 1 ? waiting : `${ended} of ${calls.length} are done`, role: 'warn' }
     : { text: `${failures.length} of ${calls.length} failed`, role: 'bad' };
+  return [head, ...failureLines(failures)];
+}
+
+export function failureLines(failures: readonly string[] = []): readonly Line[] {
   const more = failures.length - failuresShown;
   return [
-    head,
     ...failures.slice(0, failuresShown).map((text): Line => ({ text, role: 'bad' })),
     ...(more > 0 ? [{ text: `and ${more} more`, role: 'bad' as const }] : []),
   ];

@@ -128,6 +128,17 @@ describe('scale', () => {
     expect(driver.press('enter')).toMatchObject([{ do: 'close' }]);
   });
 
+  test('a refused form keeps its text, shows the reason, and can be sent again', () => {
+    const driver = drivePage(scaleDialog([lrp('web', 3)]));
+    driver.type('9');
+    driver.press('enter', 'enter');
+    driver.send({ kind: 'failed', id: 'do0', error: { code: 'InvalidRequest', message: 'over the limit' } });
+    expect(driver.screen()).toMatch(/instances +9 *\n +over the limit/);
+    driver.press('backspace', '4', 'enter');
+    expect(driver.press('enter')).toMatchObject([{ input: { body: { instances: 4 } } }]);
+    expect(driver.screen()).not.toContain('over the limit');
+  });
+
   test('a number that makes no sense is said and changes nothing', () => {
     const driver = drivePage(scaleDialog([lrp('web', 3)], 'many'));
     driver.press('enter');

@@ -108,7 +108,7 @@ function withMoves(spec: ActionSpec, first: Plan): ActionSpec {
     done: (values) => (isMoved(values) ? '' : spec.done(values)),
     after(values, seen) {
       if (!isMoved(values)) return [];
-      const drains = spec.act(values, seenWith(values, seen));
+      const drains = spec.act(values, seenWith(values, seen)).filter((one) => one.do === 'call');
       const dialog = movesFirstDialog({
         title: spec.title,
         moves: movable(seen.plan),

@@ -37,6 +37,7 @@ test('the dialog starts a forward with the typed ports, and none with others', (
   expect(effectsOf('9000:')).toMatchObject([{ do: 'flash', level: 'warn' }]);
   expect(effectsOf('9000:80')).toContainEqual({
     do: 'forward',
+    id: 'do0',
     request: { target: 'night', task: true, local: 9_000, remote: 80 },
   });
 });

@@ -135,10 +135,9 @@ export function forwardDialog(chosen: Target): Page {
       changes: say('Programs on this machine reach the port at 127.0.0.1, until you leave the UI.'),
       undo: say('f lists the forwards, and Ctrl-D stops one'),
     }),
-    act: () => [],
+    act: ({ ports = '' }) => [start(to, ports)].filter((effect) => effect.do === 'forward'),
     command: ({ ports }) => `skep forward ${nameOf(to)} ${ports || 'PORT'}`,
     done: () => '',
-    after: ({ ports = '' }) => [start(to, ports)],
   });
 }
 

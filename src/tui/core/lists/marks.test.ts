@@ -59,7 +59,7 @@ test('the shells of four marked instances stand side by side, and the logs of fo
   app.press('space', 'space', 'space', 'space', 'l');
   expect(app.model.stack.at(-1)?.page.kind).toBe('logs');
   expect(app.model.stack.at(-1)?.page.wants).toHaveLength(1);
-  app.press('escape', 's');
+  app.press('escape', 'S');
   expect(app.model.workspace.tabs).toHaveLength(1);
   expect(app.model.workspace.panes).toHaveLength(4);
 });

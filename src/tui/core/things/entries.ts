@@ -130,13 +130,13 @@ export const cellOf = upTo<Thing>(Infinity, ({ name }, { all, pages }) => {
 
 type How = Pick<ConsoleRequest, 'kind' | 'full'>;
 
-/** Consoles in instances, tasks or hosts. Those in panes stand side by side. */
+/** Consoles in instances, tasks or hosts. Several stand side by side in panes. */
 export const consoles = (how: How) =>
-  upTo<Thing>(how.full ? 1 : severalMax, (_, { all }) => () => {
+  upTo<Thing>(severalMax, (_, { all }) => () => {
     const [open, ...beside] = all.map(
       ({ kind, name }): ConsoleRequest => ({
         target: name,
-        ...how,
+        ...(all.length === 1 ? how : { kind: how.kind }),
         ...(kind === 'task' && { task: true }),
         ...(kind === 'host' && { host: true }),
       }),

@@ -147,10 +147,10 @@ const exec: ThingEntry<Thing> = ({ name }) => runs('exec', name);
 
 const sidecar: Entries<Things['sidecar']> = {
   logs: logs(false),
-  shell: exec,
+  shellFull: exec,
   why: text('why'),
   enter: page((one, pages) => pages.list({ kind: 'instances', scope: { guid: lrpOf(one) } })),
-  shellFull: exec,
+  shell: exec,
   restart: (one) => `a sidecar restarts with its service: select ${lrpOf(one)}`,
   previousLogs: logs(true),
   ...inspecting,
@@ -161,12 +161,12 @@ const sidecar: Entries<Things['sidecar']> = {
 
 const container: Entries<SubjectThing> = {
   logs: logs(false),
-  shell: consoles(inPane),
+  shellFull: consoles(onScreen),
   why: text('why'),
   cellOf,
   ...inspecting,
   attach: consoles({ kind: 'attach' }),
-  shellFull: consoles(onScreen),
+  shell: consoles(inPane),
   ...forwarding,
   delete: plan('deleteDialog'),
   copy,
@@ -216,12 +216,12 @@ const host: Entries<Host> = {
   cordon: plan('cordonDialog'),
   uncordon: plan('uncordonDialog'),
   drainProgress: page(({ name }, pages) => pages.drainProgress(name)),
-  hostShell: hostShell(consoles(inPane)),
+  shellFull: hostShell(consoles(onScreen)),
   reboot: ({ name }) => prompts(`host reboot ${name}`),
   label: ({ name }) => prompts(`cell label ${name} `),
   ...inspecting,
   tree,
-  shellFull: hostShell(consoles(onScreen)),
+  hostShell: hostShell(consoles(inPane)),
   logs: hostLogs,
   delete: ({ name }) => prompts(`host rm ${name}`),
   copyCell: copy,
@@ -318,10 +318,7 @@ export const thingActions: { readonly [K in ThingKind]: Entries<Things[K]> } = {
 
 /** Hints that say more on one kind. */
 export const thingHints: { readonly [K in ThingKind]?: Page['hintWords'] } = {
-  application: { shellFull: 'shell' },
-  service: { shellFull: 'shell' },
-  host: { cellOf: 'inspect', enter: 'instances' },
-  volume: { shellFull: 'shell', owner: 'LRPs' },
-  route: { shellFull: 'shell' },
+  host: { cellOf: 'inspect', enter: 'instances', shellFull: 'host shell' },
+  volume: { owner: 'LRPs' },
   schedule: { enter: 'runs' },
 };

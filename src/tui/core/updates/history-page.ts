@@ -40,11 +40,18 @@ export const historyPage = (guid: string, pages: PageFactories): Page =>
       rows: definitions.map((one): Row => {
         const { number, isWanted, image } = one;
         const [row, before] = [rowOf(one), definitionBefore(definitions, number)];
+        const wanted = definitions.find((each) => each.isWanted);
         const hasData = definitions.some(({ mounts = [] }) => mounts.length > 0);
         return {
           ...row,
           severity: severityOf(row),
-          details: () => changesOf(before, one, size.columns),
+          details: () =>
+            before === undefined && wanted !== undefined && !isWanted
+              ? [
+                  { text: `A rollback to definition ${number} changes this:` },
+                  ...changesOf(wanted, one, size.columns),
+                ]
+              : changesOf(before, one, size.columns),
           keys: {
             rollback: isWanted
               ? `${guid} has definition ${number} now: select another one`

@@ -1,5 +1,6 @@
 /** The text on the page of an update: how far it is, what it changes, and each instance, old and new side by side. */
 
+import { waitsToStart } from '../../../api/lrps/row-health.ts';
 import { personOf } from '../../../api/status/event-text.ts';
 import { differencesOf } from '../../../api/updates/definition-diff.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
@@ -174,8 +175,10 @@ function pairLines({ index, old, fresh }: Pair, layout: Layout): readonly TextLi
     (at): TextLine[] => {
       const [left, right] = [old[at], fresh[at]];
       const signs = [...signOf(left, sides.names), ...signOf(right, sides.names + sides.side)];
-      const text = sideLine(at === 0 ? `/${index}` : '', textOf(left, layout), textOf(right, layout), sides);
-      return [{ text, table: true, signs }, ...wholeReason(right, layout)];
+      const below = wholeReason(right, layout);
+      const beside = textOf(right, layout, below.length === 0);
+      const text = sideLine(at === 0 ? `/${index}` : '', textOf(left, layout), beside, sides);
+      return [{ text, table: true, signs }, ...below];
     },
   );
 }
@@ -195,15 +198,15 @@ function signOf(row: ViewRow | undefined, at: number): NonNullable<TextLine['sig
 
 function reasonText(row: ViewRow, now: Millis): string {
   if (isLeaving(row)) return 'serves meanwhile';
-  return row.values['state'] === 'UNCLAIMED' ? 'waits for a place' : reasonOf('instances', row, now);
+  return row.values['state'] === 'UNCLAIMED' ? waitsToStart : reasonOf('instances', row, now);
 }
 
 /** The cell, and the metrics of the instance. If something is to be said about it, this takes their place. */
-function textOf(row: ViewRow | undefined, { cells, context }: Layout): string {
+function textOf(row: ViewRow | undefined, { cells, context }: Layout, withReason = true): string {
   if (row === undefined) return '';
   const { values } = row;
   const time = { now: context.now, times: context.settings.times };
-  const reason = reasonText(row, context.now);
+  const reason = withReason ? reasonText(row, context.now) : '';
   const metrics = `${formatValue(values['cpu'], 'percent', time).padStart(4)}${formatValue(values['memoryUsedMb'], 'mb', time).padStart(6)}`;
   const cell = fit(String(values['cell'] ?? ''), cells);
   return `${' '.repeat(signColumns)}${cell}  ${reason === '' ? metrics : reason}`;

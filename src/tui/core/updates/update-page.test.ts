@@ -46,6 +46,14 @@ describe('the update', () => {
     expect(text).toMatch(/\/5 +✓ host-c +43 +391M/);
   });
 
+  test('says a reason once, also where it is too long for its column', () => {
+    expect(
+      open({}, { size: { columns: 80, rows: 30 } })
+        .screen()
+        .match(/not ready/g),
+    ).toHaveLength(1);
+  });
+
   test.each([
     [{ phase: 'preparing', before: 'shop-api-before-4' }, 'the task shop-api-before-4 runs'],
     [
@@ -91,8 +99,8 @@ describe('the update', () => {
   });
 
   test.each([
-    ['replacing', /\/3 +✓ host-d +serves meanwhile +! +waits for a place/],
-    ['returning', /\/3 +! +waits for a place +✓ host-d +serves meanwhile/],
+    ['replacing', /\/3 +✓ host-d +serves meanwhile +! +waits to start/],
+    ['returning', /\/3 +! +waits to start +✓ host-d +serves meanwhile/],
   ])('has a replacement that waits for a cell on its own side: %s', (phase, shown) => {
     const { driver, screen } = open({ phase });
     const definition = phase === 'replacing' ? 3 : 4;
@@ -138,7 +146,9 @@ describe('the history', () => {
     // Definition 2 has failed, so nothing ran it for long.
     expect(screen()).toMatch(/DEFINITION 1 +DEFINITION 3/);
     act('bottom');
-    expect(screen()).toContain('No definition before 1 is known to have worked');
+    expect(screen()).toMatch(
+      /A rollback to definition 1 changes this:[^]*DEFINITION 4 +DEFINITION 1[^]*2\.9\.0/,
+    );
   });
 
   test('leads back to the selected one, and not to the one that runs', () => {
@@ -165,7 +175,10 @@ describe('the history', () => {
 
   test('knows of an LRP with one definition only', () => {
     const driver = drivePage(historyPage('web', stubPages));
-    const value = { revision: 1, definitions: definitions.slice(-1) };
+    const value = {
+      revision: 1,
+      definitions: definitions.slice(-1).map((one) => ({ ...one, isWanted: true })),
+    };
     driver.send({ kind: 'data', want: 'definitions', data: { kind: 'answer', value } });
     expect(driver.screen()).toContain('No definition before 1 is known to have worked');
   });

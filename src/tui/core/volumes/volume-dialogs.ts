@@ -1,6 +1,6 @@
 /** The questions before a volume changes. They say what `skep volume` says. */
 
-import type { CellView, RouteInput, RouteOutput } from '../../../api/endpoints.ts';
+import type { CellView, RouteOutput } from '../../../api/endpoints.ts';
 import { chosenBackup, imageWarnings, oldCopyText } from '../../../api/volumes/backup-text.ts';
 import { besideText } from '../../../api/volumes/kept-data.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
@@ -19,12 +19,12 @@ import { formatTime } from '../columns-format.ts';
 import { timeText, withLocalTimes } from '../details/lines.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import type { ActionSpec, Field, Values } from '../dialogs/action-spec.ts';
-import { type Asking, askFirst, askNow, refusalPage } from '../dialogs/ask-first.ts';
+import { type Asking, askFirst, askNow, notePage, refusalPage, waiting } from '../dialogs/ask-first.ts';
 import { deadlineOf } from '../dialogs/drain-dialog.ts';
 import { type Line, say } from '../dialogs/plan-lines.ts';
 import { question } from '../dialogs/question.ts';
-import { runs } from '../keys.ts';
-import { call, type Page, type PageContext } from '../page.ts';
+import { commandInPane } from '../keys.ts';
+import { call, type Page, type PageContext, type Turn } from '../page.ts';
 import { problemText } from '../subject.ts';
 
 const idOf = ({ domain, name }: VolumeId) => ({ domain, name });
@@ -211,10 +211,9 @@ export function firstBackupDialog({ text, home }: VolumeView): Page {
         'For S3 and other targets: skep volume backup --help',
       ),
     }),
-    act: () => [],
+    act: (values) => [commandInPane(args(values))],
     command: (values) => commandText(args(values)),
     done: () => '',
-    after: (values) => runs(...args(values))(),
   });
 }
 
@@ -256,23 +255,21 @@ export const takeoverDialog = (id: VolumeId): Page =>
     },
   });
 
+type Listing = RouteOutput<'listVolumeBackups'>;
+
 /** @param backupId absent: the newest */
 export function restoreDialog(volume: VolumeView, backupId?: string): Page {
   const title = `Restore ${volume.text}`;
-  const from = (body: RouteInput<'listVolumeBackups'>['body']): Page =>
-    askFirst({
-      title,
-      route: 'listVolumeBackups',
-      input: { params: idOf(volume), body },
-      answered(listing, context) {
-        try {
-          return { page: restoreQuestion(volume, listing, backupId, context) };
-        } catch (error) {
-          return { page: refusalPage(title, problemText(errorBodyOf(error))) };
-        }
-      },
-    });
-  if (volume.homeState !== 'away') return from({});
+  const params = idOf(volume);
+  const answered = (listing: Listing, context: PageContext): Turn => {
+    try {
+      return { page: restoreQuestion(volume, listing, backupId, context) };
+    } catch (error) {
+      return { page: refusalPage(title, problemText(errorBodyOf(error))) };
+    }
+  };
+  if (volume.homeState !== 'away')
+    return askFirst({ title, route: 'listVolumeBackups', input: { params, body: {} }, answered });
   return askFirst(
     withCell(title, volume, (field, choice) => ({
       verb: 'Read the backups',
@@ -286,17 +283,22 @@ export function restoreDialog(volume: VolumeView, backupId?: string): Page {
           ),
         ],
       }),
-      act: () => [],
+      act: ({ cell = '' }) => [call('list', 'listVolumeBackups', { params, body: { cell } })],
       command: ({ cell }) => `skep volume restore ${volume.text} --cell ${cell || 'CELL'}`,
       done: () => '',
-      after: ({ cell = '' }) => [{ do: 'dialog', dialog: from({ cell }) }],
+      after: (_values, _seen, listing) => [
+        {
+          do: 'dialog',
+          dialog: notePage(title, waiting, (_, context) => answered(listing as Listing, context)),
+        },
+      ],
     })),
   );
 }
 
 function restoreQuestion(
   volume: VolumeView,
-  { cell, rows, writers }: RouteOutput<'listVolumeBackups'>,
+  { cell, rows, writers }: Listing,
   id: string | undefined,
   context: PageContext,
 ): Page {

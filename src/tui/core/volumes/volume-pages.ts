@@ -47,7 +47,7 @@ export function volumeRow(volume: VolumeView, context: PageContext): Row {
   const [problem] = problems.toSorted((a, b) => a.severity.localeCompare(b.severity));
   const cells = Object.fromEntries(volumeFacts.map(({ title, cell }) => [title, cell(volume, context.now)]));
   const doing = job && `${jobText(volume)}: ${progressText(job)}`;
-  const copy = offersTakeover(volume) && `the copy can be taken over; it is ${cells['COPY']} old`;
+  const copy = offersTakeover(volume) && `its ${cells['COPY']} old copy can be taken over`;
   const [end] = endsOf(volume);
   const hasFailed = end?.outcome === 'failed' && context.now - end.at < failureShownMs;
   const warning = hasFailed ? `the ${end.noun} failed: ${end.text}` : problem?.text;
