@@ -26,7 +26,7 @@ test('it reads the body and the headers, whatever their case', async () => {
   const answer = await ask(
     'HTTP/1.1 200 OK\r\nSkep-Stale: cut%20off: 3\r\nContent-Length: 11\r\n\r\n{"a":"€"}',
   );
-  expect(answer).toEqual({ body: { a: '€' }, stale: 'cut off: 3', trust: 0 });
+  expect(answer).toEqual({ body: { a: '€' }, stale: 'cut off: 3', trust: 0, servers: [] });
 });
 
 test.each([

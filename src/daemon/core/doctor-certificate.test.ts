@@ -25,7 +25,7 @@ test('a host without TLS has nothing to check', () => expect(certificateChecks(u
 test.each([
   [20 * dayMs, { verdict: 'ok', value: 'good for 20 d' }],
   [7 * dayMs, { verdict: 'warn', value: 'good for 7 d', remedy: expect.stringContaining('not_renewed') }],
-  [-dayMs, { verdict: 'bad', value: 'expired 1 d ago', remedy: expect.stringContaining('token') }],
+  [-dayMs, { verdict: 'bad', value: 'expired 1 d ago', remedy: expect.stringContaining('host add') }],
 ])('a certificate that ends in %s ms', (leftMs, expected) => {
   expect(certificateChecks(ending(leftMs), now)[0]).toMatchObject({ id: 'certificate.api', ...expected });
 });

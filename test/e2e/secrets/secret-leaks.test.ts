@@ -273,6 +273,7 @@ test('a viewer gets no password, whatever fails', async () => {
     'join',
     'planUndo',
     'renewUser',
+    'returnHost',
   ]);
   await planter.remove();
 }, 900_000);
