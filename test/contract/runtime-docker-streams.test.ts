@@ -217,15 +217,15 @@ describe('exec', () => {
   test('passes signals on', async () => {
     const process = await exec(
       idle,
-      sh('trap "echo caught; exit 7" TERM; echo ready; while :; do sleep 0.02; done'),
+      // The shell may report the end of its child on stderr, and Docker keeps no order between the two streams.
+      sh('exec 2>/dev/null; trap "echo caught; exit 7" TERM; echo ready; while :; do sleep 0.02; done'),
     );
     let seen = '';
     for await (const { data } of process.output) {
       seen += Buffer.from(data).toString();
       if (seen === 'ready\n') await process.kill('SIGTERM');
     }
-    // The shell may report the end of its child.
-    expect(seen).toMatch(/^ready\n(Terminated\n)?caught\n$/);
+    expect(seen).toBe('ready\ncaught\n');
     expect(await process.exitCode).toBe(7);
     await process.kill('SIGTERM');
   });
