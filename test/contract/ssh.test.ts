@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Readable, Writable } from 'node:stream';
+import { PassThrough, Readable, Writable } from 'node:stream';
 import { afterAll, describe, expect, it } from 'vitest';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import type { Cli } from '../../src/cli/cli.ts';
@@ -57,6 +57,13 @@ function withAnn(name: string, rule: string, more: Parameters<typeof hosts.add>[
   hosts.add(name, { ...more, ssh: ['User ann'], before: [...before, more.before].join('\n') });
 }
 
+/** Kills the sshd of a script, but only after it has passed on the first output. Before that, the script has not begun. */
+function breakConnection(remote: Remote): Promise<unknown> {
+  const input = new PassThrough();
+  const output = new Writable({ write: (_chunk, _encoding, done) => done(void input.end()) });
+  return remote.run('printf x; cat >/dev/null; kill -s KILL $PPID', { input, output });
+}
+
 describe.skipIf(because(noRoot))('over ssh', () => {
   it('runs any text as it is, and passes bytes both ways behind a talkative login', async () => {
     const sshd = ['ForceCommand echo Welcome; eval "$SSH_ORIGINAL_COMMAND"'];
@@ -70,7 +77,7 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     await remote.must('cat', { input: Readable.from([bytes]), output });
     expect(Buffer.concat(got).equals(bytes)).toBe(true);
     await expect(remote.must('echo no room >&2; false')).rejects.toThrow('no room');
-    await expect(remote.run('kill -s KILL $PPID')).rejects.toMatchObject({ kind: 'broken' });
+    await expect(breakConnection(remote)).rejects.toMatchObject({ kind: 'broken' });
     await expect(remote.run('cat >/dev/null; sleep 5', { deadlineMs: 1 })).rejects.toMatchObject({
       code: 'Timeout',
     });
@@ -82,7 +89,7 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     const some = () => Promise.all(['a', 'b', 'c'].map((word) => remote.must(`printf ${word}`)));
     expect([await some(), await some()].join()).toBe('a,b,c,a,b,c');
     expect(hosts.connections('limited')).toBe(1);
-    await expect(remote.run('kill -s KILL $PPID')).rejects.toMatchObject({ kind: 'broken' });
+    await expect(breakConnection(remote)).rejects.toMatchObject({ kind: 'broken' });
     expect([await some(), await some()].join()).toBe('a,b,c,a,b,c');
     expect(hosts.connections('limited')).toBe(2);
   });
