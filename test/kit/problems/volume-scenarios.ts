@@ -170,7 +170,7 @@ export const volumeScenarios = {
   },
   'volume.changed': {
     records: [db, rolledBack, volume('a', { backup, writers: [{ ...writer, definition: 2, update: 'u1' }] })],
-    advises: ['volume restore data'],
+    advises: ['volume backups data'],
   },
   'volume.unknown': { records: [withOldData()], advises: ['volume use data old', 'volume rm data@old'] },
 } satisfies Scenarios;
