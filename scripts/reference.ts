@@ -1,6 +1,6 @@
 /**
- * Writes or checks docs/reference/: commands, settings, fields of LRPs and tasks, routes of the API, metrics, keys.
- * Everything there comes from the code: help texts, tables, schemas, and the comments above the fields of schemas.
+ * Writes or checks docs/reference/: commands, settings, fields of LRPs and tasks, routes of the API, metrics, keys,
+ * timers and caps. All of it comes from the code: help texts, tables, constants, schemas and the comments in those.
  *
  *     node scripts/reference.ts            says whether the pages are current
  *     node scripts/reference.ts --write    writes them
@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path';
 import { root } from '../test/repo/sources.ts';
 import { commandPages } from './reference/commands.ts';
 import { httpPage } from './reference/http.ts';
+import { limitsPage } from './reference/limits.ts';
 import { metricsPage } from './reference/metrics.ts';
 import { settingsPage, workloadPage } from './reference/pages.ts';
 import { problemsPage } from './reference/problems.ts';
@@ -21,6 +22,7 @@ export const pages: Readonly<Record<string, () => string | Promise<string>>> = {
   'docs/reference/settings.md': settingsPage,
   'docs/reference/lrps-and-tasks.md': workloadPage,
   'docs/reference/http.md': httpPage,
+  'docs/reference/limits.md': limitsPage,
   'docs/reference/metrics.md': metricsPage,
   'docs/reference/problems.md': problemsPage,
   'docs/reference/terminal-ui.md': terminalUiPage,

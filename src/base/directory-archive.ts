@@ -9,8 +9,8 @@ import { secretMaxBytes } from '../model/secret-use.ts';
 import { SkepError } from './core/errors.ts';
 
 /** Each container has its own copy, in the memory of its host. */
-const maxBytes = 8 * 2 ** 20;
-const maxEntries = 2_000;
+export const maxBytes = 8 * 2 ** 20;
+export const maxEntries = 2_000;
 /** With the headers and the padding of all entries. */
 const maxArchiveBytes = maxBytes + maxEntries * 4_096;
 

@@ -8,7 +8,7 @@ import { exitCodes } from './core/exit-codes.ts';
 import { follow } from './follow.ts';
 
 /** A busy host needs its time. */
-const patienceMs = 45_000;
+export const patienceMs = 45_000;
 /** Hosts try again every 2 s, and a port may be just changing hands. */
 const retriesMs = 5_000;
 const lookEveryMs = 200;

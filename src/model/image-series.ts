@@ -90,7 +90,7 @@ export function highestTag(tag: string, tags: readonly string[]): string | undef
   return best?.tag ?? (/\d/.test(own.variant) ? undefined : tag);
 }
 
-const highestFirst = 10;
+export const highestFirst = 10;
 
 /** The version tags that may name the same image as a tag such as `latest` or `alpine`, the likeliest first. */
 export function likelyVersions(tag: string, tags: readonly string[]): string[] {

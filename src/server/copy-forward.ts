@@ -56,7 +56,7 @@ export function indexToForwardTo(state: ClusterState, guid: ProcessGuid): number
 }
 
 /** A browser opens hundreds of connections, which would push all other events out. */
-const repeatedForwardMs = 10 * 60_000;
+export const repeatedForwardMs = 10 * 60_000;
 const rememberedMax = 4_096;
 
 /** The forwards that the audit log has got lately. */

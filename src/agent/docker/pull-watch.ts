@@ -5,7 +5,7 @@ import { type PullProgress, pullMeter } from '../images/core/pull-progress.ts';
 import type { Engine } from './engine.ts';
 
 /** A registry that sends nothing for so long counts as lost. While it sends, a pull has no time limit. */
-const downloadSilenceMs = 60_000;
+export const downloadSilenceMs = 60_000;
 /** Podman is silent while it unpacks, which can take long on a slow disk. */
 export const unpackSilenceMs = 30 * 60_000;
 

@@ -33,13 +33,13 @@ import { manifestTypes } from './registry-tags.ts';
 const requestDeadlineMs = 15_000;
 const pageTags = 1_000;
 /** Quay gives 100 tags a page, and a repository with a tag for each commit may have 200,000. */
-const pagesMax = 2_000;
+export const pagesMax = 2_000;
 /** The leader waits 2 minutes for the cell. */
-const listMaxMs = 90_000;
+export const listMaxMs = 90_000;
 const versionTagsMax = 100_000;
 const pageMaxBytes = 4_000_000;
 /** How many version tags are compared with a tag such as `latest`. */
-const versionsMax = 50;
+export const versionsMax = 50;
 /** The pause after a 429 without `Retry-After`. */
 const usualPauseMs = 3_600_000;
 

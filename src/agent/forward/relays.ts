@@ -13,7 +13,7 @@ import { toolsPath } from '../steps/core/runner-script.ts';
 import { standInOwner } from '../steps/ports.ts';
 
 /** The next connection usually comes soon. Podman removes no container while a relay uses its network. */
-const lingerMs = 5_000;
+export const lingerMs = 5_000;
 /** If the agent is killed, the next one removes the relay. */
 const lifeSeconds = 365 * 86_400;
 

@@ -40,7 +40,7 @@ type CopyRequest = Extract<StreamRequest, { kind: 'imageCopy' }>;
 const retriesMax = 20;
 const retryMs = 1_000;
 /** How long the beginning of an image waits for the rest, and how long on a full disk. */
-const resumeMs = 24 * 3_600_000;
+export const resumeMs = 24 * 3_600_000;
 const resumeWhenFullMs = 60_000;
 
 /** Where the images of a cell come from. */

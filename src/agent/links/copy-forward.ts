@@ -13,7 +13,7 @@ import { target } from './stream-target.ts';
 import type { StreamService, StreamsOptions } from './streams.ts';
 
 /** Half of the streams of a cell stay for logs, consoles and volumes. */
-const streamsMax = 128;
+export const streamsMax = 128;
 
 export function copyForwardStreams(
   cell: CellContext,

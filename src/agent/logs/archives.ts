@@ -22,7 +22,7 @@ import { LogArchive } from './log-archive.ts';
 import { LossMarks } from './loss-marks.ts';
 
 /** Each takes about a kilobyte of the agent's memory. */
-const logsMax = 5_000;
+export const logsMax = 5_000;
 const flushEveryMs = 60_000;
 const retryMs = 10_000;
 /** Also the time after the start, in which a host sets its clock. */

@@ -11,7 +11,7 @@ import { RateLimit } from './core/rate-limit.ts';
 import { plainRecords, prefixChars } from './plain-records.ts';
 
 /** As in Diego, and as `skep logs -f` splits them. */
-const pieceBytes = 61_440;
+export const pieceBytes = 61_440;
 /** The end of an open line waits, because a secret may begin there. */
 const heldChars = secretMaxBytes;
 

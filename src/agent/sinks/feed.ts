@@ -24,9 +24,9 @@ const lineChars = 80;
 const turnBatches = 8;
 const retry = { firstMs: 1_000, maxMs: 30_000 } as const;
 const retryAfterMaxMs = 10 * 60_000;
-const lastingMs = 60_000;
+export const lastingMs = 60_000;
 const behindMinMs = 10_000;
-const saveEveryMs = 30_000;
+export const saveEveryMs = 30_000;
 /** For the last confirmation, and for the last save. */
 const stopDeadlineMs = 2_000;
 const damageShownMs = 60 * 60_000;

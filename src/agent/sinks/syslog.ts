@@ -10,17 +10,17 @@ import { type Clock, withDeadline } from '../../base/clock.ts';
 import { type Trust, tlsOptionsFor } from '../../base/outgoing/trust.ts';
 import { partsOf, type Sender, SinkError, type SinkLine, streamOf, textOf } from './sender.ts';
 
-const windowMs = 30_000;
+export const windowMs = 30_000;
 /** A slow receiver must be able to read a whole window within the deadline. */
-const windowBytes = 1_000_000;
+export const windowBytes = 1_000_000;
 /** A proxy that closes an idle connection would cause a repetition. */
-const idleMs = 5_000;
+export const idleMs = 5_000;
 const connectDeadlineMs = 10_000;
 const readDeadlineMs = 60_000;
 /** A receiver that stops while lines travel must be seen to close first, or its close would pass for a confirmation. */
 const settleMs = 200;
 /** With its head a message stays below rsyslog's 8096 bytes. rsyslog would read the rest as a message of its own. */
-const textMaxBytes = 7_600;
+export const textMaxBytes = 7_600;
 
 const severities: Readonly<Record<string, number>> = { stdout: 6, stderr: 3, skep: 4 };
 const userFacility = 8;

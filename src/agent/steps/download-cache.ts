@@ -11,7 +11,7 @@ const validatorsSchema = z.object({ 'if-none-match': z.string(), 'if-modified-si
 /** The headers with which a server can say that an archive is still the same. */
 export type Validators = Readonly<Record<string, string>>;
 
-const unusedMaxMs = 7 * 86_400_000;
+export const unusedMaxMs = 7 * 86_400_000;
 const filesMax = 1_000;
 
 export class DownloadCache {

@@ -22,7 +22,7 @@ export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> 
 }
 
 /** A snapshot of more files takes longer than to send those that changed. */
-const snapshotEntriesMax = 5_000;
+export const snapshotEntriesMax = 5_000;
 
 interface Source {
   readonly volume: SendAsk['volumes'][number];

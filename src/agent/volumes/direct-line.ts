@@ -8,10 +8,10 @@ import type { DirectListener, DirectSockets, DirectTarget, Socket } from '../../
 import type { Line } from './copier.ts';
 
 /** A firewall may drop the connection in silence. */
-const dialDeadlineMs = 3_000;
+export const dialDeadlineMs = 3_000;
 const progressEveryMs = 1_000;
 /** Copies go through the server for so long after a direct connection has broken. */
-const avoidMs = 3_600_000;
+export const avoidMs = 3_600_000;
 /**
  * The line also breaks when the other cell fails. The server then knows the cause and ends the copy, so each end waits
  * for that first. The receiver waits longer, because the sender must note a broken path.

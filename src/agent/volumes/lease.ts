@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Limit, limit } from '../limit.ts';
 
-const copyWaitMs = 10 * 60_000;
+export const copyWaitMs = 10 * 60_000;
 const lookMs = 200;
 
 export class VolumeLeases {

@@ -22,7 +22,7 @@ export class MountWait extends SkepError {
 }
 
 /** Other users of the volume are paused for a snapshot, at most for so long. */
-const snapshotPauseMs = 30_000;
+export const snapshotPauseMs = 30_000;
 const reportTries = 30;
 
 type Asked = CellRequestParams<'openVolume'>;

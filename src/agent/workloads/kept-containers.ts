@@ -8,7 +8,7 @@ import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Container, containerKey } from '../core/container.ts';
 
 /** For all indexes together. */
-const keptMax = 256;
+export const keptMax = 256;
 /** Servers of older releases do not say which LRPs exist. Then a container goes after this time. */
 const unheardMs = 24 * 3_600_000;
 

@@ -8,7 +8,7 @@ import type { LogLine } from '../runtime.ts';
 import type { Hide } from '../secrets/core/hide-secrets.ts';
 
 /** It goes into the record of the task, whose result has at most 51,200 bytes. */
-const maxChars = 16_000;
+export const maxChars = 16_000;
 const droppedText = '[earlier output was not kept]';
 /** A part of a line could end within a secret, which would then not be hidden. */
 const longLineText = '[a very long line was not kept]';

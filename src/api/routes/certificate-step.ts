@@ -65,7 +65,7 @@ const doubled = (firstMs: number, times: number, maxMs: number): number =>
   Math.min(firstMs * 2 ** times, maxMs);
 
 /** Let's Encrypt blocks a name after five failures in an hour. These waits allow four. */
-const afterOrderMs = (orders: number): number => doubled(5 * minuteMs, orders, 360 * minuteMs);
+export const afterOrderMs = (orders: number): number => doubled(5 * minuteMs, orders, 360 * minuteMs);
 
 /** Stored before the order, so that leaders that keep dying do not flood the CA. */
 export function ordering(attempt: Attempt, now: number): Attempt {

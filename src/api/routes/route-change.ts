@@ -44,7 +44,7 @@ export function changedRoute(
   return route;
 }
 
-const headersMaxBytes = 8_192;
+export const headersMaxBytes = 8_192;
 
 export function refuseLargeHeaders(route: RouteSpec): void {
   if (headerBytes(route) <= headersMaxBytes) return;

@@ -27,7 +27,7 @@ export const secondsText = (ms: number): string =>
   `${ms < 9_950 ? (ms / 1_000).toFixed(1) : Math.round(ms / 1_000)} s`;
 
 /** So the containers are paused for a thousandth of their time at most. */
-const restFactor = 1_000;
+export const restFactor = 1_000;
 const retryFirstMs = 10_000;
 
 /** Whether a copy lacks most of its volume. Sizes below a MiB say little, because disks count in blocks. */

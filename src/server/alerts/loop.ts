@@ -18,7 +18,7 @@ import { Outbox, type Result, withResults } from './outbox.ts';
 import { alertStateIn, alertStateKey, alertStateOf, channelsOf, mutesOf, readTarget } from './records.ts';
 
 /** A server that has just started lacks the reports of cells, and the trends that it makes of them. */
-const warmUpMs = 120_000;
+export const warmUpMs = 120_000;
 
 export const alerter = leaderLoop({
   name: 'alerts',

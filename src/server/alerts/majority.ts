@@ -21,7 +21,7 @@ import { policyOf } from './incidents/policy.ts';
 import { Outbox, withResults } from './outbox.ts';
 
 /** Longer than an election, or than the restart of a server. */
-const lostAfterMs = 30_000;
+export const lostAfterMs = 30_000;
 /** The leader's loop has asked the members within this time, so the question costs nothing. */
 const statusAgeMs = 10_000;
 const askDeadlineMs = 2_000;

@@ -12,9 +12,9 @@ import { burstMax, nextMessage, type Outgoing, ownMessage, refillMs, withDeliver
 import type { Incident } from './incidents/incidents.ts';
 
 const retries = { firstMs: 5_000, maxMs: 120_000 };
-const retryAfterMaxMs = 600_000;
+export const retryAfterMaxMs = 600_000;
 /** One lost message is no failing channel, unless it has never worked. */
-const failingAfter = 3;
+export const failingAfter = 3;
 /** The next look may come 5 s later. */
 const heartbeatMs = 55_000;
 

@@ -63,9 +63,9 @@ export function serviceHealth(state: ClusterState, desired: DesiredLrp, now: num
 }
 
 /** An instance may crash until what it needs has started. So it gets one more try after its first wait. */
-const crashesMax = defaults.crashImmediateRestarts + 1;
+export const crashesMax = defaults.crashImmediateRestarts + 1;
 /** Other instances may still stop and make room. */
-const placelessMs = 15_000;
+export const placelessMs = 15_000;
 /** A cell reports a start only when the checks pass. After this time the container has surely been started. */
 const startedMs = 10_000;
 

@@ -13,7 +13,7 @@ import type { LateCell } from '../context.ts';
 import type { ServiceFeed } from '../services/service-feed.ts';
 import { newServerGraceMs } from './cell-contacts.ts';
 
-const lateAfterMs = 10_000;
+export const lateAfterMs = 10_000;
 
 interface Follower {
   /** The list that its rules follow. */

@@ -22,7 +22,7 @@ import { forgetPushes, listPushes, type PushRecord } from './pushed.ts';
 
 export type CensusContext = Asking & Pick<ApiContext, 'replica' | 'bbs' | 'clock' | 'log' | 'server'>;
 
-const lookEveryMs = 30_000;
+export const lookEveryMs = 30_000;
 const looksPerCleanUp = 120;
 const answerDeadlineMs = 8_000;
 

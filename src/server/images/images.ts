@@ -41,13 +41,13 @@ import { pushedId, readPushed } from './pushed.ts';
 import { sourcesOf } from './registry-sources.ts';
 
 /** For everything that happens while somebody waits for `skep run`. */
-const patienceMs = 3_000;
+export const patienceMs = 3_000;
 /** For a registry that did not answer in time when it was last asked. */
 const shortPatienceMs = 300;
 /** A host whose engine is busier than this is left out. */
 const heldDeadlineMs = 1_000;
 /** If all are so busy, a tag is pinned when one of them answers within this time. */
-const firstAnswerMs = 4_000;
+export const firstAnswerMs = 4_000;
 /** A question continues when nobody waits any more. So the next user hears whether the registry answers again. */
 const registryDeadlineMs = 6_000;
 /** Then other cells ask too. One of them may reach the registry, or have a login. */

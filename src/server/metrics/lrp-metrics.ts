@@ -6,7 +6,7 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import type { ApiContext } from '../context.ts';
 
 /** The first ones by name, so that a series stays from one scrape to the next. */
-const lrpsMax = 1_000;
+export const lrpsMax = 1_000;
 /** The metrics of one scrape share one look at the state. */
 const sharedMs = 500;
 

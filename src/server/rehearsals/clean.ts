@@ -18,7 +18,7 @@ import { ownCopy } from './run.ts';
 
 /** After this the data is given up anyway. A cell deletes it when its containers have ended. */
 const stopDeadlineMs = 10 * 60_000;
-const reportMs = 30 * 86_400_000;
+export const reportMs = 30 * 86_400_000;
 
 /** Does the next step. The last one ends the rehearsal. */
 export async function removeCopy(context: ApiContext, call: Call, rehearsal: Rehearsal): Promise<void> {

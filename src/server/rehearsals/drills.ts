@@ -15,7 +15,7 @@ import { rehearsalsOf } from './records.ts';
 import { drillSubject } from './subjects.ts';
 
 /** A cell or the store may be away for so long before a drill that is due counts as failed. */
-const patienceMs = 3_600_000;
+export const patienceMs = 3_600_000;
 
 /** A time zone takes a millisecond. */
 const known = new WeakMap<Volume, number | undefined>();

@@ -18,7 +18,7 @@ import { createLrp } from '../lrps/lrps.ts';
 import { decodeRecord, put } from '../write.ts';
 import { changeRehearsal, conclude } from './records.ts';
 
-const logLimits = { lines: 50, bytes: 8_000 };
+export const logLimits = { lines: 50, bytes: 8_000 };
 const logsMax = 3;
 
 /** Undefined: it is gone, or somebody else's LRP has its name. */

@@ -32,7 +32,7 @@ import { containerPortsOf, hostPortsOf, refuseLrpPorts, refuseTaken, routedPorts
 import { edgeNeeds, edgeView, routeViewer } from './view.ts';
 
 /** An edge host gets all routes in one message. */
-const routesMaxChars = 2_000_000;
+export const routesMaxChars = 2_000_000;
 
 const listRoutes: Handler<'listRoutes'> = async (context, { query }, call) => {
   const state = await currentState(context, call.signal);

@@ -22,7 +22,7 @@ import type { RunningJob } from './running-job.ts';
 
 type Job = Pick<RunningJob, 'context' | 'signal' | 'volumes' | 'save' | 'progress'>;
 
-const workWaitMs = 3_600_000;
+export const workWaitMs = 3_600_000;
 /** The cells give up a transfer that is silent for too long. */
 const catchUpEveryMs = 300_000;
 const copyLookMs = 1_000;

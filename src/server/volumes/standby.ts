@@ -26,7 +26,7 @@ import { hasSet, togetherWith, whyNoTarget, whyOtherOwners } from './targets.ts'
 import { CellFault, withTransfer } from './transfer.ts';
 
 /** A cell that restarts gets its copy refreshed when it is back. That is cheaper than a new copy elsewhere. */
-const absenceMs = 120_000;
+export const absenceMs = 120_000;
 /** Each cell that is asked whether it could run the LRPs costs an auction. */
 const askedCellsMax = 8;
 
@@ -212,7 +212,7 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
 }
 
 /** A refresh gets some time to begin, and more to end. */
-const graceMs = { waiting: 60_000, begun: 300_000 };
+export const graceMs = { waiting: 60_000, begun: 300_000 };
 
 /** It counts from the interval that the user has asked for, also while Skep spares the service another pause. */
 function lateness(volume: Volume, standby: Standby, now: Millis) {

@@ -4,8 +4,8 @@ import type { LogSource } from './stored-log.ts';
 export const dayMs = 86_400_000;
 const mib = 2 ** 20;
 /** Twice of what the cell reports as a full disk. The store and images need that room more. */
-const reserveBytes = 512 * mib;
-const leastBytes = 16 * mib;
+export const reserveBytes = 512 * mib;
+export const leastBytes = 16 * mib;
 
 export interface Budget {
   readonly bytes: number;

@@ -15,7 +15,7 @@ import type { LateLog, LogStore } from '../log-store.ts';
 import type { SearchedLog, SearchJob } from './search-files.ts';
 import { type RunSearch, searchInProcess } from './search-process.ts';
 
-const searchLimits = {
+export const searchLimits = {
   atOnce: 4,
   /** For a free place. */
   waitMs: 20_000,

@@ -12,7 +12,7 @@ export interface ArchiveEntry {
 }
 
 /** Diego's limit of inodes. */
-const entriesMax = 200_000;
+export const entriesMax = 200_000;
 const pathMaxChars = 4_096;
 /** The agent holds all names in its memory. */
 const namesMaxChars = 32 * 2 ** 20;

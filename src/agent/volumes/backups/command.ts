@@ -5,7 +5,7 @@ import type { Runtime } from '../../runtime.ts';
 
 /** The command has the id of its volume in this variable. So the watchdog finds one that an agent has left. */
 export const backupVariable = 'SKEP_BACKUP_OF';
-const deadlineMs = 3_600_000;
+export const deadlineMs = 3_600_000;
 const outputMaxChars = 4_096;
 
 /** The command is killed when the signal aborts. */

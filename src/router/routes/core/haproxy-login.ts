@@ -10,11 +10,13 @@ import { type Line, page, quoted, section } from './haproxy-text.ts';
 
 /** Room in a request for the headers that the login service names. */
 export const loginHeaderBytes = 8_192;
-const answerMaxBytes = 60_000;
+export const answerMaxBytes = 60_000;
+export const loginMaxMs = 10_000;
 const backendHeader = 'x-skep-login';
 
 /** For each of: a connection, the head of the answer, and its body. */
-const limitMs = ({ timeoutMs = Number.POSITIVE_INFINITY }: RouteSpec): number => Math.min(timeoutMs, 10_000);
+const limitMs = ({ timeoutMs = Number.POSITIVE_INFINITY }: RouteSpec): number =>
+  Math.min(timeoutMs, loginMaxMs);
 export const loginBackend = (route: RouteSpec): string => `${routeId(route)}:login`;
 const socketIn = (folder: string): string => `unix@${folder}/login.sock`;
 

@@ -31,7 +31,7 @@ export function passwordSections(route: RouteSpec): Line[] {
   ];
 }
 
-const checksIn10s = 20;
+export const checksIn10s = 20;
 
 export function passwordRules(route: RouteSpec): Line[] {
   const { users } = route;

@@ -5,7 +5,7 @@ import { type Line, page, quoted } from './haproxy-text.ts';
 
 export const rewrittenMaxBytes = 4_096;
 /** PCRE does not count every character as a step, so only both limits together bound the time. */
-const mostSteps = 20_000;
+export const mostSteps = 20_000;
 
 const refuseDotsAfter = (start: string): string =>
   `http-request deny status 400 ${page('This path can be read in more than one way.')} if { path -m reg -i '${start}(\\.|%2e){1,2}($|[/;\\x5c]|%2f|%5c)' }`;

@@ -111,7 +111,7 @@ function leavingLostCell(
   return { decision: { kind: 'delete', record: suspect, because: { ...because, cellId }, lostCell: cellId } };
 }
 
-const prepareAgainMs = 60_000;
+export const prepareAgainMs = 60_000;
 
 /**
  * In a drain, the replacement may wait only for the old instance to let go of a volume. That one stops when the next

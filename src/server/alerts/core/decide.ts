@@ -27,12 +27,12 @@ export interface Situation<T extends Observed = Observed> {
 export const firingMax = 100;
 const overMax = 200;
 /** For so long a channel that fails may still get the end of an alert. */
-const keptMs = 86_400_000;
+export const keptMs = 86_400_000;
 const affectedMax = 5;
 /** An alert that has named so many outages is not sent again for more. */
 const outagesMax = 100;
 /** What returns after its end must stay away so many times as long as before. */
-const calmGrowth = 5;
+export const calmGrowth = 5;
 
 export const factsOf = (incident: Observed, since: Millis): AlertFacts =>
   alertFactsSchema.parse({ ...incident, since });

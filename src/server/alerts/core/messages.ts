@@ -15,7 +15,7 @@ export interface Origin {
 export const burstMax = 10;
 export const refillMs = 60_000;
 /** Only new errors may use the last of them, so that a storm of warnings delays no outage. */
-const reservedForErrors = 3;
+export const reservedForErrors = 3;
 const listedMax = 20;
 
 const headOf = ({ clusterId, server, now }: Origin) => ({

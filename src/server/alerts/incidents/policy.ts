@@ -6,7 +6,7 @@ import type { Millis } from '../../../model/ids.ts';
 const [second, minute] = [1_000, 60_000];
 
 /** An outage is found within about 10 s, and its first message must leave within a minute. */
-const defaultAfterMs: Readonly<Record<Severity, number>> = { error: 20 * second, warning: 2 * minute };
+export const defaultAfterMs: Readonly<Record<Severity, number>> = { error: 20 * second, warning: 2 * minute };
 
 interface Policy {
   readonly afterMs?: number;

@@ -98,7 +98,7 @@ export function outcomeOf(
   return { state: 'failed', text: facts.text ?? 'another command has replaced its apply' };
 }
 
-const retryMaxMs = 15 * 60_000;
+export const retryMaxMs = 15 * 60_000;
 
 /** A failure that lasts is asked about less often. The first minutes are quick, because somebody may be adding the key. */
 export function pauseMsOf({ everyMs, failure }: Pick<Follow, 'everyMs' | 'failure'>, now: number): number {

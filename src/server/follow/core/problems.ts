@@ -8,7 +8,7 @@ import type { Millis } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
 /** Git servers restart, and lines drop. */
-const failureShownAfterMs = 5 * 60_000;
+export const failureShownAfterMs = 5 * 60_000;
 
 export const followProblems = ({ follows }: Pick<ClusterState, 'follows'>, now: Millis): FoundProblem[] =>
   [...follows.values()].flatMap(({ value }) => problemsOf(value, now));

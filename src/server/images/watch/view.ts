@@ -16,11 +16,11 @@ import { whyNotNow } from './update.ts';
 
 const hourMs = 3_600_000;
 /** A registry that has answered before may be away for so long without a problem. */
-const patienceMs = 12 * hourMs;
+export const patienceMs = 12 * hourMs;
 /** For so long a rollback is a warning. Then it is a notice. */
-const rollbackNewsMs = 24 * hourMs;
+export const rollbackNewsMs = 24 * hourMs;
 /** By then an allowed update has missed its hours. */
-const overdueMs = 48 * hourMs;
+export const overdueMs = 48 * hourMs;
 
 const newName = ({ lrp, watch }: Watched): string =>
   watch.newer?.image === lrp.image ? `a new image of ${lrp.image}` : `${watch.newer?.image}`;

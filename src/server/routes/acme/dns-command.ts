@@ -5,7 +5,7 @@ import { type Clock, withDeadline } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/core/errors.ts';
 
 /** `present` waits until all name servers have the record. */
-const deadlinesMs = { present: 600_000, cleanup: 30_000 };
+export const deadlinesMs = { present: 600_000, cleanup: 30_000 };
 
 export async function runDnsCommand(
   command: string,

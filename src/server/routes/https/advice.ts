@@ -6,7 +6,7 @@ import { messageOf } from '../../../base/core/errors.ts';
 import { dayMs, type HeldCertificate, type HttpsSettings } from '../../../model/route-certificate.ts';
 import { type Issuing, renewalIdOf } from './obtain.ts';
 
-const usualWaitMs = dayMs / 4;
+export const usualWaitMs = dayMs / 4;
 const leastWaitMs = 60_000;
 const failureWaitMs = 3_600_000;
 

@@ -7,7 +7,7 @@ import { justRun, lookAt } from '../../../base/core/advice.ts';
 import { spanOf } from '../../../base/core/words.ts';
 import type { Millis } from '../../../model/ids.ts';
 
-const behindMaxMs = 15 * 60_000;
+export const behindMaxMs = 15 * 60_000;
 /** Nothing brings lost lines back, so their problem ends by itself. */
 const lossShownMs = 60 * 60_000;
 

@@ -75,8 +75,8 @@ export function composeStory(
 }
 
 /** A neighbour that used less explains nothing. */
-const busyPercent = 5;
-const largeBytes = 16 * 2 ** 20;
+export const busyPercent = 5;
+export const largeBytes = 16 * 2 ** 20;
 
 function neighboursOf({ byMemory, byCpu, usage }: Evidence): Series[] {
   const others = (all: readonly Series[]) => all.filter(({ name }) => name !== usage?.name);
