@@ -1,6 +1,7 @@
 /** The settings of a cell, and the parts that all of its code shares. */
 
 import type { Check } from '../api/status/doctor-shapes.ts';
+import type { PortTry } from '../api/status/port-tries.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Metrics } from '../base/core/metrics.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -140,6 +141,8 @@ export interface CellOptions {
   readonly addresses?: Addresses | undefined;
   /** Takes clients when the servers make this host an edge host. */
   readonly edge?: Edge | undefined;
+  /** Tries a port of another host, and says why no connection was made. */
+  readonly tryPort?: ((to: PortTry) => Promise<string>) | undefined;
   /** Runs the checks of the doctor on this host. */
   readonly doctor?: (() => Promise<readonly Check[]>) | undefined;
   readonly clock: Clock;

@@ -287,6 +287,8 @@ export const routes = {
    * What the server finds wrong with its host, its store and its connections to other servers. It takes some seconds.
    */
   doctor: { ...paths.doctor, response: doctorSchema },
+  /** Lets the hosts try the ports that they need from each other, and those of the routes. It takes some seconds. */
+  tryPorts: { ...paths.tryPorts, response: doctorSchema.pick({ checks: true }) },
   /** Size and speed of the store, as this server measures them. */
   storeFigures: { ...paths.storeFigures, response: storeMetricsSchema },
   /** Backups on the disk of the server that answers, newest first. */

@@ -234,6 +234,7 @@ export const paths = {
   getMetricHistory: { method: 'GET', path: '/v1/metric-history', right: 'read' },
   debugState: { method: 'GET', path: '/v1/debug/state', right: 'read' },
   doctor: { method: 'GET', path: '/v1/doctor', right: 'read' },
+  tryPorts: { method: 'GET', path: '/v1/doctor/ports', right: 'read' },
   storeFigures: { method: 'GET', path: '/v1/store', right: 'read' },
   listBackups: { method: 'GET', path: '/v1/backups', right: 'admin' },
   saveBackup: { method: 'POST', path: '/v1/backups', right: 'admin' },

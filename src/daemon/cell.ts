@@ -37,6 +37,7 @@ import type { Runtime } from '../agent/runtime.ts';
 import { networkProber } from '../agent/workloads/prober.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { directSockets } from '../base/node/direct-sockets.ts';
+import { tryPort } from '../base/node/try-port.ts';
 import { wsDial } from '../base/node/ws-socket.ts';
 import type { Dial } from '../base/socket.ts';
 import { withPort } from '../model/address.ts';
@@ -112,6 +113,7 @@ export async function runCell(
     rebooter: hostRebooter(),
     createEmulator,
     hostShell: config.cell.hostShell ? ptyShell({ clock, log }) : undefined,
+    tryPort,
     doctor: cellDoctor(context, network?.router),
     serverRole: server,
     ...network,

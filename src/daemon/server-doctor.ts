@@ -242,10 +242,11 @@ async function waysToOthers(
     if (value.server !== name) ways.push({ what: `${value.server} api`, address: value.apiAddress });
   }
   const members = await (store.members?.list({ signal }) ?? Promise.resolve([])).catch(() => []);
-  for (const { server, peerUrls } of members) {
-    const [url] = peerUrls;
-    if (server !== name && url !== undefined)
-      ways.push({ what: `${server} etcd peer`, address: new URL(url).host });
+  for (const { server, peerUrls, clientUrls } of members) {
+    for (const [kind, [url]] of Object.entries({ peer: peerUrls, client: clientUrls })) {
+      if (server !== name && url !== undefined)
+        ways.push({ what: `${server} etcd ${kind}`, address: new URL(url).host });
+    }
   }
   return await Promise.all(ways.map(async (way) => ({ ...way, problem: await tcpProblem(way.address) })));
 }

@@ -373,6 +373,7 @@ export const capabilities = {
     format: 1,
     fields: { rollout: ['turns.preparation'], actual: ['preparation'], definition: ['failed.neverRan'] },
   },
+  portTries: { cells: 'port-tries', what: 'tries of ports', format: 1 },
   // An older cell would run the command without them.
   execOptions: { cells: 'exec-options', what: '-e and -w of skep exec', format: 1 },
   // An older cell would start a container for it.

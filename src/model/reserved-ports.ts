@@ -2,8 +2,16 @@
 
 /** Skep gives these ports of hosts to containers by itself. */
 export const chosenPorts = { from: 20_000, to: 32_767 } as const;
+/** Other hosts ask this TCP port whether the host is there. The rules answer with a reset. */
+export const alivePort = 7_454;
+/** The doctor tries these in place of all chosen ports: the last that the engine publishes, and the last exposed one. */
+export const triedPorts = [
+  { port: 29_999, protocol: 'tcp' },
+  { port: 32_767, protocol: 'tcp' },
+  { port: 32_767, protocol: 'udp' },
+] as const;
 /** The API, its store, the name servers, the question whether a host is there, and HAProxy in front of an old proxy. */
-const ownPorts: ReadonlySet<number> = new Set([7_400, 7_401, 7_402, 7_453, 7_454, 7_455, 7_456]);
+const ownPorts: ReadonlySet<number> = new Set([7_400, 7_401, 7_402, 7_453, alivePort, 7_455, 7_456]);
 
 export const isChosen = (port: number): boolean => port >= chosenPorts.from && port <= chosenPorts.to;
 

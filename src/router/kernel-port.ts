@@ -1,4 +1,5 @@
 /** What the router asks the kernel of its host for. The adapter is in `src/router/kernel`. */
+import type { ArrivedTry } from '../api/status/port-tries.ts';
 import type { Protocol } from '../model/service.ts';
 import type { Claim } from './core/binding.ts';
 
@@ -69,5 +70,7 @@ export interface Kernel {
   connectionsTo(address: string, options: Options): Promise<number>;
   /** How many open TCP connections lead to each address, by what answers them. */
   connections(options: Options): Promise<ReadonlyMap<string, number>>;
+  /** The last packet from each host to each port that the doctor tries. */
+  arrivedTries(options: Options): Promise<readonly ArrivedTry[]>;
   listeners(options: Options): Promise<readonly Listener[]>;
 }

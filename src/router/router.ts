@@ -2,9 +2,11 @@
  * Joins the parts that give services names and addresses on this host. The list of services, the containers of the cell
  * and the silent neighbours become rules of the kernel. Then the servers hear which revision is in force.
  */
+
 import type { ConnectionsAnswer } from '../api/services/connection-shapes.ts';
 import type { ListenersAnswer, WantedPort } from '../api/services/listener-shapes.ts';
 import type { Routing, ServicesMessage } from '../api/services/service-list.ts';
+import type { ArrivedTry } from '../api/status/port-tries.ts';
 import { type Clock, withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -243,6 +245,10 @@ class HostRouter implements Router {
 
   listeners(ports: readonly WantedPort[], how: { readonly signal: AbortSignal }): Promise<ListenersAnswer> {
     return this.#ports.taken(ports, how);
+  }
+
+  arrivedTries(how: { readonly signal: AbortSignal }): Promise<readonly ArrivedTry[]> {
+    return this.#options.kernel.arrivedTries(how);
   }
 
   async connections(how: { readonly signal: AbortSignal }): Promise<ConnectionsAnswer> {

@@ -10,19 +10,14 @@ import type { LogEnd } from '../../api/cells/log-end.ts';
 import type { Prepared, PrepareRequest } from '../../api/cells/preparation.ts';
 import { controlSchema, packFrame, unpackFrame } from '../../api/cells/stream-frames.ts';
 import type { InstanceActivity } from '../../api/lrps/instance-activity.ts';
-import type { WantedPort } from '../../api/services/listener-shapes.ts';
 import type { CellDoctor, Check } from '../../api/status/doctor-shapes.ts';
 import type { VolumeAsk } from '../../api/volumes/volume-asks.ts';
 import { type Clock, pause, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { Dial, Socket } from '../../base/socket.ts';
-import type { Addresses } from '../../router/addresses.ts';
-import type { Edge } from '../../router/edge.ts';
-import type { Router } from '../../router/ports.ts';
 import type { Container } from '../core/container.ts';
 import { hiddenError } from '../core/start-error.ts';
-import { takenBesideSwarm } from '../core/swarm.ts';
 import type { Witness } from '../host.ts';
 import { type PulledImages } from '../images/pulled-images.ts';
 import type { CellLogs } from '../logs/cell-logs.ts';
@@ -34,6 +29,7 @@ import { type ServerRole, serveOrder } from '../server-role.ts';
 import { serveSinkTest } from '../sinks/follow.ts';
 import { drain, sendControl, sendData, sendError } from './send.ts';
 import { answerAboutImages } from './serve-image.ts';
+import { answerAboutNetwork, type NetworkParts } from './serve-network.ts';
 import { type StreamTarget, target } from './stream-target.ts';
 import { untilEnded } from './until-ended.ts';
 
@@ -43,7 +39,7 @@ const hangUpGraceMs = 2_000;
 /** More streams at once are refused. */
 const maxStreams = 256;
 
-export interface StreamsOptions extends RebootParts {
+export interface StreamsOptions extends RebootParts, NetworkParts {
   readonly runtime: Runtime;
   readonly dial: Dial;
   readonly clock: Clock;
@@ -63,10 +59,6 @@ export interface StreamsOptions extends RebootParts {
   readonly serverRole?: ServerRole | undefined;
   /** Runs the checks of the doctor on this host. */
   readonly doctor?: (() => Promise<readonly Check[]>) | undefined;
-  /** Absent: this host has no service addresses. */
-  readonly router?: Pick<Router, 'listeners' | 'connections'> | undefined;
-  readonly edge?: Pick<Edge, 'requests'> | undefined;
-  readonly addresses?: Pick<Addresses, 'obstacle'> | undefined;
   readonly witness?: Witness | undefined;
   /** The logs of tasks that have no container. */
   readonly outputs?: { outputOf(attempt: string): StreamService<LogsRequest> | undefined };
@@ -184,11 +176,12 @@ async function serveKind(
     case 'pruneImages':
       return await sendData(socket, await options.pruneImages?.(request.ids));
     case 'listeners':
-      return await sendData(socket, await takenPorts(options, request.ports, signal));
     case 'address':
-      return await sendData(socket, {
-        obstacle: await options.addresses?.obstacle(request.wanted, { signal }),
-      });
+    case 'connections':
+    case 'requests':
+    case 'tryPorts':
+    case 'arrivedTries':
+      return await sendData(socket, await answerAboutNetwork(options, request, signal));
     case 'listening':
       return await serveListening(options, socket, request);
     case 'imageCopy':
@@ -199,10 +192,6 @@ async function serveKind(
       return await sendData(socket, await options.callback?.(request, signal));
     case 'prepare':
       return await sendData(socket, await options.prepare?.(request, signal));
-    case 'connections':
-      return await sendData(socket, await routerOf(options).connections({ signal }));
-    case 'requests':
-      return await sendData(socket, (await options.edge?.requests()) ?? { open: [] });
     case 'sinkTest':
       return await serveSinkTest(options, socket, request, signal);
     case 'unknown':
@@ -221,11 +210,6 @@ async function serveListening(options: StreamsOptions, socket: Socket, of: Strea
 async function serveDoctor({ doctor, cellId }: StreamsOptions, socket: Socket): Promise<void> {
   if (doctor === undefined) throw new SkepError('Unavailable', `cell ${cellId} has no doctor`);
   await sendData(socket, { cellId, checks: [...(await doctor())] } satisfies CellDoctor);
-}
-
-function routerOf({ router, cellId }: StreamsOptions): NonNullable<StreamsOptions['router']> {
-  if (router !== undefined) return router;
-  throw new SkepError('Unavailable', `cell ${cellId} does not look at the ports of its host`);
 }
 
 async function serveDoing(
@@ -377,9 +361,4 @@ async function hangUp(options: StreamsOptions, process: ProcessStream): Promise<
 function aborted(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve();
   return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
-}
-
-async function takenPorts(options: StreamsOptions, ports: readonly WantedPort[], signal: AbortSignal) {
-  const swarm = (await options.runtime.swarmPorts?.({ signal })) ?? [];
-  return takenBesideSwarm(ports, swarm, await routerOf(options).listeners(ports, { signal }));
 }

@@ -26,6 +26,7 @@ import { edgeMessageSchema } from '../routes/edge-shapes.ts';
 import { useQuestions } from '../services/listener-shapes.ts';
 import { servicesMessageSchema } from '../services/service-list.ts';
 import { sinkListSchema, sinkRequest, sinkTestRequest } from '../sinks/sink-protocol.ts';
+import { portQuestions } from '../status/port-tries.ts';
 import { volumeAskSchema } from '../volumes/volume-asks.ts';
 import { assignedVolumesSchema, volumeRequests } from '../volumes/volume-protocol.ts';
 import { callbackRequestSchema } from './callback-shapes.ts';
@@ -311,6 +312,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   logSearchRequestSchema,
   ...imageQuestions,
   ...useQuestions,
+  ...portQuestions,
   ...copyForwardRequests,
   callbackRequestSchema,
   sinkTestRequest,

@@ -18,6 +18,7 @@ import {
 } from '../services/connection-shapes.ts';
 import { listenersAnswerSchema } from '../services/listener-shapes.ts';
 import { sinkTestAnswerSchema } from '../sinks/sink-protocol.ts';
+import { arrivedTriesSchema, tryProblemsSchema } from '../status/port-tries.ts';
 import { type KeptAsk, keptOnCellSchema } from '../volumes/kept-data.ts';
 import type { VolumeAsk } from '../volumes/volume-asks.ts';
 import { callbackAnswerSchema } from './callback-shapes.ts';
@@ -92,6 +93,8 @@ export const cellQuestions = {
   connections: { request: ownKind('connections'), answer: connectionsAnswerSchema },
   listening: { request: ownKind('listening'), answer: listeningAnswerSchema },
   listeners: { request: ownKind('listeners'), answer: listenersAnswerSchema },
+  tryPorts: { request: ownKind('tryPorts'), answer: tryProblemsSchema },
+  arrivedTries: { request: ownKind('arrivedTries'), answer: arrivedTriesSchema },
   requests: { request: ownKind('requests'), answer: openRequestsSchema },
   /** Why an edge host cannot take a public address. */
   address: { request: ownKind('address'), answer: z.object({ obstacle: z.string().max(500).optional() }) },

@@ -133,10 +133,10 @@ export const edgeRoutes = {
     query: z.object({ name, guid: processGuidSchema }),
     response: z.object({ name: z.string() }),
   },
-  /** Follows a request for a name or URL to the instances. */
+  /** Follows a request for a name or URL to the instances. With `tryPorts`, another host connects to each edge host. */
   traceRoute: {
     ...paths.traceRoute,
-    query: z.object({ name }),
+    query: z.object({ name, tryPorts: z.stringbool().default(false) }),
     response: z.object({ route: routeViewSchema, steps: serviceTraceSchema.shape.steps }),
   },
   /** Chooses the edge hosts (null: the servers), and the load balancers in front of them. What is absent stays. */

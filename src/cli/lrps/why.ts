@@ -101,7 +101,10 @@ async function explain(cli: Cli, typed: string, { from }: Flags): Promise<number
     case 'volume':
       return await showVolume(cli, name);
     case 'route':
-      return await printSteps(cli, await cli.client.call('traceRoute', { query: { name } }, cli));
+      return await printSteps(
+        cli,
+        await cli.client.call('traceRoute', { query: { name, tryPorts: 'true' } }, cli),
+      );
     case 'schedule':
       return await printStory(cli, await askStory(cli, named, cli.io.clock.now(), kind));
     case 'host':
@@ -161,7 +164,7 @@ async function remembered(cli: Cli, name: string, error: unknown): Promise<Named
 /** Undefined: it is no route. `db.shop:5432` may be a TCP route or a service. */
 async function traceVisit({ client, signal }: Cli, name: string) {
   if (!/^:|^[^/]*\.|:\/\//.test(name)) return undefined;
-  const asked = client.call('traceRoute', { query: { name } }, { signal });
+  const asked = client.call('traceRoute', { query: { name, tryPorts: 'true' } }, { signal });
   if (!/^[\w.-]+:(?!\/)/.test(name)) return await asked;
   const found = await asked.catch(() => undefined);
   return found?.route.protocol === 'tcp' && found.route.host !== undefined ? found : undefined;

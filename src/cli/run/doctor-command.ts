@@ -16,9 +16,9 @@ import { type Examination, examine } from './examine.ts';
 
 const manual = `
 Checks this host (even if its agent is down), every server, every cell and the cluster:
-engine, disk, memory, kernel, clocks, ports, etcd, backups, majority, versions. For each
-problem it shows what to type. It changes nothing, but writes a few KiB to the data directory
-and removes them, to measure how fast the disk is.
+engine, disk, memory, kernel, clocks, etcd, backups, majority, versions. The hosts try each
+other's ports, and those of the routes. For each problem it shows what to type. It changes
+nothing, but writes a few KiB to the data directory and removes them, to measure the disk.
 
 The exit status is 1 when something is bad, and 0 when there are only warnings.
 

@@ -85,12 +85,23 @@ export async function examine(given: Cli, configPath: string | undefined): Promi
   if (status !== undefined) {
     const checks = [...clusterChecks(factsOf(status, cells, offsets)), ...(await alertChecks(cli))];
     groups.push({ name: 'cluster', checks });
+    const ports = await portChecks(cli);
+    if (ports.length > 0) groups.push({ name: 'ports', checks: ports });
     const paths = isMesh(cells) ? await pathChecks(cli) : [];
     if (paths.length > 0) groups.push({ name: 'mesh', checks: paths });
   }
   const own = ownContext(cli);
   if (own.length > 0) groups.push({ name: 'your context', checks: own });
   return { at: cli.io.clock.now(), groups, status, cells, config };
+}
+
+async function portChecks({ client, signal }: Cli): Promise<readonly Check[]> {
+  try {
+    return (await client.call('tryPorts', {}, { signal, deadlineMs: doctorDeadlineMs })).checks;
+  } catch (error) {
+    signal.throwIfAborted();
+    return [check('ports', 'unknown', `the hosts have not tried each other's ports: ${messageOf(error)}`)];
+  }
 }
 
 function configOf(path: string | undefined): { config?: AgentConfig; problem: string } {

@@ -4,6 +4,7 @@
  */
 import { ipv4Halves, ipv4Range, ipv4RangeText } from '../../model/ipv4-range.ts';
 import { meshInterface } from '../../model/mesh.ts';
+import { alivePort, triedPorts } from '../../model/reserved-ports.ts';
 import { isOfBinding } from './binding.ts';
 import type { Difference } from './elements.ts';
 import { namePort, nameServers } from './names.ts';
@@ -14,8 +15,11 @@ const ours = '0x1000';
 /** Nobody listens on these ports of a host. The rules lead from there to containers, for hosts of the cluster only. */
 export const exposedPorts = { from: 30_000, to: 32_767 } as const;
 
-/** Other hosts ask this TCP port whether the host is there. The rules answer with a reset. */
-export const alivePort = 7454;
+/** The rules note for so long that another host has sent a packet to one of these ports. The doctor asks for that. */
+export const triesKeptMs = 30_000;
+const notedPorts = [{ port: alivePort, protocol: 'tcp' }, ...triedPorts]
+  .map(({ port, protocol }) => `${protocol} . ${port}`)
+  .join(', ');
 
 /** Where clouds tell each machine its secrets: most of them, Alibaba, Azure, Oracle. */
 const metadata = ['169.254.0.0/16', '100.100.100.200', '168.63.129.16', '192.0.0.192'];
@@ -66,6 +70,7 @@ ${sets}
     ct direction reply accept
     iifname "skep-*" goto from-container
     ip saddr ${range} drop # a server would take it for a container${hasMesh ? meshRules(range) : ''}
+    meta l4proto . th dport { ${notedPorts} } ip saddr @cells update @tries { ip saddr . meta l4proto . th dport }
     ip saddr @cells tcp dport ${alivePort} reject with tcp reset
     ip daddr ${range} goto refuse
     jump host-ports
@@ -146,6 +151,7 @@ ${sets}
 }
 
 const sets = `  set cells { type ipv4_addr; }
+  set tries { type ipv4_addr . inet_proto . inet_service; flags dynamic, timeout; timeout ${triesKeptMs / 1_000}s; }
   set own-networks { type ifname . ipv4_addr; flags interval; }
   set may-reach { type ifname . ipv4_addr; }
   set may-also-reach { type ifname . ipv4_addr . ipv4_addr; }

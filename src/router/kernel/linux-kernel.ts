@@ -14,7 +14,14 @@ import type { Flows, Kernel } from '../kernel-port.ts';
 import { hasDockerChains } from './network-probe.ts';
 import { NftSession } from './nft-session.ts';
 import { listenTo, type RunOptions, runProgram } from './program.ts';
-import { readClaims, readConnections, readDestinations, readListeners, readRoutes } from './read-tools.ts';
+import {
+  readClaims,
+  readConnections,
+  readDestinations,
+  readListeners,
+  readRoutes,
+  readTries,
+} from './read-tools.ts';
 import { deletesRoutingRule, hasRoutingRules } from './routing-rules.ts';
 
 export interface KernelOptions {
@@ -82,6 +89,8 @@ export function linuxKernel(options: KernelOptions): Kernel {
     },
     connections: async (run) =>
       readConnections(await runProgram('conntrack', ['-L', '-p', 'tcp', '--state', 'ESTABLISHED'], run)),
+    arrivedTries: async (run) =>
+      readTries(await runProgram('nft', ['--numeric-protocol', 'list', 'set', 'ip', 'skep', 'tries'], run)),
     listeners: async (run) => readListeners(await runProgram('ss', ['-Hltunp'], run)),
   };
 }

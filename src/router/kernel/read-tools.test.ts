@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readConnections, readDroppingChains, readListeners } from './read-tools.ts';
+import { readConnections, readDroppingChains, readListeners, readTries } from './read-tools.ts';
 
 test('finds the programs that listen', () => {
   const text = `udp   UNCONN 0      0      127.0.0.53%lo:53       0.0.0.0:*    users:(("systemd-resolve",pid=602,fd=13))
@@ -44,5 +44,19 @@ test('finds the chains of others that drop what comes in or passes through', () 
   ];
   expect(readDroppingChains(JSON.stringify({ nftables: all }))).toEqual([
     { family: 'inet', table: 'admin', name: 'input' },
+  ]);
+});
+
+test('reads who has tried which port, and how long ago', () => {
+  const listed = `table ip skep {
+	set tries {
+		type ipv4_addr . inet_proto . inet_service
+		timeout 30s
+		elements = { 10.0.0.2 . 6 . 7454 expires 30s,
+			     10.0.0.3 . 17 . 32767 timeout 30s expires 28s996ms, 10.0.0.3 . 6 . 29999 expires 40ms }`;
+  expect(readTries(listed)).toEqual([
+    { address: '10.0.0.2', protocol: 'tcp', port: 7454, ageMs: 0 },
+    { address: '10.0.0.3', protocol: 'udp', port: 32_767, ageMs: 1_004 },
+    { address: '10.0.0.3', protocol: 'tcp', port: 29_999, ageMs: 29_960 },
   ]);
 });

@@ -1,8 +1,10 @@
 /** Reads what `ip`, `nft`, `conntrack` and `ss` print. */
 import { z } from 'zod';
+import type { ArrivedTry } from '../../api/status/port-tries.ts';
 import type { Claim } from '../core/binding.ts';
 import type { Route } from '../core/foreign-routes.ts';
 import type { Chain } from '../core/network-doctor.ts';
+import { triesKeptMs } from '../core/rules.ts';
 import type { Listener } from '../kernel-port.ts';
 
 const routesSchema = z.array(
@@ -60,6 +62,17 @@ export function readDestinations(text: string): { readonly address: string; read
 /** `nft list set bridge skep claims` */
 export const readClaims = (text: string): Claim[] =>
   [...text.matchAll(/"([^"]+)" \. ([\da-f:]{17})/g)].map(([, port = '', mac = '']) => ({ port, mac }));
+
+/** `nft --numeric-protocol list set ip skep tries` */
+export function readTries(text: string): ArrivedTry[] {
+  const elements = text.matchAll(/([\d.]+) \. (6|17) \. (\d+) .*?expires (?:(\d+)s)?(?:(\d+)ms)?/g);
+  return [...elements].map(([, address = '', protocol, port, seconds = 0, ms = 0]) => ({
+    address,
+    protocol: protocol === '6' ? 'tcp' : 'udp',
+    port: Number(port),
+    ageMs: triesKeptMs - Number(seconds) * 1_000 - Number(ms),
+  }));
+}
 
 const line = /^(tcp|udp)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+)\s+\S+(?:\s+users:\(\("([^"]*)")?/;
 

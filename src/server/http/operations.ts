@@ -30,6 +30,7 @@ import { taskHandlers } from '../lrps/tasks.ts';
 import { meshHandlers } from '../mesh/handlers.ts';
 import { pathHandlers } from '../mesh/path-handlers.ts';
 import { metricHandlers } from '../metrics/history.ts';
+import { portHandlers } from '../ports/try-ports.ts';
 import { newerRecordHandlers } from '../quorum/newer-records.ts';
 import { serverHandlers } from '../quorum/servers.ts';
 import { storeHandlers } from '../quorum/store.ts';
@@ -80,6 +81,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...brainHandlers,
   ...cellHandlers,
   ...pathHandlers,
+  ...portHandlers,
   ...drainHandlers,
   ...rebootHandlers,
   ...removalHandlers,

@@ -11,6 +11,7 @@ import { ipAddress } from '../../model/ip.ts';
 import { type Route, routeName } from '../../model/route.ts';
 import { httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { tryRoute } from '../ports/try-ports.ts';
 import { traceInstances } from '../services/handlers.ts';
 import { isLiving, served } from './list.ts';
 import { noSuchRoute, parseVisit, routeFor } from './name.ts';
@@ -29,11 +30,9 @@ const traceRoute: Handler<'traceRoute'> = async (context, { query }, call) => {
   ].join('; ');
   const steps = await Promise.all([
     nameSteps(context, visit.host?.replace('*', 'any'), edge, record),
-    Promise.resolve([
-      ...edgeSteps(edge),
-      ...certificateSteps(route, context.clock.now()),
-      { ok: true, text: leads },
-    ]),
+    Promise.resolve(edgeSteps(edge)),
+    query.tryPorts ? tryRoute(context, record, call.signal) : Promise.resolve([]),
+    Promise.resolve([...certificateSteps(route, context.clock.now()), { ok: true, text: leads }]),
     loginSteps(context, record, call),
     ...record.targets
       .filter(({ weight }) => weight > 0)

@@ -4,8 +4,9 @@
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
+import type { Examination } from '../../../src/cli/run/examine.ts';
 import { askCellDoctors } from '../../../src/client/cell-doctors.ts';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
@@ -219,6 +220,37 @@ hostTest('an operator sees who is connected, and what is in the way', async () =
   await expect(net.api().call('desireLrp', { body }, limits)).rejects.toThrow(
     /port 9999 cannot be published: \S+ on h2 has it/,
   );
+});
+
+hostTest('the doctor and `why URL` name a port at which no packet arrives', async () => {
+  const portChecks = async (): Promise<string[]> => {
+    const { groups } = JSON.parse((await net.skep(['doctor', '-o', 'json'])).stdout) as Examination;
+    const checks = groups.find(({ name }) => name === 'ports')?.checks ?? [];
+    return checks.map(({ verdict, value }) => `${verdict} ${value}`);
+  };
+  await net.insist(['route', 'add', 'web.test', 'web', '--https', 'off']);
+  onTestFinished(async () => {
+    for (const host of ['h1', 'h2']) await net.rig.shell(host, 'nft delete table ip provider');
+    await net.insist(['route', 'rm', 'web.test']);
+  });
+  expect(await portChecks()).toEqual(Array(4).fill(expect.stringMatching(/^ok packets arrive/)));
+  expect((await net.skep(['why', 'http://web.test/'])).stdout).toContain('h2 reaches TCP port 80 of h1');
+
+  // In front of Skep's rules, as a provider's firewall is. A reset looks like a port without a listener.
+  const block = (host: string, ...rules: string[]) =>
+    net.rig.must(
+      host,
+      `nft 'add table ip provider; add chain ip provider first { type filter hook prerouting priority raw; ${rules.join('; ')}; }'`,
+    );
+  await block('h1', 'tcp dport 80 drop', 'udp dport 20000-32767 ip saddr 10.77.0.13 drop');
+  await block('h2', 'tcp dport { 7454, 20000-32767 } reject with tcp reset');
+  expect((await portChecks()).filter((line) => !line.startsWith('ok')).sort()).toEqual([
+    expect.stringMatching(/^bad h1, h3 cannot reach TCP port 7454 of h2 /),
+    expect.stringMatching(/^bad h1, h3 cannot reach TCP ports 20000 to 32767 of h2 /),
+    expect.stringMatching(/^bad h2 cannot reach TCP port 80 of h1 /),
+    expect.stringMatching(/^bad h3 cannot reach UDP ports 20000 to 32767 of h1 /),
+  ]);
+  expect((await net.skep(['why', 'http://web.test/'])).stdout).toContain('h2 cannot reach TCP port 80 of h1');
 });
 
 hostTest('another application on the same host gets in after a restart of Docker, if it may', async () => {

@@ -35,6 +35,7 @@ export class FakeKernel implements Kernel {
   hasRules = async (): Promise<boolean> => !this.#isFlushed;
   connectionsTo = async (): Promise<number> => this.openToEach;
   connections = async (): Promise<ReadonlyMap<string, number>> => this.open;
+  arrivedTries = async (): Promise<[]> => [];
   listeners = async (): Promise<readonly Listener[]> => this.heard;
   setUpBridges = async (): Promise<void> => undefined;
   refusal = async (): Promise<string | undefined> => this.unbound;

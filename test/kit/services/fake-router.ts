@@ -43,6 +43,7 @@ export function fakeRouter(): FakeRouter {
       return this.finishing(instanceGuid, how);
     },
     listeners: async () => ({ taken: [] }),
+    arrivedTries: async () => [],
     connections: async () => ({ instances: {} }),
     onTroubles: (listener) => void listeners.push(listener),
     onRouting: () => undefined,

@@ -59,6 +59,7 @@ export function kernelThere(space: Namespace, folder: string): Kernel {
     forget: ask('forget'),
     connectionsTo: ask('connectionsTo'),
     connections: async (how) => new Map(Object.entries(await ask('connections')(how))),
+    arrivedTries: ask('arrivedTries'),
     listeners: ask('listeners'),
     watch: async (callbacks, { signal }) => {
       changed = callbacks;

@@ -1,0 +1,82 @@
+/** What the doctor and `skep why` say about the ports that hosts have tried. */
+import type { TraceStep } from '../../../api/services/service-shapes.ts';
+import { type Check, check } from '../../../api/status/doctor-shapes.ts';
+import { plural, someOf } from '../../../base/core/text.ts';
+import type { NeededPort } from './needed-ports.ts';
+
+export interface TriedPort extends NeededPort {
+  /** '': a packet has arrived. */
+  readonly problem: string;
+}
+
+export interface Tries {
+  readonly tried: readonly TriedPort[];
+  /** These cells have not answered, so their tries are missing. */
+  readonly silent: readonly { readonly cellId: string; readonly why: string }[];
+}
+
+const consequences: Readonly<Record<NeededPort['purpose'], string>> = {
+  api: 'Each cell needs each server',
+  alive: 'They take that host for lost, and send no connections to its instances',
+  services: 'Connections to instances on that host fail',
+  routes: 'Clients get no answer from its routes',
+};
+
+const namesOf = (hosts: Iterable<string>): string => someOf([...new Set(hosts)].sort(), 4);
+
+/** One sentence for each closed port of a host. */
+function closedPorts(tried: readonly TriedPort[]): { port: TriedPort; text: string; hint: string }[] {
+  const closed = tried.filter(({ problem }) => problem !== '');
+  return [...Map.groupBy(closed, ({ to, label }) => `${to} ${label}`).values()].flatMap((same) => {
+    const [port] = same;
+    if (port === undefined) return [];
+    const { to, label, address, problem, purpose } = port;
+    const from = namesOf(same.map((one) => one.from.cellId));
+    const clients = purpose === 'routes' ? 'everybody' : "the cluster's hosts";
+    const open = `open ${label} for ${clients} in the firewalls of ${to} and of its provider`;
+    return {
+      port,
+      text: `${from} cannot reach ${label} of ${to} (${address}): ${problem}`,
+      hint: purpose === 'api' ? `see whether the agent of ${to} runs, and ${open}` : open,
+    };
+  });
+}
+
+/** @param server the one that has asked, with the port of its API */
+export function portChecks({ tried, silent }: Tries, server: { name: string; port: number }): Check[] {
+  const closed = closedPorts(tried).map(({ port, text, hint }) =>
+    check(`ports.${port.purpose}`, 'bad', `${text}. ${consequences[port.purpose]}`, hint),
+  );
+  const unknown = silent.map(({ cellId, why }) =>
+    check(
+      'ports.api',
+      'unknown',
+      `the ports of ${cellId} were not tried: ${why}`,
+      `see whether ${cellId} reaches TCP port ${server.port} of ${server.name}, and run there: skep doctor`,
+    ),
+  );
+  const open = [...Map.groupBy(tried, ({ purpose }) => purpose)]
+    .filter(([, some]) => some.every(({ problem }) => problem === ''))
+    .map(([purpose, some]) => {
+      const hosts = plural(new Set(some.map(({ to }) => to)).size, 'host');
+      const labels = namesOf(some.map(({ label }) => label));
+      return check(`ports.${purpose}`, 'ok', `packets arrive at ${labels} of ${hosts}`);
+    });
+  return [...open, ...closed, ...unknown];
+}
+
+export function portSteps({ tried, silent }: Tries): TraceStep[] {
+  const open = tried.filter(({ problem }) => problem === '');
+  return [
+    ...[...Map.groupBy(open, ({ to }) => to)].map(([to, some]) => ({
+      ok: true,
+      text: `${namesOf(some.map(({ from }) => from.cellId))} reaches ${namesOf(some.map(({ label }) => label))} of ${to}`,
+    })),
+    ...closedPorts(tried).map(({ text, hint }) => ({ ok: false, text, hint })),
+    ...silent.map(({ cellId, why }) => ({
+      ok: false,
+      text: `${cellId} has not tried the ports of the route: ${why}`,
+      hint: 'skep doctor',
+    })),
+  ];
+}

@@ -1,0 +1,87 @@
+/** Lets the hosts try the ports that they need from each other. A port counts as open only when a packet has arrived. */
+import type { TraceStep } from '../../api/services/service-shapes.ts';
+import { check } from '../../api/status/doctor-shapes.ts';
+import type { ArrivedTry } from '../../api/status/port-tries.ts';
+import { splitPort } from '../../model/address.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { RouteSpec } from '../../model/route.ts';
+import { type Asking, askCells, toEach } from '../ask-cell.ts';
+import type { ApiContext, Handler } from '../context.ts';
+import { portChecks, portSteps, type TriedPort, type Tries } from './core/findings.ts';
+import {
+  hostsMax,
+  isNoted,
+  type NeededPort,
+  routePorts,
+  serverPorts,
+  servicePorts,
+  tryingCells,
+} from './core/needed-ports.ts';
+
+/** A try takes up to 2 s, and the host may be busy. */
+const deadlineMs = 6_000;
+/** The kernel counts ages in ticks. */
+const tickMs = 20;
+
+async function tryAll(asking: Asking, needed: readonly NeededPort[], signal: AbortSignal): Promise<Tries> {
+  const startedAt = asking.clock.monotonic();
+  const questions = [...Map.groupBy(needed, ({ from }) => from.cellId)].map(([cellId, ports]) => ({
+    cellId,
+    ports,
+    params: { tries: ports.map(({ address, port, protocol }) => ({ address, port, protocol })) },
+  }));
+  const senders = await askCells(asking, 'tryPorts', questions, signal, deadlineMs);
+  const sent = senders.answers.flatMap(({ ports, answer }) =>
+    ports.map((port, place): TriedPort => ({ ...port, problem: answer[place] ?? 'it was not tried' })),
+  );
+
+  const noting = new Set(sent.filter(isNoted).map(({ to }) => to as CellId));
+  const receivers = await askCells(asking, 'arrivedTries', toEach(noting, {}), signal, deadlineMs);
+  const ageMaxMs = asking.clock.monotonic() - startedAt + tickMs;
+  const arrivedAt = new Map<string, ArrivedTry[]>(
+    receivers.answers.map(({ cellId, answer }) => [cellId, answer.filter(({ ageMs }) => ageMs <= ageMaxMs)]),
+  );
+
+  const tried = sent.flatMap((port) => (isNoted(port) ? withArrival(port, arrivedAt.get(port.to)) : port));
+  const silent = new Map([...receivers.silent, ...senders.silent].map(({ cellId, why }) => [cellId, why]));
+  return { tried, silent: [...silent].map(([cellId, why]) => ({ cellId, why })) };
+}
+
+/** A firewall may refuse just as a closed port does, so only the other host knows. Empty when it has not answered. */
+function withArrival(tried: TriedPort, arrived: readonly ArrivedTry[] | undefined): TriedPort[] {
+  if (arrived === undefined) return [];
+  const hasArrived = arrived.some(
+    ({ address, port, protocol }) =>
+      address === tried.from.address && port === tried.port && protocol === tried.protocol,
+  );
+  return [{ ...tried, problem: hasArrived ? '' : `no packet to port ${tried.port} has arrived` }];
+}
+
+/** For `skep why URL`. Empty when no other host can try. */
+export async function tryRoute(
+  context: ApiContext,
+  route: RouteSpec,
+  signal: AbortSignal,
+): Promise<TraceStep[]> {
+  const { state } = context.replica;
+  return portSteps(await tryAll(context, routePorts(state, tryingCells(state), [route]), signal));
+}
+
+const tryPorts: Handler<'tryPorts'> = async (context, _input, { signal }) => {
+  // A closed port may have cost the majority, so an old state must do.
+  const { state } = context.replica;
+  const cells = tryingCells(state);
+  const routes = [...state.edge.routes.values()].map(({ value }) => value);
+  const needed = [
+    ...serverPorts(state, cells),
+    ...servicePorts(state, cells),
+    ...routePorts(state, cells, routes),
+  ];
+  const port = splitPort(state.servers.get(context.server)?.value.apiAddress ?? '')?.port ?? 7_400;
+  const checks = portChecks(await tryAll(context, needed, signal), { name: context.server, port });
+  if (cells.length === hostsMax && state.cells.size > hostsMax)
+    checks.push(check('ports.more', 'unknown', `only ${hostsMax} of ${state.cells.size} hosts were tried`));
+  return { checks };
+};
+
+export const portHandlers = { tryPorts };
