@@ -231,7 +231,7 @@ hostTest('the doctor and `why URL` name a port at which no packet arrives', asyn
   await net.insist(['route', 'add', 'web.test', 'web', '--https', 'off']);
   onTestFinished(async () => {
     for (const host of ['h1', 'h2']) await net.rig.shell(host, 'nft delete table ip provider');
-    await net.insist(['route', 'rm', 'web.test']);
+    await net.insist(['route', 'rm', 'web.test', '--yes']);
   });
   expect(await portChecks()).toEqual(Array(4).fill(expect.stringMatching(/^ok packets arrive/)));
   expect((await net.skep(['why', 'http://web.test/'])).stdout).toContain('h2 reaches TCP port 80 of h1');
