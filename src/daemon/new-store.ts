@@ -58,12 +58,12 @@ interface Adoption {
 
 /**
  * Says what makes this host a server of the cluster in the backup. It writes nothing.
- * @param isMoved the old servers must not open the new store
+ * @param recoveredAt present when the hosts are new
  */
 export async function planAdoption(
   config: AgentConfig,
   file: BackupFile,
-  isMoved: boolean,
+  recoveredAt: number | undefined,
 ): Promise<Adoption> {
   if (config.insecure) return { puts: [] };
   const saved = await caSetIn(file);
@@ -73,7 +73,7 @@ export async function planAdoption(
       hint: 'set "insecure: true" in the settings of this host',
     });
   }
-  if (isMoved) return await withNewStoreCa(config, saved);
+  if (recoveredAt !== undefined) return await withNewStoreCa(config, { ...saved, recoveredAt });
   const known = new PkiDirectory(config.dataDir).readHost();
   const own = known && { clusterId: known.clusterId, epoch: known.trust ?? 0, ca: known.cluster.ca };
   const { authorities, trust, note } = restoredTrust(saved, own, systemClock.now());
@@ -83,7 +83,7 @@ export async function planAdoption(
   return { signed, isNeeded, puts: isNeeded ? [...newer, ...puts] : newer, note };
 }
 
-/** The CA of the API stays, because it has signed the certificates of the users. */
+/** The old servers must not open the new store. The CA of the API stays, because it has signed the certificates of the users. */
 async function withNewStoreCa(config: AgentConfig, saved: CaSet): Promise<Adoption> {
   const context = { config, clock: systemClock };
   const { store } = await newCaSet(context, saved.clusterId);

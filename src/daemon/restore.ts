@@ -117,7 +117,7 @@ async function build({ request, backup, staging, restored }: Building) {
     note: trustNote,
     signed,
     isNeeded,
-  } = await planAdoption(config, backup, move !== undefined);
+  } = await planAdoption(config, backup, move && restored.at);
   const pki = new PkiDirectory(staging);
   try {
     if (signed !== undefined) pki.writeHost(signed);

@@ -57,6 +57,8 @@ export const caSetSchema = z.object({
   other: z.object({ cluster: caSchema, store: caSchema }).optional(),
   /** `true`: `other` is the old pair. A host that was away still trusts only this one. */
   otherIsOlder: z.boolean().optional(),
+  /** When the cluster came back on new hosts. Each certificate names it, because the old hosts have the same CA. */
+  recoveredAt: z.number().optional(),
 });
 export type CaSet = z.infer<typeof caSetSchema>;
 

@@ -177,6 +177,8 @@ export const capabilities = {
       event: ['type=backup.changed', 'type=backup.ended'],
     },
   },
+  // The record of the recovery keeps older releases away.
+  recoveries: { what: 'restores on new hosts', format: 1, fields: { authorities: ['recoveredAt'] } },
   // An older server refuses their certificates, and would let a name that they have pushed mean another image.
   // The certificate decides the rights, so an older release that drops these fields widens none.
   applicationUsers: {

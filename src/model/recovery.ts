@@ -26,7 +26,7 @@ export const recoverySchema = z.object({
   heirs: heirsSchema,
   /** The id of the backup in its target. Absent: it is a file. */
   snapshot: z.string().optional(),
-  /** When the store was restored. The certificates of hosts from before then do not count. */
+  /** When the store was restored. The certificates that the cluster signs from then on name this time. */
   at: z.number(),
   /** When the backup was made. */
   asOf: z.number(),
@@ -34,6 +34,13 @@ export const recoverySchema = z.object({
   startedAt: z.number().optional(),
 });
 export type Recovery = Readonly<z.infer<typeof recoverySchema>>;
+
+/** A name in each certificate of a restored cluster. An old cluster that still runs signs without it. */
+export const recoveryMark = (at: number): string => `${at}.recovery.skep.internal`;
+
+/** @param names the alternative names of a certificate, as Node prints them */
+export const isSignedSince = ({ at }: Pick<Recovery, 'at'>, names: string | undefined): boolean =>
+  names?.split(', ').includes(`DNS:${recoveryMark(at)}`) === true;
 
 export const heirOf = (heirs: Heirs, host: string | undefined) =>
   host !== undefined && Object.hasOwn(heirs, host) ? heirs[host] : undefined;

@@ -7,6 +7,7 @@ import { type CaSet, type CertificateRecord, lifeMs } from '../../model/auth.ts'
 import type { Role } from '../../model/identity.ts';
 import { identityUri } from '../../model/identity.ts';
 import type { CellId } from '../../model/ids.ts';
+import { recoveryMark } from '../../model/recovery.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { trustedText } from './core/rotation.ts';
 
@@ -31,7 +32,9 @@ export async function issueCertificate(
   const { name, roles, application, addresses, request } = wanted;
   const validity = validityFrom(now, wanted.lifeMs);
   const uri = identityUri({ clusterId: authorities.clusterId, roles, name, application });
-  const subject = { name, uri, addresses, hostNames: [] };
+  const { recoveredAt } = authorities;
+  const hostNames = recoveredAt === undefined ? [] : [recoveryMark(recoveredAt)];
+  const subject = { name, uri, addresses, hostNames };
   const { certificate, serial }: Issued = await maker.issue(authorities.cluster, request, subject, validity);
   const record: CertificateRecord = {
     v: 1,

@@ -1,6 +1,7 @@
 /** Who may speak to a store that was restored from a backup. */
 import { expect, onTestFinished, test } from 'vitest';
-import { type Holder, startTlsServer } from '../../../test/kit/tls-server.ts';
+import { type Holder, holderOf, startTlsServer } from '../../../test/kit/tls-server.ts';
+import type { Role } from '../../model/identity.ts';
 import { encode } from '../../store/core/codec.ts';
 import { recoveryKey, restoredKey } from '../../store/core/keys.ts';
 
@@ -36,16 +37,36 @@ test('a restore by an earlier release locks nobody out', async () => {
   expect(await nameOf(unknown)).toBe('bob');
 });
 
-test('after a restore on new hosts, every old host is refused, and one that is added later is not', async () => {
+async function recoveredServer() {
   const server = await startTlsServer();
   onTestFinished(() => server.close());
   const [old, user] = [await server.holder('host-b', ['cell']), await server.holder('ann', ['admin'])];
   await server.clock.advance(3_000);
-  const value = encode('recovery', { v: 1, at: server.clock.now(), asOf: 1, heirs: {} });
+  const at = server.clock.now();
+  const value = encode('recovery', { v: 1, at, asOf: 1, heirs: {} });
   await server.bbs.commit([{ compare: [], puts: [{ key: recoveryKey, value }] }], limits());
   await expect.poll(() => server.replica.state.recovery).toBeDefined();
   const nameOf = async (holder: Holder) => (await server.client(holder).call('whoAmI', {}, limits())).name;
+  await server.clock.advance(3_000);
+  const signedBy = (recoveredAt: number | undefined, name: string, role: Role) =>
+    holderOf({ ...server.authorities, recoveredAt }, server.clock.now(), name, [role]);
+  return { nameOf, old, user, at, signedBy };
+}
+
+test('after a restore on new hosts, every old host is refused, and one that is added later is not', async () => {
+  const { nameOf, old, user, at, signedBy } = await recoveredServer();
   await expect(nameOf(old)).rejects.toThrow('the cluster was restored on other hosts, and host-b is not one');
-  expect(await nameOf(user)).toBe('ann');
-  await expect(nameOf(await server.holder('host-b', ['cell']))).rejects.toThrow('host-b (cell) may not');
+  expect([await nameOf(user), await nameOf(await signedBy(at, 'bob', 'admin'))]).toEqual(['ann', 'bob']);
+  await expect(nameOf(await signedBy(at, 'host-b', 'cell'))).rejects.toThrow('host-b (cell) may not');
 });
+
+test.each([undefined, 5])(
+  'what an old cluster signs after the restore does not count (it was itself restored at: %s)',
+  async (recoveredAt) => {
+    const { nameOf, signedBy } = await recoveredServer();
+    await expect(nameOf(await signedBy(recoveredAt, 'host-b', 'cell'))).rejects.toThrow('host-b is not one');
+    await expect(nameOf(await signedBy(recoveredAt, 'eve', 'admin'))).rejects.toThrow(
+      'the old cluster has made the certificate of eve',
+    );
+  },
+);

@@ -9,7 +9,8 @@ import { madeBy } from '../../base/certificates.ts';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Revocation, remainingAccess } from '../../model/auth.ts';
-import { hasHostRole, identityOfNames, type Role } from '../../model/identity.ts';
+import { hasHostRole, type Identity, identityOfNames, type Role } from '../../model/identity.ts';
+import { isSignedSince } from '../../model/recovery.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Tickets } from '../context.ts';
 
@@ -111,10 +112,8 @@ function tlsCaller(options: IdentifyOptions, socket: TLSSocket, address: string)
     const why = `the certificate of ${name} is newer than the backup from which the cluster was restored`;
     return nobody(address, `${why}. An admin must add the user again`);
   }
-  if (isOldHost(options.replica.state, identity.roles, certificate)) {
-    const why = `the cluster was restored on other hosts, and ${name} is not one of them`;
-    return nobody(address, `${why}. To add it: skep host add USER@${name}`);
-  }
+  const old = whyOfOldCluster(options.replica.state, identity, certificate);
+  if (old !== undefined) return nobody(address, old);
   const revocation = options.replica.state.revoked.get(certificate.serialNumber)?.value;
   const roles = identity.roles.filter((role) => revocation === undefined || role !== 'server');
   const actor = `${name} (${roles.join('+')}${application === undefined ? '' : ` of ${application}`}, certificate) from ${address}`;
@@ -149,15 +148,18 @@ function expiredCaller({ subjectAltName, publicKey, validToDate }: X509Certifica
   return { ...nobody(address, `the certificate of ${name} ${ended}`), expired };
 }
 
-/** By age, because a host may have renewed its certificate after the backup. */
-const isOldHost = (
+/** The old cluster has the same CA, and may still run. Of its certificates, only those of users from before count. */
+function whyOfOldCluster(
   { recovery }: ClusterState,
-  roles: readonly Role[],
-  certificate: X509Certificate,
-): boolean =>
-  recovery !== undefined &&
-  hasHostRole(roles) &&
-  madeBy(certificate.validFromDate.getTime()) < recovery.value.at;
+  { name, roles }: Identity,
+  { subjectAltName, validFromDate }: X509Certificate,
+): string | undefined {
+  if (recovery === undefined || isSignedSince(recovery.value, subjectAltName)) return undefined;
+  if (hasHostRole(roles))
+    return `the cluster was restored on other hosts, and ${name} is not one of them. To add it: skep host add USER@${name}`;
+  if (madeBy(validFromDate.getTime()) < recovery.value.at) return undefined;
+  return `the old cluster has made the certificate of ${name} after the restore. An admin must add the user again`;
+}
 
 /** The server certificate of a removed server is still valid for a cell. */
 const whyNoServer = ({ name, at, by }: Revocation): string =>

@@ -22,6 +22,7 @@ import {
   cellSpecKey,
   certificatePrefix,
   hostPrefix,
+  memberPrefix,
   recoveryKey,
   trustConfirmationPrefix,
   volumeKey,
@@ -134,9 +135,9 @@ const changes: { readonly [K in Kind]?: Change<K> | 'goes' } = {
   recovery: 'goes',
 };
 
-/** Servers refuse these by their age. A record would only list them as valid, and keep their names taken. */
+/** Servers refuse these. A record would only list them as valid, and keep their names taken. */
 function isOfHost({ key, value }: Put): boolean {
-  if (key.startsWith(hostPrefix) || key.startsWith(trustConfirmationPrefix)) return true;
+  if ([hostPrefix, memberPrefix, trustConfirmationPrefix].some((one) => key.startsWith(one))) return true;
   if (!key.startsWith(certificatePrefix)) return false;
   try {
     return hasHostRole(certificateSchema.parse(JSON.parse(value)).roles);

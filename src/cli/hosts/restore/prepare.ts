@@ -1,9 +1,9 @@
 /** The first half of `skep host add --restore`: reads the backup, looks at the hosts, and makes the plan. It changes nothing. */
 import { X509Certificate } from 'node:crypto';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
-import { madeBy } from '../../../base/certificates.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
+import { isSignedSince } from '../../../model/recovery.ts';
 import type { Cli } from '../../cli.ts';
 import type { Facts } from '../core/facts.ts';
 import type { AddPlan } from '../core/plan.ts';
@@ -105,7 +105,7 @@ async function progressOn(cli: Cli, hosts: readonly Visited[]): Promise<Recovery
 function belongsTo({ clusterId, recovery, isEmpty, hosts }: RecoveryView, facts: Facts): boolean {
   if (recovery === undefined) return isEmpty && hosts.join() === facts.name;
   if (facts.cluster !== clusterId || facts.certificate === '') return false;
-  return madeBy(new X509Certificate(facts.certificate).validFromDate.getTime()) >= recovery.at;
+  return isSignedSince(recovery, new X509Certificate(facts.certificate).subjectAltName);
 }
 
 function refuseClosedSecrets({ closedSecrets }: Saved, { withoutSecrets }: RestoreOptions): void {
