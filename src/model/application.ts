@@ -71,6 +71,8 @@ const volumeSchema = z.strictObject({
   driver: volumeDriverSchema.optional(),
   /** `false`: no standby copy. Absent: it stays as an operator has set it. */
   standby: standbySettingSchema.or(z.literal(false)).optional(),
+  /** Whether the backups of the cluster hold it. Absent: it stays as an operator has set it. */
+  backup: z.enum(['off', 'on']).optional(),
   /** `true`: it must exist already. */
   external: z.boolean().optional(),
   /** The name of a Docker volume, perhaps with `{{.Task.Slot}}`. If a cell has one and this volume is new, it is adopted where it lies. */

@@ -174,6 +174,7 @@ export const capabilities = {
     format: 4,
     fields: {
       volume: ['noBackup', 'backup.ofCluster', 'backup.forCluster', 'backup.inRun', 'job.run'],
+      revision: ['volumes.backup'],
       event: ['type=backup.changed', 'type=backup.ended'],
     },
   },

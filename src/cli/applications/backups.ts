@@ -1,20 +1,20 @@
 /** Gives volumes the backup settings of the file. The client does this, because the password is shown only once. */
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import type { BackupExtension, BackupRequest } from '../../compose/translate/extension.ts';
+import type { BackupExtension } from '../../compose/translate/extension.ts';
 import { targetKey } from '../../model/backup-target.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { cover, setUp } from '../volumes/backup.ts';
+import { setUp } from '../volumes/backup.ts';
 import { findVolume } from '../volumes/find.ts';
 import { volumeIfAny } from '../volumes/new-data.ts';
 
 interface DueBackup {
   readonly volume: string;
   /** Only what differs from the settings that the volume has. */
-  readonly settings: Partial<BackupExtension> | 'off' | 'on';
+  readonly settings: Partial<BackupExtension>;
 }
 
 const textOf = (value: unknown): string =>
@@ -28,14 +28,10 @@ const textOf = (value: unknown): string =>
 export async function dueBackups(
   cli: Cli,
   domain: string,
-  options: readonly { volume: string; settings: BackupRequest }[] = [],
+  options: readonly { volume: string; settings: BackupExtension }[] = [],
 ): Promise<DueBackup[]> {
   const due: DueBackup[] = [];
   for (const { volume, settings: wished } of options) {
-    if (typeof wished === 'string') {
-      due.push(...(await dueCovers(cli, domain, volume, wished)));
-      continue;
-    }
     const { backup } = (await volumeIfAny(cli, { domain, name: volume })) ?? {};
     const differing = Object.entries(wished).filter(([field, value]) => {
       if (value === undefined || backup === undefined) return value !== undefined;
@@ -47,34 +43,13 @@ export async function dueBackups(
   return due;
 }
 
-/** The volume, or with `each` those of its instances. */
-async function volumesNamed({ client, signal }: Cli, domain: string, name: string) {
-  const { rows } = await client.call('listVolumes', { query: { domain } }, { signal });
-  const exact = rows.filter((one) => one.name === name);
-  return exact.length > 0 ? exact : rows.filter((one) => one.name.startsWith(`${name}.`));
-}
-
-async function dueCovers(
-  cli: Cli,
-  domain: string,
-  volume: string,
-  wished: 'off' | 'on',
-): Promise<DueBackup[]> {
-  const found = await volumesNamed(cli, domain, volume);
-  const now = found.length === 0 ? ['on'] : found.map(({ noBackup }) => (noBackup === true ? 'off' : 'on'));
-  return now.every((one) => one === wished) ? [] : [{ volume, settings: wished }];
-}
-
 export function withBackups(plan: ApplicationPlan, due: readonly DueBackup[]): ApplicationPlan {
   const volumes = [...plan.volumes];
   for (const { volume: name, settings } of due) {
-    const more =
-      typeof settings === 'string'
-        ? [{ field: 'backup', after: settings }]
-        : Object.keys(settings).map((field) => ({
-            field: `backup ${field}`,
-            after: field === 'target' || field === 'schedule' ? settings[field] : 'changed',
-          }));
+    const more = Object.keys(settings).map((field) => ({
+      field: `backup ${field}`,
+      after: field === 'target' || field === 'schedule' ? settings[field] : 'changed',
+    }));
     const place = volumes.findIndex((one) => one.name === name);
     const known = volumes[place];
     if (known === undefined) volumes.push({ name, action: 'update', differences: more });
@@ -91,10 +66,6 @@ export async function setBackups(cli: Cli, domain: string, due: readonly DueBack
   for (const { volume, settings } of due) {
     const text = volumeText({ domain, name: volume });
     try {
-      if (typeof settings === 'string') {
-        for (const one of await volumesNamed(cli, domain, volume)) await cover(aside, one, settings === 'on');
-        continue;
-      }
       const { target: to, runIn, pauseLimitMs: pauseLimit, ...same } = settings;
       await setUp(aside, await findVolume(cli, text), { ...same, to, in: runIn, pauseLimit });
     } catch (error) {

@@ -73,9 +73,10 @@ async function withBackups({ client, signal }: Cli, spec: ApplicationSpec): Prom
   const volumes = spec.volumes.map((volume) => {
     const { backup, noBackup } = rows.find(({ name }) => name === volume.name) ?? {};
     const own = backup?.ofCluster === undefined ? backupSettingsSchema.safeParse(backup).data : undefined;
-    return { ...volume, backup: noBackup === true ? 'off' : own };
+    return { ...volume, backup: noBackup === true ? 'off' : (own ?? volume.backup) };
   });
-  return { ...spec, volumes };
+  // A file has more under `backup` than the cluster keeps of an application.
+  return { ...spec, volumes: volumes as ApplicationSpec['volumes'] };
 }
 
 /** A comment that cannot be written must not keep the operator from the file. */

@@ -108,11 +108,11 @@ test('it passes on the backups that the client must set', async () => {
       'services: {a: {image: a}}\nvolumes: {v: {x-skep: {backup: {target: /b}, standby: {}}}, w: {x-skep: {backup: off}}}',
   });
   const loaded = await load();
-  expect(loaded.backups).toEqual([
-    { volume: 'v', settings: { target: '/b' } },
-    { volume: 'w', settings: 'off' },
+  expect(loaded.backups).toEqual([{ volume: 'v', settings: { target: '/b' } }]);
+  expect(specOf(loaded).volumes).toMatchObject([
+    { name: 'v', standby: { everyMs: 300_000 } },
+    { name: 'w', backup: 'off' },
   ]);
-  expect(specOf(loaded).volumes).toMatchObject([{ name: 'v', standby: { everyMs: 300_000 } }, { name: 'w' }]);
 });
 
 test('it takes the input, an env file, a profile and a name', async () => {

@@ -1,4 +1,4 @@
-/** What the commands and a Compose file do with the backups of the cluster, against the real handlers. */
+/** What the commands do with the backups of the cluster, against the real handlers. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { startApiServer } from '../../../test/kit/api-server.ts';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
@@ -9,8 +9,6 @@ import type { ClusterBackup } from '../../model/cluster-backup.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { put } from '../../server/write.ts';
 import { clusterBackupKey } from '../../store/core/keys.ts';
-import { dueBackups, setBackups } from '../applications/backups.ts';
-import type { Cli } from '../cli.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -71,12 +69,8 @@ test('`status` names the volumes without a backup', async () => {
   expect(run.out.text).toMatch(/^Backup +a loss of all hosts would cost .*shop\/data.* have no backup$/m);
 });
 
-test('--off and --on of a volume, and `backup: off` of one for each instance', async () => {
-  const { api, off, skep } = await cluster();
+test('--off and --on of a volume', async () => {
+  const { off, skep } = await cluster();
   expect([await skep('volume backup shop/data --off').code, off()]).toEqual([0, ['data']]);
   expect([await skep('volume backup shop/data --on').code, off()]).toEqual([0, []]);
-  const cli = { client: api.client, signal: api.signal, note: () => undefined } as unknown as Cli;
-  const due = () => dueBackups(cli, 'shop', [{ volume: 'cache', settings: 'off' }]);
-  expect(await setBackups(cli, 'shop', await due())).toBe(0);
-  expect([off(), await due()]).toEqual([['cache.0', 'cache.1'], []]);
 });

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
 import { parseTarget, targetKey } from '../../model/backup-target.ts';
-import type { Retention } from '../../model/volume-backup.ts';
 import { backUpNow, nextText } from '../backups/commands.ts';
 import { planLines, recoverySheet } from '../backups/texts.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
@@ -19,9 +18,9 @@ import {
   checkedTarget,
   type KeyFlags,
   keysOf,
-  parseKeep,
-  parsePauseLimit,
+  type RoutineFlags,
   withKeyFlags,
+  withRoutineFlags,
 } from '../volumes/backup-flags.ts';
 import { knownPassphrase, newPassphrase } from './backup-passphrase.ts';
 import { backupTexts } from './backup-texts.ts';
@@ -30,35 +29,22 @@ import { sftpFiles } from './sftp-login.ts';
 /** The server and every cell try the target, and each repository takes seconds to create. */
 const deadlineMs = 10 * 60_000;
 
-interface Flags extends KeyFlags, PassphraseFlags {
-  readonly schedule?: string;
-  readonly timeZone?: string;
-  readonly keep?: Retention;
-  readonly pauseLimit?: number;
+interface Flags extends KeyFlags, RoutineFlags, PassphraseFlags {
   readonly takeOver?: boolean;
   readonly plan?: boolean;
   readonly detach?: boolean;
 }
 
 export function toCommand(host: Host): Command {
-  const command: Command = withKeyFlags(
-    new Command('to')
-      .summary('back up the store, all volumes and your images, every night')
-      .description('Sets where and when the whole cluster is backed up, and makes the first backup.')
-      .argument('<target>', 'where the backups go'),
+  const command: Command = withRoutineFlags(
+    withKeyFlags(
+      new Command('to')
+        .summary('back up the store, all volumes and your images, every night')
+        .description('Sets where and when the whole cluster is backed up, and makes the first backup.')
+        .argument('<target>', 'where the backups go'),
+    ),
   )
     .option('--passphrase-file <file>', 'take the passphrase from this file instead of asking')
-    .option(
-      '--schedule <when>',
-      "hourly, 'daily 02:30', 'sunday 04:00', 'every 6h', cron or never (default: daily 03:00)",
-    )
-    .option('--time-zone <zone>', 'of the schedule (default: that of this machine)')
-    .option('--keep <rule>', 'which backups stay (default: last=3,daily=7,weekly=4,monthly=6)', parseKeep)
-    .option(
-      '--pause-limit <time>',
-      'fail rather than pause containers for longer (default: 15s)',
-      parsePauseLimit,
-    )
     .option('--take-over', 'take the target from the cluster that owns it')
     .option('--plan', 'try the target and show the plan, but change nothing')
     .option('-d, --detach', 'do not wait for the first backup')

@@ -28,6 +28,28 @@ export const withKeyFlags = (command: Command): Command =>
     .option('--ssh-key <file>', 'for SFTP: a private key without a passphrase')
     .option('--host-key <file>', "for SFTP: the server's public keys, as ssh-keyscan prints them");
 
+export interface RoutineFlags {
+  readonly schedule?: string | undefined;
+  readonly timeZone?: string | undefined;
+  readonly keep?: Retention | undefined;
+  readonly pauseLimit?: number | undefined;
+}
+
+/** When backups are made, and which stay. */
+export const withRoutineFlags = (command: Command): Command =>
+  command
+    .option(
+      '--schedule <when>',
+      "hourly, 'daily 02:30', 'sunday 04:00', 'every 6h', cron or never (default: daily 03:00)",
+    )
+    .option('--time-zone <zone>', 'of the schedule (default: that of this machine)')
+    .option('--keep <rule>', 'which backups stay (default: last=3,daily=7,weekly=4,monthly=6)', parseKeep)
+    .option(
+      '--pause-limit <time>',
+      'fail rather than pause containers for longer (default: 15s)',
+      parsePauseLimit,
+    );
+
 export interface SourceFlags extends KeyFlags {
   readonly from?: string;
   readonly cell?: string;

@@ -7,7 +7,7 @@ import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { targetKey } from '../../model/backup-target.ts';
 import { isWithin } from '../../model/host-mounts.ts';
-import type { Backup, Retention } from '../../model/volume-backup.ts';
+import type { Backup } from '../../model/volume-backup.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -20,29 +20,25 @@ import {
   checkedTarget,
   type KeyFlags,
   keysOf,
-  parseKeep,
-  parsePauseLimit,
+  type RoutineFlags,
   repositoryDeadlineMs,
   type SourceFlags,
   sourceOf,
   targetHelp,
   withKeyFlags,
+  withRoutineFlags,
   withSourceFlags,
 } from './backup-flags.ts';
 import { drill } from './drill.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { isDone, timeText } from './new-data.ts';
 
-interface BackupFlags extends KeyFlags {
+interface BackupFlags extends KeyFlags, RoutineFlags {
   readonly to?: string | undefined;
   readonly passwordStdin?: boolean;
-  readonly schedule?: string | undefined;
-  readonly timeZone?: string | undefined;
-  readonly keep?: Retention | undefined;
   readonly before?: string | undefined;
   readonly after?: string | undefined;
   readonly in?: string | undefined;
-  readonly pauseLimit?: number | undefined;
   readonly verify?: boolean;
   readonly off?: boolean;
   readonly on?: boolean;
@@ -64,27 +60,22 @@ Examples:
   $ skep volume backup data --drill --schedule 'sunday 05:00'`;
 
 export function volumeBackupCommand(host: Host): Command {
-  const command: Command = withKeyFlags(
-    new Command('backup')
-      .summary('back a volume up, or set where and when')
-      .description('Backs a volume up with restic, encrypted, or sets where and when that happens.')
-      .argument(...volumeArgument)
-      .option('--to <target>', 'where the backups go; Skep draws a password and shows it once')
-      .option('--password-stdin', 'read the password of a repository that exists'),
+  const command: Command = withRoutineFlags(
+    withKeyFlags(
+      new Command('backup')
+        .summary('back a volume up, or set where and when')
+        .description('Backs a volume up with restic, encrypted, or sets where and when that happens.')
+        .argument(...volumeArgument)
+        .option('--to <target>', 'where the backups go; Skep draws a password and shows it once')
+        .option('--password-stdin', 'read the password of a repository that exists'),
+    ),
   )
-    .option(
-      '--schedule <when>',
-      "hourly, 'daily 02:30', 'sunday 04:00', 'every 6h', cron or never (default: daily 03:00)",
-    )
-    .option('--time-zone <zone>', 'of the schedule (default: that of this machine)')
-    .option('--keep <rule>', 'which backups stay (default: last=3,daily=7,weekly=4,monthly=6)', parseKeep)
     .option(
       '--before <command>',
       "run this in the instance first; if it fails, the backup fails; '' for none",
     )
     .option('--after <command>', "run this in the instance afterwards, also after a failure; '' for none")
     .option('--in <lrp>', 'where the commands run, if several LRPs write to the volume')
-    .option('--pause-limit <time>', 'fail rather than pause for longer (default: 15s)', parsePauseLimit)
     .option('--verify', 'back up, then read the whole repository')
     .option('--drill', 'run its services on a copy from the newest backup; with --schedule: when to do that')
     .option('--off', 'make no more backups, and forget its own target with the password')
@@ -140,11 +131,7 @@ async function turnOff(cli: Cli, volume: VolumeView): Promise<undefined> {
   cli.note(`Skep makes no more backups of ${text}.`);
 }
 
-export async function cover(
-  cli: Cli,
-  { domain, name, text }: VolumeView,
-  isCovered: boolean,
-): Promise<undefined> {
+async function cover(cli: Cli, { domain, name, text }: VolumeView, isCovered: boolean): Promise<undefined> {
   await cli.client.call(
     'coverVolume',
     { params: { domain, name }, body: { isCovered } },

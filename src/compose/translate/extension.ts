@@ -144,8 +144,6 @@ export type ServiceExtension = z.infer<typeof serviceExtensionSchema>;
 
 const backupSchema = z.strictObject(backupSettingsSchema.shape).partial().required({ target: true });
 export type BackupExtension = z.infer<typeof backupSchema>;
-/** `off` and `on` say whether the backups of the cluster hold the volume. */
-export type BackupRequest = BackupExtension | 'off' | 'on';
 
 const volumeExtensionSchema = z.strictObject({
   /** `true`: each instance has a volume of its own. `false`: all share one. */

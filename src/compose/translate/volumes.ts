@@ -7,7 +7,7 @@ import { fillTemplates } from '../../model/templates.ts';
 import type { Volume } from '../read/project.ts';
 import { type Directory, directoryName, type Earlier, markedName, usualName } from './directory-names.ts';
 import { deviceOf, localPathOf } from './disk.ts';
-import { type BackupRequest, volumeExtensionOf } from './extension.ts';
+import { type BackupExtension, volumeExtensionOf } from './extension.ts';
 import type { Job, Member } from './job.ts';
 import type { Spot } from './spot.ts';
 
@@ -27,7 +27,7 @@ export class Volumes {
   /** The directories that become volumes. None lies inside another. */
   readonly #directories: readonly Directory[];
   readonly #earlier: Earlier;
-  readonly backups: { readonly volume: string; readonly settings: BackupRequest }[] = [];
+  readonly backups: { readonly volume: string; readonly settings: BackupExtension }[] = [];
 
   constructor(job: Job, earlier: Earlier) {
     this.#job = job;
@@ -65,13 +65,21 @@ export class Volumes {
     const adopt = isNumbered
       ? dockerVolumePatternSchema.safeParse(this.#withStack(volume.name)).data
       : dockerName;
+    const cover = typeof backup === 'string' && isLocal ? { backup } : {};
     this.#add(
-      { name, adopt, external, driver: isLocal ? undefined : { name: driver, options }, ...settings },
+      {
+        name,
+        adopt,
+        external,
+        driver: isLocal ? undefined : { name: driver, options },
+        ...settings,
+        ...cover,
+      },
       spot,
     );
     if (backup !== undefined && backup !== 'off' && !isLocal)
       spot.at('x-skep', 'backup').refuse('Skep backs up no volume that has a driver.');
-    else if (backup !== undefined && isLocal) this.backups.push({ volume: name, settings: backup });
+    else if (typeof backup === 'object') this.backups.push({ volume: name, settings: backup });
     return { name, each: each ?? (isNumbered || undefined), isLocal };
   }
 

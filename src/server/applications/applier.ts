@@ -20,6 +20,7 @@ import { announceVolumes, beginStep, guardEarly } from './begin-step.ts';
 import { type Applying, guidOf, isApplying, ownLrp, readRevision } from './records.ts';
 import { applySchedules } from './schedules.ts';
 import { nextSteps } from './steps.ts';
+import { settleCovers } from './volumes.ts';
 import { hasReturned } from './watched.ts';
 
 /** Time alone ends some steps. */
@@ -111,12 +112,27 @@ async function advance(
   );
   const returned = short.filter((step) => hasReturned(applying(), step));
   const next = afterSteps(afterReturns(application, returned), short, clock.now());
-  if (!isApplying(next)) await end(context, next, call);
-  else if (JSON.stringify(next) !== JSON.stringify(application))
+  if (!isApplying(next)) {
+    await coverNewVolumes(context, next, revision, call);
+    await end(context, next, call);
+  } else if (JSON.stringify(next) !== JSON.stringify(application))
     await write(context, call, [], () => ({
       puts: [put(applicationKey(next.name), next)],
       result: undefined,
     }));
+}
+
+/** The brain has created them meanwhile. One that refuses must not keep the apply open: the next plan names it. */
+async function coverNewVolumes(
+  context: ApiContext,
+  { apply }: Application,
+  revision: Revision,
+  call: Call,
+): Promise<void> {
+  await settleCovers(context, call, revision, apply.at).catch((error: unknown) => {
+    if (!(error instanceof SkepError) || error.code !== 'InvalidStateTransition') throw error;
+    context.log.warn('application.backup_not_set', { name: revision.name, reason: error.message });
+  });
 }
 
 /** A `VOLUME` of the image has got no volume if no cell had the image when the plan was made. */

@@ -29,6 +29,7 @@ export function refuseForm(state: ClusterState, name: string, spec: ApplicationS
     refuseOlderHosts(state, capabilities.imagePorts);
   if (spec.services.some(({ lrp }) => logLimitOf(lrp))) refuseOlderHosts(state, capabilities.logLimits);
   if (spec.routes.some(hasLaterFields)) refuseOlderHosts(state, capabilities.routeOptions);
+  if (spec.volumes.some(({ backup }) => backup)) refuseOlderHosts(state, capabilities.clusterBackups);
   const problem =
     spec.name === name ? specProblem(spec) : `the path names ${name}, and the body ${spec.name}`;
   if (problem !== undefined) throw new SkepError('InvalidRequest', problem, { field: 'spec' });

@@ -16,6 +16,7 @@ import { volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
+import { coverVolumes } from '../backups/cover.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { ensureVolume } from '../volumes/admit.ts';
 import { changeVolumes } from '../volumes/change.ts';
@@ -71,7 +72,10 @@ export function compareVolumes(
     const differences =
       records.length === 0
         ? settingsOfNew(entry)
-        : records.flatMap((one) => standbyDifferences(entry, one, now)).slice(0, 1);
+        : [
+            ...records.flatMap((one) => standbyDifferences(entry, one, now)).slice(0, 1),
+            ...(records.some((one) => lacksCover(entry, one)) ? [coverDifference(entry)] : []),
+          ];
     if (adopts.length > 0) return [{ name, action: 'adopt', adopts, differences }];
     if (fill !== undefined && (volume === undefined || volume.isNew === true))
       return [{ name, action: 'fill', folder: fill.folder, differences }];
@@ -164,10 +168,34 @@ const standbyText = (standby: ApplicationVolume['standby']): string =>
     ? `every ${spanOf(standby.everyMs)}${standby.cell ? ` on ${standby.cell}` : ''}, pause up to ${spanOf(standby.pauseLimitMs)}`
     : 'none';
 
-const settingsOfNew = ({ driver, standby }: ApplicationVolume): Difference[] => [
+const settingsOfNew = ({ driver, standby, backup }: ApplicationVolume): Difference[] => [
   ...(driver ? [{ field: 'driver', after: driver.name }] : []),
   ...(standby ? [{ field: 'standby copy', after: standbyText(standby) }] : []),
+  ...(backup === 'off' ? [coverDifference({ backup })] : []),
 ];
+
+const coverDifference = ({ backup }: Pick<ApplicationVolume, 'backup'>): Difference => ({
+  field: 'backup',
+  after: backup,
+});
+
+const lacksCover = ({ backup }: ApplicationVolume, { noBackup }: Volume): boolean =>
+  backup !== undefined && (backup === 'off') !== (noBackup === true);
+
+/** @param since it changes only the volumes that were created from then on */
+export async function settleCovers(
+  context: ApiContext,
+  call: Call,
+  target: Revision,
+  since = 0,
+): Promise<void> {
+  for (const entry of target.volumes.filter(({ backup }) => backup !== undefined)) {
+    const due = recordsOf(context.replica.state, target, entry.name)
+      .filter((one) => lacksCover(entry, one))
+      .filter(({ createdAt }) => createdAt >= since);
+    if (due.length > 0) await coverVolumes(context, call, due, entry.backup === 'on');
+  }
+}
 
 /** A file that says nothing leaves alone what an operator has set. */
 function standbyDifferences({ standby }: ApplicationVolume, volume: Volume, now: number): Difference[] {
@@ -178,6 +206,7 @@ function standbyDifferences({ standby }: ApplicationVolume, volume: Volume, now:
 /** Gives volumes their settings before a service mounts them. The brain creates plain volumes by itself. */
 export async function settleVolumes(context: ApiContext, call: Call, target: Revision): Promise<void> {
   const { replica, clock } = context;
+  await settleCovers(context, call, target);
   for (const { name, driver, standby } of target.volumes) {
     if (!driver && !standby && standby !== false) continue;
     const each = isForEach(target, name);

@@ -1,24 +1,20 @@
 /** Shows, begins, lists and ends the backups of the whole cluster. */
 
 import type { ClusterBackupView } from '../../api/backups/cluster-backup-routes.ts';
-import { withoutJob } from '../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { backupsIn, storePath } from '../../model/backup-manifest.ts';
 import { capabilities } from '../../model/capabilities.ts';
-import type { Volume } from '../../model/volume.ts';
-import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import { clusterBackupKey, clusterBackupKeysKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
-import { changeVolumes } from '../volumes/change.ts';
 import { decodeRecord, putEvent, write } from '../write.ts';
-import { withoutBackups } from './core/coverage.ts';
 import { rowOf } from './core/manifest.ts';
 import { lossOf } from './core/problems.ts';
 import { activityText, dueRun } from './core/run.ts';
+import { coverVolumes } from './cover.ts';
 import { setBackupPassphrase } from './passphrase.ts';
 import { planClusterBackup, setTarget } from './set-target.ts';
 import { changeClusterBackup, noTarget, repositoryIn, snapshotsAt, storedTarget } from './target.ts';
@@ -70,19 +66,7 @@ const listClusterBackups: Handler<'listClusterBackups'> = async (context, _input
 
 const coverVolume: Handler<'coverVolume'> = async (context, { params, body: { isCovered } }, call) => {
   refuseOlderHosts(await currentState(context, call.signal), capabilities.clusterBackups);
-  const change = (volume: Volume): Volume => {
-    const { backup, job, noBackup } = volume;
-    if (isCovered === (noBackup !== true)) return volume;
-    if (isCovered) return { ...volume, noBackup: undefined };
-    if (backup !== undefined && backup.ofCluster === undefined)
-      throw new SkepError('InvalidStateTransition', `volume ${volumeText(volume)} has a target of its own`, {
-        hint: `to forget that one with its password: skep volume backup ${volumeText(volume)} --off`,
-      });
-    if (job?.kind === 'backup' || job?.kind === 'restore') withoutJob(volume);
-    return { ...withoutBackups(volume), noBackup: true };
-  };
-  const message = `the backups of the cluster ${isCovered ? 'hold it' : 'leave it out'}`;
-  await changeVolumes(context, call, [params], { change, line: { type: 'volume.changed', message } });
+  await coverVolumes(context, call, [params], isCovered);
   return {};
 };
 

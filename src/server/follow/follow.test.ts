@@ -343,3 +343,17 @@ test('an automatic update is no change by hand', async () => {
   await world.until(() => world.lrp('web')?.image === 'web:17.4');
   expect((await view())?.byHand).toEqual([]);
 });
+
+test('`backup: off` of a commit counts for new volumes, and for the others after an approval', async () => {
+  const mounts = [{ kind: 'volume', volume: 'cache', path: '/cache', each: true }] as const;
+  const withBackup = (backup: 'off' | 'on') =>
+    buildShop([buildService('web', { mounts: [...mounts], instances: 2 })], {
+      volumes: [{ name: 'cache', backup }],
+    });
+  const { world, push, approve, settled } = await begin();
+  const off = () => [...world.state.volumes.all.values()].map(({ value }) => value.noBackup === true);
+  expect([(await push(withBackup('off')))?.state, off()]).toEqual(['applied', [true, true]]);
+  expect([(await push(withBackup('on')))?.state, off()]).toEqual(['waiting', [true, true]]);
+  await approve();
+  expect([(await settled())?.state, off()]).toEqual(['applied', [false, false]]);
+});

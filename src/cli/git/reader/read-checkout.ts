@@ -166,11 +166,11 @@ function clientFindings({ project, sources }: Reading, { builds, backups = [] }:
       .refuse(
         'A server never builds. Let CI build the image and push it, to a registry or with `skep image push`. Then name its tag under image, and remove build.',
       );
-  for (const { volume, settings } of backups)
+  for (const { volume } of backups)
     top
       .at('volumes', volume)
       .warn(
-        `A commit sets no backups. To set them: skep volume backup ${project.name}/${volume} ${typeof settings === 'string' ? `--${settings}` : '--to TARGET'}`,
+        `A commit gives a volume no target of its own. To set it: skep volume backup ${project.name}/${volume} --to TARGET`,
       );
   return findings;
 }

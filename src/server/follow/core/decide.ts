@@ -11,7 +11,7 @@ const volumeReasons: Record<ApplicationPlan['volumes'][number]['action'], string
   leave: 'leaves no user for the volume',
   outdated: 'changes the directory that has filled the volume',
   refill: 'replaces the data of the volume',
-  update: 'changes the standby copy of the volume',
+  update: 'changes the standby copy or the backup of the volume',
 };
 
 /** Why a person must see the plan first. */

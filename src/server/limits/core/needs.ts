@@ -237,6 +237,7 @@ export function needsOfSpec(spec: ApplicationSpec, volumes: ReadonlySet<string>)
     name: 'own',
     driver: needsOfDriver,
     standby: 'own',
+    backup: 'own',
     external: 'own',
     // Every volume of a file has a Docker name. The usual one needs a grant only if a cell has such a volume.
     adopt: (docker, { name }) =>

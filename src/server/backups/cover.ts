@@ -1,0 +1,29 @@
+/** Takes volumes into the backups of the cluster, or leaves them out. */
+import { withoutJob } from '../../api/volumes/volume-jobs.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Volume } from '../../model/volume.ts';
+import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { changeVolumes } from '../volumes/change.ts';
+import { withoutBackups } from './core/coverage.ts';
+
+export async function coverVolumes(
+  context: ApiContext,
+  call: Call,
+  ids: readonly VolumeId[],
+  isCovered: boolean,
+): Promise<void> {
+  const change = (volume: Volume): Volume => {
+    const { backup, job, noBackup } = volume;
+    if (isCovered === (noBackup !== true)) return volume;
+    if (isCovered) return { ...volume, noBackup: undefined };
+    if (backup !== undefined && backup.ofCluster === undefined)
+      throw new SkepError('InvalidStateTransition', `volume ${volumeText(volume)} has a target of its own`, {
+        hint: `to forget that one with its password: skep volume backup ${volumeText(volume)} --off`,
+      });
+    if (job?.kind === 'backup' || job?.kind === 'restore') withoutJob(volume);
+    return { ...withoutBackups(volume), noBackup: true };
+  };
+  const message = `the backups of the cluster ${isCovered ? 'hold it' : 'leave it out'}`;
+  await changeVolumes(context, call, ids, { change, line: { type: 'volume.changed', message } });
+}
