@@ -72,8 +72,9 @@ async function playAll(due: readonly ListedRow[], commit: string | undefined): P
 }
 
 async function run(wanted: readonly ListedRow[]): Promise<number> {
-  // Hosts that were kept may run the program of any commit.
-  const commit = flags.keep ? undefined : currentCommit();
+  // Shared hosts that were kept may run the program of any commit. Other rows always get new ones.
+  const mayReuse = flags.keep && wanted.some(({ testbed }) => testbed.isShared === true);
+  const commit = mayReuse ? undefined : currentCommit();
   if (commit === undefined)
     say(`No result is written to ${manualPage}. For that, commit all changes, and run without --keep.`);
   const before = recordedResults();
