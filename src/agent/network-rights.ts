@@ -14,7 +14,12 @@ const sealed: Rights = { egress: [], isSealed: true };
 
 export function rightsOf(work: DesiredLrp | Task): Rights {
   const { networks, dns, dnsSearch, dnsOptions } = work;
-  if (isLrp(work) && work.rehearsal !== undefined) return { ...sealed, resolver: { dnsOptions } };
+  if (isLrp(work) && work.rehearsal !== undefined) {
+    if (work.rehearsal.of !== work.guid) return { ...sealed, resolver: { dnsOptions } };
+    // In the drill of a cluster, the other applications are copies too.
+    const mayReach = [...(work.service?.mayReach ?? []), ...zonesOf(work)];
+    return { ...sealed, mayReach, resolver: { networks, dnsOptions } };
+  }
   const own: Rights = {
     ...((isLrp(work) || work.service) && { egress: work.service?.egress, mayReach: work.service?.mayReach }),
     ...((networks ?? dns ?? dnsSearch ?? dnsOptions) && {

@@ -273,7 +273,7 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'host',
     summary: 'list, set up, drain, reboot and remove hosts',
     group: cluster,
-    commands: ['add', 'reboot', 'rm', ...cellVerbs],
+    commands: ['add', 'reboot', 'rm', 'wipe', ...cellVerbs],
     reads: ['ls', 'show'],
     load: async () => (await import('./hosts/command.ts')).hostCommand,
   },

@@ -46,7 +46,7 @@ async function repairCertificates(config: AgentConfig): Promise<HostCertificates
   return certificates;
 }
 
-interface Adoption {
+export interface Adoption {
   /** Signed by the CAs of the backup. Absent without TLS. */
   readonly signed?: HostPki;
   /** The host needs them, because its own certificates do not fit the backup. */
@@ -54,6 +54,8 @@ interface Adoption {
   /** What to write to the store about that. */
   readonly puts: readonly Put[];
   readonly note?: TrustNote | undefined;
+  /** Absent: the store gets all records of the backup. */
+  readonly admit?: (put: Put) => Put | undefined;
 }
 
 /**

@@ -23,6 +23,7 @@ import type { AgentConfig } from './core/agent-config.ts';
 import type { TrustNote } from './core/restored-trust.ts';
 import { checkBackup, type RestoreOptions, restoredRecord, stampOf } from './core/restoring.ts';
 import { readClusterId, writeClusterId } from './data-directory.ts';
+import { planDrill } from './drill.ts';
 import { checkRestoredMesh, restoredPlace } from './mesh/enter.ts';
 import { endLeftEtcd, etcdDirectoryOf, holdServer, planAdoption, unfinished, withEtcd } from './new-store.ts';
 import { PkiDirectory } from './pki-files.ts';
@@ -77,7 +78,7 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
       await place?.enter();
       if (certificates !== undefined) new PkiDirectory(config.dataDir).writeHost(certificates);
       const movedTo = await exchange(folder, staging, restored.at);
-      writeClusterId(config.dataDir, backup.header.clusterId);
+      writeClusterId(config.dataDir, certificates?.clusterId ?? backup.header.clusterId);
       return { ...built, backup, skipped: backup.corrupt, unreadable: keys?.closed ?? [], movedTo, restored };
     } catch (error) {
       const next = 'Then type the command again, before you start the agent';
@@ -117,7 +118,10 @@ async function build({ request, backup, staging, restored }: Building) {
     note: trustNote,
     signed,
     isNeeded,
-  } = await planAdoption(config, backup, move && restored.at);
+    admit,
+  } = await (move?.drillOf === undefined
+    ? planAdoption(config, backup, move && restored.at)
+    : planDrill(config, backup, restored.at));
   const pki = new PkiDirectory(staging);
   try {
     if (signed !== undefined) pki.writeHost(signed);
@@ -135,6 +139,7 @@ async function build({ request, backup, staging, restored }: Building) {
         restored,
         server,
         move,
+        admit,
         signal,
         onProgress,
       });

@@ -123,7 +123,7 @@ export const desiredLrpSchema = z.object({
   cells: z.array(cellIdSchema.nullable()).optional(),
   /** When and why autoscaling chose `instances`. With 0 instances, the LRP sleeps. Absent: somebody else chose it. */
   autoscaled: autoscaledSchema.optional(),
-  /** It is the copy of the LRP `of` in a rehearsal, and reaches only the other copies. No client can set this. */
+  /** It is the copy of the LRP `of` in a rehearsal, and reaches only the other copies. In the drill of a cluster, `of` is its own name. No client can set this. */
   rehearsal: z.object({ id: z.string(), of: processGuidSchema }).optional(),
   /** The number of the definition that should run. The fields above are those of this definition. */
   generation: z.number().int().min(1),

@@ -17,6 +17,8 @@ export const moveSchema = z.object({
   renames: z.record(z.string(), z.string()),
   /** The backup in its target, which the store in it cannot know yet. Absent: it is a file. */
   backup: clusterBackupSchema.shape.last,
+  /** Only in a drill: the id of the living cluster. */
+  drillOf: z.string().optional(),
 });
 export type Move = Readonly<z.infer<typeof moveSchema>>;
 
@@ -26,6 +28,8 @@ export const recoverySchema = z.object({
   heirs: heirsSchema,
   /** The id of the backup in its target. Absent: it is a file. */
   snapshot: z.string().optional(),
+  /** Only in a drill: the id of the living cluster. */
+  drillOf: z.string().optional(),
   /** When the store was restored. The certificates that the cluster signs from then on name this time. */
   at: z.number(),
   /** When the backup was made. */
@@ -41,6 +45,10 @@ export const recoveryMark = (at: number): string => `${at}.recovery.skep.interna
 /** @param names the alternative names of a certificate, as Node prints them */
 export const isSignedSince = ({ at }: Pick<Recovery, 'at'>, names: string | undefined): boolean =>
   names?.split(', ').includes(`DNS:${recoveryMark(at)}`) === true;
+
+/** The id of a drill begins so. Its certificates have the id, so a host tells it without an agent. */
+export const drillPrefix = 'drill-';
+export const isDrill = (clusterId: string): boolean => clusterId.startsWith(drillPrefix);
 
 export const heirOf = (heirs: Heirs, host: string | undefined) =>
   host !== undefined && Object.hasOwn(heirs, host) ? heirs[host] : undefined;

@@ -22,6 +22,8 @@ export interface RestoreOptions {
   readonly server: string;
   /** Present when all hosts of the backup are lost. */
   readonly move?: Move | undefined;
+  /** The last word on each record of the backup. Undefined: the new store does not get it. */
+  readonly admit?: ((put: Put) => Put | undefined) | undefined;
   readonly signal: AbortSignal;
   /** Called after each portion with the number of records written so far. */
   onProgress?(records: number): void;
@@ -47,7 +49,7 @@ export interface RestoredRecords {
  * @throws SkepError when the store or the file fails; the new store is useless then
  */
 export async function restoreRecords(options: RestoreOptions): Promise<RestoredRecords> {
-  const { bbs, file, skip, restored, server, move, signal, onProgress } = options;
+  const { bbs, file, skip, restored, server, move, admit = (put) => put, signal, onProgress } = options;
   const old = new OldCluster();
   const leftOut: Record<string, number> = {};
   let renewed = 0;
@@ -68,7 +70,8 @@ export async function restoreRecords(options: RestoreOptions): Promise<RestoredR
       else if (treatment !== 'put') leftOut[treatment.leaveOut] = (leftOut[treatment.leaveOut] ?? 0) + 1;
       else {
         const put = { key, value: restoredValue(key, value, restored.at) };
-        const next = move === undefined ? put : onNewHosts(put, move, restored.at);
+        const moved = move === undefined ? put : onNewHosts(put, move, restored.at);
+        const next = moved && admit(moved);
         if (next !== undefined) waiting.push(next);
       }
     }

@@ -10,6 +10,7 @@ export const slowFiles: readonly string[] = [
   'test/contract/quorum/members',
   'test/contract/routes/acme',
   'test/contract/slowloris',
+  'test/contract/store/new-hosts',
   'test/contract/store/restore',
   'test/contract/store/stale-reads',
   'test/contract/store/supervisor',

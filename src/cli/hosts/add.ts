@@ -45,7 +45,8 @@ expired, name any server: you get a new certificate.
 With --restore, the hosts take the place of a cluster whose hosts are all lost. They get its
 store, volumes and built images, and start its services. You need the passphrase and the
 login of the target. The plan says what comes back, and what is missing. The exit status is
-9 when something is left that does not run.
+9 when something is left that does not run. With --drill, spare hosts try that while the
+cluster lives. 'skep host wipe' cleans them afterwards.
 
 Examples:
   $ skep host add root@host-a root@host-b root@host-c

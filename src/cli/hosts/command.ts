@@ -6,6 +6,7 @@ import type { Host } from '../io.ts';
 import { hostAddCommand } from './add.ts';
 import { hostRebootCommand } from './reboot.ts';
 import { hostRmCommand } from './remove.ts';
+import { hostWipeCommand } from './restore/wipe.ts';
 
 export function hostCommand(host: Host): Command {
   return cellCommand(host)
@@ -14,5 +15,6 @@ export function hostCommand(host: Host): Command {
     .description('Sets up hosts over SSH, and looks after them.')
     .addCommand(hostAddCommand(host))
     .addCommand(hostRebootCommand(host))
-    .addCommand(hostRmCommand(host));
+    .addCommand(hostRmCommand(host))
+    .addCommand(hostWipeCommand(host));
 }

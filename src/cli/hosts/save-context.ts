@@ -2,6 +2,7 @@
 import { hostname, userInfo } from 'node:os';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { createClient } from '../../client/client.ts';
+import { isDrill } from '../../model/recovery.ts';
 import type { Cli } from '../cli.ts';
 import { tlsOf } from '../contexts.ts';
 import { type Context, contextText, type NamedContext, parseContext } from '../core/context.ts';
@@ -15,7 +16,7 @@ import { tunnelOf } from './ssh-tunnel.ts';
 
 const tryDeadlineMs = 15_000;
 
-function contextOf({ io, context }: Cli, clusterId: string): NamedContext | undefined {
+export function contextOf({ io, context }: Cli, clusterId: string): NamedContext | undefined {
   if (context?.context.clusterId === clusterId) return loadContext(io.contexts, context.name);
   for (const name of io.contexts.list()) {
     try {
@@ -46,8 +47,8 @@ export async function saveContext(
 ): Promise<NamedContext> {
   const { contexts } = cli.io;
   const known = contextOf(cli, status.clusterId);
-  const name =
-    known?.name ?? requested ?? (contexts.read('default') === undefined ? 'default' : status.clusterId);
+  const usual = isDrill(status.clusterId) ? 'drill' : 'default';
+  const name = known?.name ?? requested ?? (contexts.read(usual) === undefined ? usual : status.clusterId);
   const doors = doorsOf(status.servers);
   let context = withMoreServers(known?.context ?? (await newContext(cli, server)), doors);
   if (known !== undefined && (await isLockedOut(cli, context))) {
@@ -59,7 +60,7 @@ export async function saveContext(
     );
   }
   contexts.write(name, contextText(context));
-  if (cli.context?.name !== name) {
+  if (cli.context?.name !== name && !isDrill(status.clusterId)) {
     contexts.use(name);
     cli.note(`Commands now use the context ${name}, as the user ${context.user}.`);
   }

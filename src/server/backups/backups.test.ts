@@ -335,7 +335,7 @@ test('the status and the doctor say what a loss of all hosts would cost', async 
     { verdict: 'warn', value: expect.stringContaining('data, dumps, queue have no backup') },
   ]);
   await world.backUpTo({ schedule: 'never' });
-  expect(loss(world)).toContain('the store, because the target has no backup yet');
+  expect(loss(world)).toContain('all services and secrets (the target has no backup yet)');
   await world.backUpNow();
   await world.clock.advance(8.5 * hour);
   expect(doctor()).toMatchObject([

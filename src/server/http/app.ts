@@ -24,6 +24,7 @@ import type { Handler } from '../context.ts';
 import { CellImageLookup } from '../images/images.ts';
 import { limitedCall } from '../limits/limited-call.ts';
 import { outerServers } from '../mesh/outer-addresses.ts';
+import { refuseInDrill } from '../recovery/core/drill-routes.ts';
 import { ViewHub } from '../views/hub.ts';
 import { serveBackup } from './backup.ts';
 import { errorAnswers, parseBodies, translate } from './errors.ts';
@@ -116,6 +117,7 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
         if (notReady !== undefined) throw starting(options.server, notReady);
         await options.replica.untilCurrent();
       }
+      refuseInDrill(options.clusterId, name);
       const input = inputOf(route, request) as Parameters<typeof handler>[1];
       const gone = new AbortController();
       reply.raw.once('close', () => gone.abort(new SkepError('Cancelled', 'the client went away')));

@@ -8,7 +8,7 @@ import {
   clusterRecords,
 } from '../../../test/kit/builders.ts';
 import { buildVolume, mountOf, volumeCell, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
-import type { CellId } from '../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { volumeIdOf } from '../../model/volume-use.ts';
 import { encode } from '../../store/core/codec.ts';
 import { recoveryKey } from '../../store/core/keys.ts';
@@ -85,4 +85,19 @@ test('a cluster that was not restored takes no order, and says whether it is emp
   const [empty, used] = [await begin({}), await begin({ desired: [buildDesired()] })];
   expect([(await empty.show()).isEmpty, (await used.show()).isEmpty]).toEqual([true, false]);
   await expect(used.order('data')).rejects.toThrow('was not restored on new hosts');
+});
+
+test('in a drill, a service counts only when it has run for a while', async () => {
+  const copy = (guid: string) => ({
+    ...buildDesired({ guid, instances: 1 }),
+    rehearsal: { id: 'drill', of: guid as ProcessGuid },
+  });
+  const running = (guid: string, since: number) =>
+    buildActual({ guid, state: 'RUNNING', cellId: 'a', since });
+  const { show } = await begin({
+    desired: [copy('old'), copy('new')],
+    actual: [running('old', 1), running('new', Date.now() + 3_600_000)],
+    raw: recovery,
+  });
+  expect((await show()).lrps).toMatchObject([{ guid: 'new', isStarting: true }]);
 });

@@ -8,6 +8,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { type DesiredLrp, wantedIndexes } from '../../model/desired-lrp.ts';
 import { noOwner } from '../../model/recovery.ts';
 import { isHeldBack } from '../../model/refusal-cause.ts';
+import { rehearsalLimits } from '../../model/rehearsal.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumesOf, volumeText } from '../../model/volume-use.ts';
 import { backupKeysKey, recoveryKey } from '../../store/core/keys.ts';
@@ -34,6 +35,7 @@ function volumeView(volume: Volume): RecoveryView['volumes'][number] {
 /** The reason in the record of an instance may be over already, so this looks at what it has waited for. */
 function isStarting(state: ClusterState, lrp: DesiredLrp, instance: ActualLrp | undefined): boolean {
   if (instance === undefined) return true;
+  if (instance.state === 'RUNNING') return true;
   if (!isHeldBack(instance.placementError?.cause)) return isOnItsWay(instance);
   const isHeld = volumesOf(lrp, {
     index: instance.index,
@@ -43,9 +45,11 @@ function isStarting(state: ClusterState, lrp: DesiredLrp, instance: ActualLrp | 
 }
 
 function lrpView(state: ClusterState, lrp: DesiredLrp, now: number): RecoveryView['lrps'] {
+  // A program that fails on its data often ends a moment after its start.
+  const steadyFrom = lrp.rehearsal === undefined ? Infinity : now - rehearsalLimits.steadyMs;
   const open = [...wantedIndexes(lrp)]
     .map((index) => state.actual.get(lrp.guid)?.get(index)?.ordinary?.value)
-    .filter((one) => one?.state !== 'RUNNING' && one?.state !== 'COMPLETED');
+    .filter((one) => (one?.state === 'RUNNING' ? one.since > steadyFrom : one?.state !== 'COMPLETED'));
   if (open.length === 0) return [];
   const { why } = serviceHealth(state, lrp, now);
   return [{ guid: lrp.guid, isStarting: open.some((one) => isStarting(state, lrp, one)), text: why }];

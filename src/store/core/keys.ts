@@ -58,16 +58,18 @@ export const routeKey = (name: string): string => `${root}route/${name}`;
 export const edgeSettingsKey = keyOf('edgeSettings', {});
 export const taskKey = (guid: TaskGuid): string => keyOf('task', { guid });
 export const secretKey = ({ kind, name }: SecretId): string => `${root}${kind}/${name}`;
+export const fileContentPrefix = `${root}content/`;
 /** `parseKey` does not know these keys, so no replica holds a value. */
 export const secretValueKey = ({ kind, name }: SecretId, version: number): string =>
-  kind === 'secret' ? sealedKey(kind, `${name}/${version}`) : `${root}content/${name}/${version}`;
+  kind === 'secret' ? sealedKey(kind, `${name}/${version}`) : `${fileContentPrefix}${name}/${version}`;
 export const volumeKey = ({ domain, name }: VolumeId): string => keyOf('volume', { domain, name });
 export const discardKey = (cellId: CellId, id: string): string => keyOf('discard', { cellId, id });
 export const presenceKey = (cellId: CellId): string => keyOf('presence', { cellId });
 export const cellSpecKey = (cellId: CellId): string => keyOf('cellSpec', { cellId });
 export const applicationKey = (name: string): string => keyOf('application', { name });
+export const revisionPrefix = `${root}revision/`;
 /** `parseKey` does not know these keys: servers read a revision when they need it. */
-export const revisionKey = (name: string, number: number): string => `${root}revision/${name}/${number}`;
+export const revisionKey = (name: string, number: number): string => `${revisionPrefix}${name}/${number}`;
 export const domainKey = (name: string): string => keyOf('domain', { name });
 /** `parseKey` does not know these: servers read them when a cell pulls. */
 export const registryPrefix = `${root}registry/`;

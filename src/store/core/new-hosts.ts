@@ -160,13 +160,13 @@ export const onNewHosts = (put: Put, move: Move, now: Millis): Put | undefined =
   isOfHost(put) ? undefined : changed(kindOf(put.key) as Kind, put, { ...move, now });
 
 /** The records that only the store of the new hosts has. */
-export function recordsOfMove({ heirs, labels, backup }: Move, { at, asOf }: Restored): Put[] {
+export function recordsOfMove({ heirs, labels, backup, drillOf }: Move, { at, asOf }: Restored): Put[] {
   const specs = Object.entries(labels).map(([name, own]) => {
     const cellId = name as CellId;
     return { key: cellSpecKey(cellId), value: encode('cellSpec', { v: 1, cellId, labels: own }) };
   });
   return [
     ...specs,
-    { key: recoveryKey, value: encode('recovery', { v: 1, at, asOf, heirs, snapshot: backup?.id }) },
+    { key: recoveryKey, value: encode('recovery', { v: 1, at, asOf, heirs, snapshot: backup?.id, drillOf }) },
   ];
 }

@@ -25,6 +25,7 @@ import { run } from '../../kit/e2e-cluster.ts';
 import { sshHosts } from '../../kit/install/ssh-hosts.ts';
 import { skepProgram } from '../../kit/program.ts';
 import { because, noRoot } from '../../kit/skips.ts';
+import { releasedBackups, releasedPassphrase } from '../../kit/store/released-backups.ts';
 import { startTlsServer } from '../../kit/tls-server.ts';
 import { cheapRepository, cheapPassword as password } from '../../kit/volumes/restic.ts';
 import { buildVolume, mountOf, volumeTexts } from '../../kit/volumes/volume-play.ts';
@@ -204,7 +205,13 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     expect((await restore('file', ['--restore', path])).text).toContain('a later release of Skep has made');
   });
 
-  it('stops while a server of the old cluster answers, but not for one of another cluster', async () => {
+  it.each(releasedBackups)('takes the file that $commit has written', async ({ file }) => {
+    const { code, text } = await restore('released', ['--restore', file, '--plan'], releasedPassphrase);
+    expect(text).toMatch(/must be off: old\.[^]*access back.*: ann \(admin\)/);
+    expect([code, text.includes('no passphrase opens')]).toEqual([0, false]);
+  });
+
+  it('stops while a server of the old cluster answers, but not in a drill, or for one of another cluster', async () => {
     const server = await startTlsServer();
     try {
       const { address } = server.listening;
@@ -222,6 +229,10 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
       expect(await restore('living', words)).toMatchObject({
         code: 4,
         text: expect.stringContaining(`still answers at ${address}`),
+      });
+      expect(await restore('living', [...words, '--drill'])).toMatchObject({
+        code: 0,
+        text: expect.stringContaining('This is a drill'),
       });
       await writeStore(path, { [serverKey('old')]: encode('server', record) });
       expect((await restore('living', words)).code).toBe(0);

@@ -45,7 +45,7 @@ test('one command backs up the store, the volumes of one moment and an image tha
     });
   await skep('secret set token', { input: 'value' });
   await skep(`run db ${ownImage} -v a:/a -v b:/b --stop-grace 0s`, { script: counter });
-  expect(await skep('status')).toContain('`skep backup to` has set no target; a, b have no backup');
+  expect(await skep('status')).toContain('skep backup to TARGET); a, b have no backup');
 
   writeFileSync(at('passphrase'), `${passphrase}\n`);
   const to = `backup to ${nas.target} --passphrase-file ${at('passphrase')} --pause-limit 5m --yes`;

@@ -7,6 +7,7 @@ import { addHosts, attempt, laptop, type } from '../hosts/laptop.ts';
 import { addressOf, must, rig, shell } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
 import { makeHosts } from '../upkeep/world.ts';
+import { drill } from './drill.ts';
 import { checkShop, giveNames, loseLaptop, openShop, placeOrders, secret, visit } from './shop.ts';
 
 const passphrase = 'five words that nobody guesses';
@@ -19,13 +20,17 @@ const named = {
   'host-d': 'h4',
   'new-a': 'h5',
   'new-b': 'h6',
+  spare: 'h5',
 };
 const page = readFileSync(new URL('../../../docs/when-things-are-lost.md', import.meta.url), 'utf8');
 
 /** The commands below a heading of the page, each with the machine of its prompt. */
 function commandsOf(heading: string): { readonly host: string; readonly command: string }[] {
   const section = page.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
-  const inRig = section.replace(/\b(host-[a-d]|new-[ab])\b/g, (name) => named[name as keyof typeof named]);
+  const inRig = section.replace(
+    /\b(host-[a-d]|new-[ab]|spare)\b/g,
+    (name) => named[name as keyof typeof named],
+  );
   const lines = [...inRig.matchAll(/^```sh\n([^]*?)\n```/gm)].flatMap(([, block = '']) => block.split('\n'));
   if (lines.length === 0) throw new Error(`the page has no commands below "${heading}"`);
   return lines.map((line) => {
@@ -48,12 +53,12 @@ export const thingsAreLost: Playable = {
   id: 130,
   name: 'things-are-lost',
   fault:
-    'a host, then a majority, then all hosts and the laptop. Somebody types the commands of [when things are lost](when-things-are-lost.md)',
+    'a drill; then a host, a majority, and all hosts and the laptop. Somebody types the commands of [when things are lost](when-things-are-lost.md)',
   outcome:
-    'one command brings every row, the secrets and the same certificate over SFTP to two new hosts, and plain restic reads the data',
+    'the drill changes neither the target nor the cluster, one command brings every row, the secrets and the same certificate over SFTP to two new hosts, and plain restic reads the data',
   packages: ['jq'],
   async play(notes) {
-    const [nas, hosts] = ['h7', Object.values(named)];
+    const [nas, hosts] = ['h7', [...new Set(Object.values(named))]];
     await makeHosts(7);
     giveNames([laptop, ...hosts], { nas });
     await addHosts(notes, ['h1', 'h2', 'h3']);
@@ -63,6 +68,7 @@ export const thingsAreLost: Playable = {
     await placeOrders(100_000);
     await backUpOverSftp(notes, nas);
     const first = await visit('h2');
+    await drill(notes, { living: ['h1', 'h2', 'h3'], spare: 'h5', nas }, commandsOf('A drill'), first);
 
     await rig('kill', 'h1');
     await eventually('h1 is lost', 120_000, () => must('h2', "skep cells | grep -E '^h1 +lost'"));

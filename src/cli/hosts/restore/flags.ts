@@ -12,6 +12,7 @@ import type { RestoreOptions } from './prepare.ts';
 
 export interface RestoreFlags extends KeyFlags, PassphraseFlags {
   readonly restore?: string;
+  readonly drill?: boolean;
   readonly at?: string;
   readonly map?: readonly string[];
   readonly withoutSecrets?: boolean;
@@ -27,6 +28,7 @@ export const withRestoreFlags = (command: Command): Command =>
           "bring a lost cluster back, from the target of 'skep backup to' or a .skep-backup file",
         ).conflicts('via'),
       )
+      .option('--drill', 'try the restore on spare hosts, without harm to the living cluster')
       .option('--at <backup>', 'restore an earlier backup: its id, or a time')
       .option(
         '--map <old=new>',
@@ -41,6 +43,7 @@ export const withRestoreFlags = (command: Command): Command =>
   );
 
 export function refuseWithoutRestore({
+  drill,
   at,
   map,
   passphraseFile,
@@ -48,10 +51,10 @@ export function refuseWithoutRestore({
   sshKey,
   hostKey,
 }: RestoreFlags): void {
-  if ((at ?? map ?? passphraseFile ?? withoutSecrets ?? sshKey ?? hostKey) === undefined) return;
+  if ((drill ?? at ?? map ?? passphraseFile ?? withoutSecrets ?? sshKey ?? hostKey) === undefined) return;
   throw new SkepError(
     'InvalidRequest',
-    '--at, --map, --passphrase-file, --without-secrets, --ssh-key and --host-key need --restore',
+    '--drill, --at, --map, --passphrase-file, --without-secrets, --ssh-key and --host-key need --restore',
   );
 }
 
@@ -87,6 +90,7 @@ export function restoreOptionsOf(
   return {
     ...options,
     source,
+    isDrill: flags.drill === true,
     moment: flags.at === undefined ? undefined : momentOf(cli, flags.at),
     maps: (flags.map ?? []).map(mapOf),
     withoutSecrets,

@@ -51,7 +51,8 @@ export async function replaceStore(
 ): Promise<void> {
   const { clusterId, servers } = backup.saved;
   // This host may reach a network that the user's machine does not.
-  await runStep(cli, remote, { step: 'probe', clusterId, servers: [...servers] });
+  if (move.drillOf === undefined)
+    await runStep(cli, remote, { step: 'probe', clusterId, servers: [...servers] });
   const sent = await patiently(cli, cli.note, () =>
     remote.must(receiveStoreScript, { input: createReadStream(backup.file), deadlineMs: dataDeadlineMs }),
   );

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
-import { isSignedSince } from '../../../model/recovery.ts';
+import { isDrill as isDrillCluster, isSignedSince } from '../../../model/recovery.ts';
 import type { Cli } from '../../cli.ts';
 import type { Facts } from '../core/facts.ts';
 import type { AddPlan } from '../core/plan.ts';
@@ -11,14 +11,16 @@ import { awaitInstaller } from '../install.ts';
 import type { Visited, Visits } from '../members.ts';
 import { type AddOptions, forHosts, type Survey, stopAt, survey } from '../survey.ts';
 import { type NewHost, type PlanInput, planRestore, type RestorePlan } from './core/plan.ts';
-import { momentText } from './core/prose.ts';
+import { missingOf, momentText, partsOf } from './core/prose.ts';
 import type { Moment, Saved, Source } from './core/saved.ts';
-import { roomScript } from './core/scripts.ts';
-import { refuseLiving } from './core/steps.ts';
+import { roomScript, setsScript } from './core/scripts.ts';
+import { refuseLiving, refuseOtherPurpose } from './core/steps.ts';
 import { viewOn } from './host-steps.ts';
 import type { OpenedBackup } from './ports.ts';
 
-export interface RestoreOptions extends AddOptions, Pick<PlanInput, 'maps'> {
+const purgeCommand = 'sh /opt/skep/current/install.sh --uninstall --purge';
+
+export interface RestoreOptions extends AddOptions, Pick<PlanInput, 'maps' | 'isDrill'> {
   readonly source: Source;
   readonly moment: Moment | undefined;
   readonly withoutSecrets: boolean;
@@ -40,9 +42,11 @@ export async function prepare(
   options: RestoreOptions,
   scratch: string,
 ): Promise<Prepared> {
-  const { source, passphrase, maps } = options;
+  const { source, passphrase, maps, isDrill } = options;
   const hosts = await visitAll(cli, visits, options.destinations);
   const begun = await progressOn(cli, hosts);
+  if (begun !== undefined) refuseOtherPurpose(begun, isDrill);
+  if (isDrill) await refuseVolumes(cli, hosts, begun);
   const backups = await cli.io.backups();
   cli.note('Reading the backup…');
   const earlier = begun?.recovery?.snapshot;
@@ -59,10 +63,16 @@ export async function prepare(
   const { saved } = backup;
   if (begun === undefined) {
     refuseClosedSecrets(saved, options);
-    refuseLiving(await backups.answering(saved.clusterId, oldServersOf(cli, saved)));
+    if (!isDrill) refuseLiving(await backups.answering(saved.clusterId, oldServersOf(cli, saved)));
   } else refuseOtherBackup(begun, saved);
   const found = await survey(cli, visits, { ...options, ...meshOf(saved, options, hosts), isNew: true });
-  const plan = planRestore({ saved, hosts: await newHostsOf(visits, found.plan, saved), maps, begun });
+  const plan = planRestore({
+    saved,
+    hosts: await newHostsOf(visits, found.plan, saved),
+    maps,
+    isDrill,
+    begun,
+  });
   return { backup, found, plan, begun };
 }
 
@@ -93,7 +103,9 @@ async function progressOn(cli: Cli, hosts: readonly Visited[]): Promise<Recovery
         'InvalidStateTransition',
         `it is in cluster ${facts.cluster}, and a restore needs new hosts`,
         {
-          hint: `leave it out, or delete its data of Skep (volumes stay): ssh -t ${shellWord(destination)} sh /opt/skep/current/install.sh --uninstall --purge`,
+          hint: isDrillCluster(facts.cluster)
+            ? `leave it out, or remove that drill: skep host wipe ${shellWord(destination)}`
+            : `leave it out, or delete its data of Skep (volumes stay): ssh -t ${shellWord(destination)} ${purgeCommand}`,
         },
       ),
     })),
@@ -124,11 +136,27 @@ const oldServersOf = ({ context }: Cli, { clusterId, servers }: Saved): string[]
   ...new Set([...servers, ...(context?.context.clusterId === clusterId ? context.context.servers : [])]),
 ];
 
-function refuseOtherBackup({ clusterId, recovery }: RecoveryView, saved: Saved): void {
+/** The wipe deletes all volumes of a host, so those must be the drill's. */
+async function refuseVolumes(cli: Cli, hosts: readonly Visited[], begun: RecoveryView | undefined) {
+  const spare = hosts.filter(({ facts }) => facts.cluster !== begun?.clusterId);
+  const refusals = await forHosts(cli, spare, async ({ remote }) => {
+    const [set] = (await remote.must(setsScript)).split('/set.json');
+    if (set?.trim())
+      throw new SkepError('InvalidStateTransition', `it has the data of a volume in ${set}`, {
+        hint: 'a drill needs hosts that may be wiped. Leave it out, or move that data away',
+      });
+  });
+  stopAt(cli, refusals);
+}
+
+function refuseOtherBackup({ clusterId: own, recovery }: RecoveryView, saved: Saved): void {
+  const clusterId = recovery?.drillOf ?? own;
   if (recovery === undefined || (clusterId === saved.clusterId && recovery.asOf === saved.at)) return;
+  const wipe =
+    recovery.drillOf === undefined ? `type on each host: ${purgeCommand}` : 'type: skep host wipe HOSTS';
   const has = `cluster ${clusterId} from its backup of ${momentText(recovery.asOf)}`;
   throw new SkepError('ResourceConflict', `these hosts have restored another backup already: ${has}`, {
-    hint: 'to continue that restore, name that backup. To begin again, type on each host: sh /opt/skep/current/install.sh --uninstall --purge',
+    hint: `to continue that restore, name that backup. To begin again, ${wipe}`,
   });
 }
 
@@ -153,4 +181,22 @@ function newHostsOf(visits: Visits, { hosts }: AddPlan, { volumes, images }: Sav
       return { name, destination, arch: facts.arch ?? '', isServer: role === 'both', freeBytes, folders };
     }),
   );
+}
+
+/** The plan for `-o json`. */
+export function planData({ backup: { saved }, found, plan }: Prepared) {
+  return {
+    clusterId: saved.clusterId,
+    backup: { id: saved.snapshot, at: saved.at },
+    hosts: found.plan.hosts.map(({ destination, name, role, address }) => ({
+      destination,
+      name,
+      role,
+      address,
+    })),
+    parts: partsOf(saved, plan),
+    missing: missingOf(saved, plan),
+    misfits: plan.misfits,
+    ...(plan.move.drillOf === undefined ? { users: saved.users } : { notTried: saved.drillLacks }),
+  };
 }

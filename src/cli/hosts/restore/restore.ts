@@ -18,18 +18,12 @@ import { refuseTakenName } from '../save-context.ts';
 import { setUp } from '../set-up.ts';
 import type { Remote } from '../ssh.ts';
 import { printRefusals, type Survey } from '../survey.ts';
+import { drillConsequenceLines } from './core/drill-prose.ts';
 import { ordersOf, type RestorePlan } from './core/plan.ts';
-import {
-  choreLines,
-  consequenceLines,
-  faultLines,
-  missingOf,
-  type Outcome,
-  partsOf,
-  restoreLines,
-} from './core/prose.ts';
+import { choreLines, consequenceLines, faultLines, type Outcome, restoreLines } from './core/prose.ts';
+import { endDrill, saveDrillContext } from './drill.ts';
 import { followRecovery, replaceStore, runStep } from './host-steps.ts';
-import { type Prepared, prepare, type RestoreOptions } from './prepare.ts';
+import { type Prepared, planData, prepare, type RestoreOptions } from './prepare.ts';
 
 /** One request takes so many. */
 const ordersAtOnce = 20;
@@ -49,21 +43,24 @@ export const restoreCluster = (
   inScratch(async (scratch) => {
     const prepared = await prepare(cli, visits, options, scratch);
     const { backup, found, begun } = prepared;
-    refuseTakenName(cli, ends.name, backup.saved.clusterId);
+    refuseTakenName(cli, ends.name, options.isDrill ? begun?.clusterId : backup.saved.clusterId);
     showRestorePlan(cli, prepared);
     if (ends.plan === true) {
       if (isData(cli)) await printData(cli, planData(prepared));
       return exitCodes.done;
     }
     const hosts = plural(found.plan.hosts.length, 'host');
-    await confirm(
-      cli,
-      begun ? 'Continue the restore?' : `Are the old hosts off? Then restore the cluster on ${hosts}?`,
-    );
+    const what = options.isDrill ? 'drill' : 'restore';
+    const question = options.isDrill
+      ? `Begin the drill on ${hosts}?`
+      : `Are the old hosts off? Then restore the cluster on ${hosts}?`;
+    await confirm(cli, begun ? `Continue the ${what}?` : question);
     try {
-      return await bringBack(cli, visits, prepared, options, ends.name);
+      return await (options.isDrill
+        ? drill(cli, visits, prepared, ends.name)
+        : bringBack(cli, visits, prepared, options, ends.name));
     } catch (error) {
-      cli.warn('The restore is not finished. Type the same command again: it continues where it stopped.');
+      cli.warn(`The ${what} is not finished. Type the same command again: it continues where it stopped.`);
       throw error;
     }
   });
@@ -88,6 +85,24 @@ async function bringBack(
   return isWhole && isUsable ? exitCodes.done : exitCodes.partial;
 }
 
+/** The same without a write to the target. */
+async function drill(
+  cli: Cli,
+  visits: Visits,
+  prepared: Prepared,
+  contextName: string | undefined,
+): Promise<number> {
+  const startedAt = cli.io.clock.monotonic();
+  const server = await setUpHosts(cli, visits, prepared);
+  const [failures, context] = await Promise.all([
+    startServices(cli, visits, server, prepared.plan),
+    saveDrillContext(cli, server, contextName),
+  ]);
+  const view = await followRecovery(cli, server, progressTeller(cli));
+  const tookMs = prepared.begun === undefined ? Math.round(cli.io.clock.monotonic() - startedAt) : undefined;
+  return await endDrill(cli, visits, prepared, { view, failures, tookMs, context });
+}
+
 /** The cells fetch the volumes while the images load. Returns what has failed. */
 async function startServices(cli: Cli, visits: Visits, server: Remote, plan: RestorePlan): Promise<string[]> {
   const [failures] = await Promise.all([loadImages(cli, visits, plan), orderVolumes(cli, server, plan)]);
@@ -100,24 +115,10 @@ function showRestorePlan(cli: Cli, { backup: { saved }, found, plan, begun }: Pr
   showPlan(cli, found, begun === undefined ? 'The new hosts:' : 'The restore has begun on these hosts:');
   const example = found.plan.hosts[0]?.name ?? 'HOST';
   for (const line of restoreLines(saved, plan, example, cli.io.clock.now())) print(line);
-  if (begun === undefined) for (const line of consequenceLines(saved)) print(line);
-}
-
-function planData({ backup: { saved }, found, plan }: Prepared) {
-  return {
-    clusterId: saved.clusterId,
-    backup: { id: saved.snapshot, at: saved.at },
-    hosts: found.plan.hosts.map(({ destination, name, role, address }) => ({
-      destination,
-      name,
-      role,
-      address,
-    })),
-    parts: partsOf(saved, plan),
-    missing: missingOf(saved, plan),
-    misfits: plan.misfits,
-    users: saved.users,
-  };
+  if (begun !== undefined) return;
+  const isDrill = plan.move.drillOf !== undefined;
+  for (const line of isDrill ? drillConsequenceLines(saved).map(escapeText) : consequenceLines(saved))
+    print(line);
 }
 
 /** The first host founds an empty cluster, and gets the store of the backup before any other joins. */
@@ -182,11 +183,13 @@ async function orderVolumes(cli: Cli, server: Remote, plan: RestorePlan): Promis
 }
 
 /** One that fails holds up no other. Returns what has failed. */
-async function loadImages(cli: Cli, visits: Visits, { images }: RestorePlan): Promise<string[]> {
+async function loadImages(cli: Cli, visits: Visits, { images, move }: RestorePlan): Promise<string[]> {
   const failures: string[] = [];
   for (const { image, hosts } of images) {
-    const { from, snapshot, id, names } = image;
-    const name = names[0]?.replace(/@.*/, '');
+    const { from, snapshot, id } = image;
+    const name = image.names[0]?.replace(/@.*/, '');
+    // An exact name gives it a tag of Skep, by which the wipe knows it.
+    const names = move.drillOf === undefined ? image.names : [...new Set([...image.names, `${name}@${id}`])];
     cli.note(escapeText(`Loading image ${name}…`));
     const loads = await Promise.allSettled(
       hosts.map(async ({ destination }) => {

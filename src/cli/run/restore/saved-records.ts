@@ -13,6 +13,7 @@ import type { Schedule } from '../../../model/schedule.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { allMounts, type Mounting, volumesOf, volumeText } from '../../../model/volume-use.ts';
 import { pushedSchema } from '../../../server/images/pushed.ts';
+import { DrillRecords } from '../../../server/recovery/core/drill-records.ts';
 import {
   type BackupFile,
   readBackup,
@@ -205,6 +206,15 @@ export function lostImagesOf(
   return [...new Set(lost.map((image) => image.replace(/@.*/, '')))];
 }
 
+function drillLacksIn(records: SavedRecords, lrps: readonly DesiredLrp[]): string[] {
+  const drill = new DrillRecords({ volumes: records.all('volume'), rehearsals: [], routes: [] });
+  return lrps.flatMap((lrp) => {
+    const lacks = new Set<string>();
+    drill.lrp(lrp, (what) => lacks.add(what));
+    return lacks.size === 0 ? [] : `${lrp.guid} runs without ${[...lacks].join(', ')}`;
+  });
+}
+
 export function factsIn(records: SavedRecords, now: number) {
   const lrps = liveLrps(records);
   const users = records.below(userPrefix).flatMap((text) => readJson(userSchema, text) ?? []);
@@ -219,6 +229,7 @@ export function factsIn(records: SavedRecords, now: number) {
       .map(({ name, role, application }) => `${name} (${role}${application ? ` of ${application}` : ''})`),
     work: [...lrps.map(workOfLrp), ...records.all('schedule').flatMap((one) => workOfSchedule(one, lrps))],
     uncovered: uncoveredIn(records, lrps),
+    drillLacks: drillLacksIn(records, lrps),
     siteNames: [...new Set(records.all('route').flatMap(({ host }) => host || []))],
     edgeHosts: records.all('edgeSettings')[0]?.hosts ?? [],
     publicAddresses: records.all('publicAddresses').flatMap(({ all }) => all.map(({ address }) => address)),

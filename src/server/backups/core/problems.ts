@@ -137,7 +137,7 @@ function lossWithoutCluster(state: ClusterState, volumes: readonly Volume[], now
   const where = volumes.some(({ backup }) => backup?.localTo !== undefined) ? ' on another machine' : '';
   const times = volumes.flatMap((one) => madeAt(one) ?? []);
   const parts = [
-    `the store, because ${whyNoBackup(state.clusterBackup?.value)}`,
+    `all services and secrets (${whyNoBackup(state.clusterBackup?.value)})`,
     ...(times.length === 0 ? [] : [`${upTo(now - Math.min(...times))} of ${plural(times.length, 'volume')}`]),
     ...withoutBackup(volumes.filter((one) => madeAt(one) === undefined)).map((text) => text + where),
   ];
@@ -145,16 +145,24 @@ function lossWithoutCluster(state: ClusterState, volumes: readonly Volume[], now
 }
 
 function whyNoBackup(backup: ClusterBackup | undefined): string {
-  if (backup === undefined) return '`skep backup to` has set no target';
+  if (backup === undefined) return 'to back them up: skep backup to TARGET';
   if (backup.foreignSince !== undefined) return 'another cluster owns the target';
   return backup.localTo === undefined
     ? 'the target has no backup yet'
-    : `its backups lie on ${backup.localTo}`;
+    : `their backups lie on ${backup.localTo}`;
 }
 
-/** A cluster that runs nothing has nothing to lose. */
-export const hasSomethingToLose = ({ clusterBackup, desired, volumes, schedules }: ClusterState): boolean =>
-  clusterBackup !== undefined || desired.size + volumes.all.size + schedules.size > 0;
+/** A drill, and a cluster that runs nothing, have nothing to lose. */
+export function hasSomethingToLose({
+  clusterBackup,
+  desired,
+  volumes,
+  schedules,
+  recovery,
+}: ClusterState): boolean {
+  if (recovery?.value.drillOf !== undefined) return false;
+  return clusterBackup !== undefined || desired.size + volumes.all.size + schedules.size > 0;
+}
 
 export function lossChecks(state: ClusterState, now: number): Check[] {
   if (!hasSomethingToLose(state)) return [];

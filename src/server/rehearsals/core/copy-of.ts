@@ -49,7 +49,7 @@ const lrpFields = ['restart', 'noRestart', 'hostname', 'domainname', 'extraHosts
 const sidecarFields = ['name', 'imageDigest', 'after', 'waitsFor'] as const;
 const placementFields = ['os', 'arch', 'tags', 'runtime', 'constraints'] as const;
 
-const picked = <T extends object, K extends keyof T>(from: T, fields: readonly K[]): Pick<T, K> =>
+export const picked = <T extends object, K extends keyof T>(from: T, fields: readonly K[]): Pick<T, K> =>
   Object.fromEntries(
     fields.flatMap((name) => (from[name] === undefined ? [] : [[name, from[name]]])),
   ) as Pick<T, K>;
@@ -65,6 +65,8 @@ export interface Copying {
   readonly aliases: readonly string[];
   /** Whether a volume of the real application is storage that every cell reaches. */
   hasDriver(volume: string): boolean;
+  /** `true`: it runs on other hosts than the real one, and their directories are not the same. */
+  readonly isElsewhere?: boolean;
   /** Hears what the copy lacks, such as `the directory /srv of the host`. */
   lacks(what: string): void;
 }
@@ -75,13 +77,16 @@ const socketFolders = ['/run', '/var/run', '/tmp', '/dev', '/proc', '/sys', '/va
 const mayHoldSocket = (source: string): boolean =>
   /\.sock(et)?$/.test(source) || socketFolders.some((one) => isWithin(source, one) || isWithin(one, source));
 
-function mountOf(mount: Mount, everyCell: boolean, { hasDriver, lacks }: Copying): Mount[] {
+function mountOf(mount: Mount, everyCell: boolean, { hasDriver, isElsewhere, lacks }: Copying): Mount[] {
   if (mount.kind === 'volume' && !hasDriver(mount.volume)) {
     const own = picked(mount, ['kind', 'volume', 'each', 'noCopy', 'subpath', 'path', 'readOnly']);
     return [everyCell ? { ...own, each: true } : own];
   }
   if (mount.kind === 'volume') lacks(`volume ${mount.volume} at ${mount.path}, which is shared storage`);
-  else if (timeFiles.includes(mount.source) || (mount.readOnly === true && !mayHoldSocket(mount.source)))
+  else if (
+    timeFiles.includes(mount.source) ||
+    (mount.readOnly === true && !isElsewhere && !mayHoldSocket(mount.source))
+  )
     return [{ kind: 'host', source: mount.source, path: mount.path, readOnly: true }];
   else lacks(`${mount.source} of the host at ${mount.path}`);
   return [];

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
 import type { CellId } from '../../../../model/ids.ts';
+import { drillFaultLines, drillReportLines } from './drill-prose.ts';
 import { type NewHost, ordersOf, type PlanInput, planRestore } from './plan.ts';
 import { choreLines, consequenceLines, faultLines, restoreLines } from './prose.ts';
 import type { Saved, SavedVolume, SavedWork } from './saved.ts';
+import { refuseOtherPurpose } from './steps.ts';
 
 const gb = 1_024 ** 3;
 const hour = 3_600_000;
@@ -60,13 +62,21 @@ function plan(change: Partial<Saved>, more: Partial<PlanInput> = {}) {
     lostImages: [],
     closedSecrets: [],
     uncovered: [],
+    drillLacks: [],
     siteNames: ['shop.example.com'],
     edgeHosts: [],
     publicAddresses: [],
     follows: [],
     ...change,
   };
-  const made = planRestore({ saved, hosts: [host('a'), host('b')], maps: [], begun: undefined, ...more });
+  const made = planRestore({
+    saved,
+    hosts: [host('a'), host('b')],
+    maps: [],
+    begun: undefined,
+    isDrill: false,
+    ...more,
+  });
   const homes = Object.fromEntries(ordersOf(made).map(({ name, cell }) => [name, cell]));
   return { ...made, saved, homes, text: restoreLines(saved, made, 'a', 10 * hour).join('\n') };
 }
@@ -187,4 +197,44 @@ test('the report gives each volume without data its commands, and names the DNS'
   expect(choreLines(made.saved, made, outcome)[0]).toBe(
     'Point the DNS records of shop.example.com to 10.0.0.5.',
   );
+});
+
+const emptyView = {
+  clusterId: 'c',
+  hosts: [],
+  cells: [],
+  isEmpty: false,
+  ownsTarget: false,
+  volumes: [],
+  lrps: [],
+};
+
+test('the report of a drill says what is back, what is wrong, and what it has not tried', () => {
+  const volumes = [volume('data', 2), volume('queue', 'it has no backup')];
+  const made = plan({ volumes, drillLacks: ['vpn runs without privileges'] }, { isDrill: true });
+  expect(made.move.drillOf).toBe('skep-1');
+  const states = [
+    { volume: 'data', state: 'ready' as const, text: '' },
+    { volume: 'queue', state: 'waiting' as const, text: '' },
+  ];
+  const view = {
+    ...emptyView,
+    volumes: states,
+    lrps: [{ guid: 'redis', isStarting: false, text: 'it waits' }],
+  };
+  const faults = drillFaultLines(made.saved, made, { view, failures: [] }, 'drill');
+  expect(drillReportLines(made.saved, { view, faults, tookMs: 60_000, context: 'drill' }).join('\n')).toMatch(
+    /^The drill has failed[^]*1 of 2 volumes, with 2G[^]*after 1970-01-01 01:00[^]*queue has no data: it has no backup[^]*skep why redis --context drill\nNot tried:\n {2}vpn/,
+  );
+});
+
+test('a drill and a real restore never continue each other', () => {
+  const begun = (drillOf?: string) => ({
+    ...emptyView,
+    recovery: { v: 1 as const, at: 1, asOf: 1, heirs: {}, drillOf },
+  });
+  expect(() => refuseOtherPurpose(begun(), true)).toThrow('which is no drill');
+  expect(() => refuseOtherPurpose(begun('skep-1'), false)).toThrow('cannot become the real cluster');
+  expect(() => refuseOtherPurpose(begun('skep-1'), true)).not.toThrow();
+  expect(() => refuseOtherPurpose(begun(), false)).not.toThrow();
 });

@@ -54,6 +54,7 @@ export interface PlanInput {
   readonly hosts: readonly NewHost[];
   /** `--map`: the name of an old host, and a new one as the user has named it. */
   readonly maps: readonly (readonly [string, string])[];
+  readonly isDrill: boolean;
   /** Of a run that was cut. */
   readonly begun: Pick<RecoveryView, 'recovery' | 'volumes'> | undefined;
 }
@@ -61,7 +62,7 @@ export interface PlanInput {
 /** @throws SkepError when the hosts cannot take the backup */
 export function planRestore(input: PlanInput): RestorePlan {
   const { saved, hosts } = input;
-  const move = moveOf(saved, heirsOf(input));
+  const move = { ...moveOf(saved, heirsOf(input)), ...(input.isDrill && { drillOf: saved.clusterId }) };
   const fits = (work: SavedWork) => (host: NewHost) => unmetRule(saved, move, work, host) === undefined;
   const free = new Map(hosts.map((host) => [host, host.freeBytes - reserveBytes]));
   const images = planImages(input, free);

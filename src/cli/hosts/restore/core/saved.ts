@@ -50,6 +50,8 @@ export interface Saved {
   readonly closedSecrets: readonly string[];
   /** Data that no backup holds, such as `host directory /srv/www of shop_web`. */
   readonly uncovered: readonly string[];
+  /** What a drill takes from its services, such as `vpn runs without privileges`. */
+  readonly drillLacks: readonly string[];
   /** The host names of its routes. */
   readonly siteNames: readonly string[];
   /** Empty: the servers took the clients. */

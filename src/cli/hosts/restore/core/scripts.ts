@@ -12,6 +12,27 @@ while [ ! -d "$at" ]; do at=$(dirname "$at"); done
 df -Pk "$at" | awk 'NR == 2 { print $4 }'
 for at in ${folders.map(shellWord).join(' ')}; do if [ -d "$at" ]; then echo "$at"; fi; done`);
 
+/** Prints the sets of volumes that lie on the host. */
+export const setsScript = script(`data=$(setting dataDir); data=\${data:-$root/var/lib/skep}
+ls -d "$data"/volumes/*/set.json "$(cat "$data/volume-folder" 2>/dev/null || echo "$data/volumes")"/*/set.json 2>/dev/null; true`);
+
+/**
+ * It continues when the connection breaks. Skep has given each image that it loaded a tag of its own. These go before the
+ * packages, because an engine with images stays.
+ */
+export const wipeScript = script(`trap '' HUP PIPE
+uninstall() {
+  installer=$current/install.sh; [ -f "$installer" ] || installer=$root/var/lib/skep-install/install.sh
+  said=$(sh "$installer" --uninstall --no-drain --yes "$@" </dev/null 2>&1) || { echo "$said" | tail -n 12 >&2; exit 1; }
+}
+uninstall
+if engine=$(command -v docker || command -v podman); then
+  "$engine" images --format '{{.ID}} {{.Repository}}:{{.Tag}}' |
+    awk '{ tags[$1] = tags[$1] " " $2 } $2 ~ /:skep-[^:\\/]*$/ { own[$1] } END { for (id in own) print tags[id] }' |
+    xargs -r "$engine" rmi >/dev/null 2>&1 || echo 'some images of the backup are in use, and stay'
+fi
+uninstall --purge --delete-volumes`);
+
 /** The input is the backup of the store. Prints where it is now. */
 export const receiveStoreScript = script(
   'mkdir -p "$work" && cat >"$work/cluster.skep-backup" && echo "$work/cluster.skep-backup"',

@@ -1,6 +1,6 @@
 /** What `skep host add --restore` asks of `skep backup step` on a host. It goes through the input, because it holds keys. */
 import { z } from 'zod';
-import { recoveryRoutes } from '../../../../api/recovery/recovery-routes.ts';
+import { type RecoveryView, recoveryRoutes } from '../../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../../base/core/errors.ts';
 import { targetLoginSchema } from '../../../../model/backup-manifest.ts';
 import { moveSchema } from '../../../../model/recovery.ts';
@@ -42,4 +42,16 @@ export function refuseLiving(answering: readonly string[]): void {
       hint: 'a server that is left has newer data than a backup. If most servers are lost, type there: skep server recover. To restore the backup anyway, first switch all old hosts off',
     },
   );
+}
+
+/** A drill never becomes the real cluster, and a cluster that was restored in earnest never counts as a drill. */
+export function refuseOtherPurpose({ clusterId, recovery }: RecoveryView, isDrill: boolean): void {
+  if (isDrill === (recovery?.drillOf !== undefined)) return;
+  throw isDrill
+    ? new SkepError('ResourceConflict', `these hosts are in cluster ${clusterId}, which is no drill`, {
+        hint: 'name spare hosts',
+      })
+    : new SkepError('ResourceConflict', 'these hosts hold a drill, which cannot become the real cluster', {
+        hint: 'to continue the drill, add --drill. To restore in earnest, first type: skep host wipe HOSTS',
+      });
 }

@@ -1,0 +1,53 @@
+/** The end of `skep host add --restore --drill`: a context of its own, the report, and the offer to wipe. */
+
+import { type Cli, isData, printData } from '../../cli.ts';
+import { escapeText } from '../../core/escape.ts';
+import { exitCodes } from '../../core/exit-codes.ts';
+import { patiently } from '../install.ts';
+import { statusOf, type Visits } from '../members.ts';
+import { saveContext, whyUnusable } from '../save-context.ts';
+import type { Remote } from '../ssh.ts';
+import { drillFaultLines, drillReportLines } from './core/drill-prose.ts';
+import type { Outcome } from './core/prose.ts';
+import { type Prepared, planData } from './prepare.ts';
+import { offerWipe } from './wipe.ts';
+
+/** Returns its name. It does not become the current one, so the next command still goes to the living cluster. */
+export async function saveDrillContext(cli: Cli, server: Remote, name: string | undefined): Promise<string> {
+  const status = await patiently(cli, cli.note, () => statusOf(server));
+  const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, name));
+  const why = await whyUnusable(cli, saved, server, status);
+  if (why !== undefined)
+    cli.warn(escapeText(`skep: the context ${saved.name} does not work from here: ${why}`));
+  return saved.name;
+}
+
+interface Drilled extends Pick<Outcome, 'view' | 'failures'> {
+  readonly tookMs: number | undefined;
+  readonly context: string;
+}
+
+/** Returns the exit status. */
+export async function endDrill(
+  cli: Cli,
+  visits: Visits,
+  prepared: Prepared,
+  drilled: Drilled,
+): Promise<number> {
+  const {
+    backup: { saved },
+    plan,
+    found,
+  } = prepared;
+  const { tookMs, context } = drilled;
+  const faults = drillFaultLines(saved, plan, drilled, context);
+  const isWhole = faults.length === 0;
+  if (isData(cli)) await printData(cli, { ...planData(prepared), isWhole, left: faults, tookMs, context });
+  else for (const line of drillReportLines(saved, { ...drilled, faults })) cli.print(escapeText(line));
+  const code = await offerWipe(
+    cli,
+    visits,
+    found.plan.hosts.map(({ destination }) => destination),
+  );
+  return isWhole ? code : exitCodes.partial;
+}

@@ -1,0 +1,116 @@
+/** `skep host wipe`: removes a drill from its hosts. It touches no host of a real cluster. */
+import { Command } from 'commander';
+import { SkepError } from '../../../base/core/errors.ts';
+import { plural, shellWord, someOf } from '../../../base/core/text.ts';
+import { isDrill } from '../../../model/recovery.ts';
+import { type Cli, runCli } from '../../cli.ts';
+import { escapeText } from '../../core/escape.ts';
+import { exitCodes } from '../../core/exit-codes.ts';
+import { withGlobals } from '../../flags.ts';
+import type { Host } from '../../io.ts';
+import { confirm, mayAsk } from '../../prompt.ts';
+import { checkDestination } from '../core/ssh-words.ts';
+import { type Visited, type Visits, withVisits } from '../members.ts';
+import { contextOf } from '../save-context.ts';
+import { forHosts, printRefusals } from '../survey.ts';
+import { wipeScript } from './core/scripts.ts';
+
+const wipeDeadlineMs = 30 * 60_000;
+
+const manual = `
+Removes what 'skep host add --restore --drill' has put on these hosts: Skep, the containers,
+the volumes, the secrets and the images of the backup. Images from registries stay. It also
+removes the context of the drill. It refuses every host that is in a real cluster.
+
+Example:
+  $ skep host wipe root@spare-a root@spare-b`;
+
+export function hostWipeCommand(host: Host): Command {
+  const command = new Command('wipe')
+    .summary('remove the drill of a restore from its hosts')
+    .description('Removes a drill from its hosts over SSH, with all its data.')
+    .argument('<hosts...>', 'USER@HOST, ssh://USER@HOST:PORT, or a name from ~/.ssh/config')
+    .option('--plan', 'show what would happen, and change nothing')
+    .addHelpText('after', manual)
+    .action((hosts: string[], { plan }: { readonly plan?: boolean }) =>
+      runCli(host, command, (cli) =>
+        withVisits(cli, async (visits) => {
+          const drilled = await drilledHosts(cli, visits, [...new Set(hosts.map(checkDestination))]);
+          for (const { destination, facts } of drilled)
+            cli.note(escapeText(`${destination} holds ${facts.cluster}.`));
+          if (plan === true) return exitCodes.done;
+          if (drilled.length > 0) await confirm(cli, questionOf(drilled));
+          return await wipe(cli, drilled);
+        }),
+      ),
+    );
+  return withGlobals(command);
+}
+
+const questionOf = (hosts: readonly Visited[]): string =>
+  escapeText(
+    `Wipe ${someOf(
+      hosts.map(({ destination }) => destination),
+      10,
+    )}? That deletes Skep and all data of the drill there.`,
+  );
+
+/** Asks each host anew. One without a cluster is wiped already. */
+async function drilledHosts(cli: Cli, visits: Visits, destinations: readonly string[]): Promise<Visited[]> {
+  const drilled: Visited[] = [];
+  const named = destinations.map((destination) => ({ destination }));
+  const refusals = await forHosts(cli, named, async ({ destination }) => {
+    const host = await visits.revisit(await visits.visit(destination));
+    const { cluster } = host.facts;
+    if (cluster === '') return cli.note(escapeText(`${destination} holds no drill.`));
+    if (isDrill(cluster)) return void drilled.push(host);
+    throw new SkepError('InvalidStateTransition', `it is in cluster ${cluster}, which is no drill`, {
+      hint: 'leave it out. To take a host out of a real cluster: skep host rm',
+    });
+  });
+  printRefusals(cli, refusals);
+  const [first] = refusals;
+  if (first === undefined) return drilled;
+  throw new SkepError(
+    first.error.code,
+    `${plural(refusals.length, 'host')} cannot be wiped, so nothing was changed`,
+  );
+}
+
+async function wipe(cli: Cli, hosts: readonly Visited[]): Promise<number> {
+  const failures = await forHosts(cli, hosts, async ({ destination, remote }) => {
+    cli.note(escapeText(`Wiping ${destination}…`));
+    const left = (await remote.must(wipeScript, { deadlineMs: wipeDeadlineMs })).trim();
+    cli.note(escapeText(`${destination} is wiped${left && `, but ${left}`}.`));
+  });
+  printRefusals(cli, failures);
+  if (failures.length > 0) {
+    cli.warn(escapeText(`skep: the data of the drill may still be there. Type: ${commandOf(failures)}`));
+    return exitCodes.partial;
+  }
+  for (const id of new Set(hosts.map(({ facts }) => facts.cluster))) {
+    const context = contextOf(cli, id);
+    if (context === undefined) continue;
+    if (cli.io.contexts.current === context.name) cli.io.contexts.use(undefined);
+    cli.io.contexts.remove(context.name);
+  }
+  return exitCodes.done;
+}
+
+const commandOf = (hosts: readonly { readonly destination: string }[]): string =>
+  `skep host wipe ${hosts.map(({ destination }) => shellWord(destination)).join(' ')}`;
+
+/** At the end of a drill. `--yes` has agreed only to the drill, so that a script can look at the data. */
+export async function offerWipe(cli: Cli, visits: Visits, destinations: readonly string[]): Promise<number> {
+  if (cli.flags.yes !== true && mayAsk(cli)) {
+    const hosts = await drilledHosts(cli, visits, destinations);
+    const isWanted = await confirm(cli, questionOf(hosts)).then(
+      () => true,
+      () => false,
+    );
+    if (isWanted) return await wipe(cli, hosts);
+  }
+  const command = commandOf(destinations.map((destination) => ({ destination })));
+  cli.warn(escapeText(`The hosts hold your data and your secrets. To wipe them: ${command}`));
+  return exitCodes.done;
+}

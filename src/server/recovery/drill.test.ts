@@ -1,0 +1,19 @@
+/** What the API of a drill takes. */
+import { expect, onTestFinished, test } from 'vitest';
+import { startTlsServer } from '../../../test/kit/tls-server.ts';
+
+test('a drill shows its state and adds users, but starts nothing new and gets no target', async () => {
+  const server = await startTlsServer({ more: { clusterId: 'drill-test' } });
+  onTestFinished(() => server.close());
+  const client = server.client(await server.holder('ann', ['admin', 'console']));
+  const limits = { signal: AbortSignal.timeout(10_000) };
+  const refused = [
+    () => client.call('desireLrp', { body: { guid: 'web', image: 'web:1' } }, limits),
+    () =>
+      client.call('setClusterBackup', { body: { target: '/var/backups/skep/a', takeOver: true } }, limits),
+    () => client.call('setHttpsSettings', { body: {} }, limits),
+  ];
+  for (const call of refused) await expect(call()).rejects.toThrow('cluster drill-test is a drill');
+  expect((await client.call('listLrps', { query: {} }, limits)).rows).toEqual([]);
+  await client.call('createToken', { body: { role: 'cell', ttlMs: 60_000, uses: 1 } }, limits);
+});

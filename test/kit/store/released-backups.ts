@@ -1,0 +1,10 @@
+/** Files of `skep backup save` that released commits have written. released/make.sh says what is in them. */
+import { join } from 'node:path';
+
+export const releasedPassphrase = 'five words that nobody guesses';
+
+export const releasedBackups = [
+  { commit: '2c18f6e', lrps: ['web'] },
+  { commit: '186cbe85', lrps: ['db', 'web'] },
+  { commit: 'ebac42c1', lrps: ['db', 'web'] },
+].map((one) => ({ ...one, file: join(import.meta.dirname, 'released', `${one.commit}.skep-backup`) }));
