@@ -20,6 +20,8 @@ export const viewQuerySchema = z.strictObject({
       cell: z.string().optional(),
       domain: z.string().optional(),
       subject: z.string().optional(),
+      /** Only LRPs of applications, those that are not well, and others until there are this many. */
+      overview: z.number().int().min(0).max(windowRowsMax).optional(),
     })
     .default({}),
   /** The text after `/`. core/view-filter.ts explains it. '': everything. */

@@ -4,7 +4,8 @@ import { type StateReplica, stateReplica } from '../../../test/kit/store/state-r
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { type ViewQuery, viewQuerySchema } from '../../api/views/view-shapes.ts';
 import { silentLog } from '../../base/log.ts';
-import { eventKey, eventPrefix } from '../../store/core/keys.ts';
+import { applicationSchema } from '../../model/application-record.ts';
+import { applicationKey, eventKey, eventPrefix } from '../../store/core/keys.ts';
 import { ViewHub } from './hub.ts';
 import type { Lease } from './window.ts';
 
@@ -177,4 +178,42 @@ test('views have a bounded number of places', () => {
   expect(() => hub.enter()).toThrow('already has 256 open views');
   leave[0]?.();
   hub.enter();
+});
+
+describe('the overview of LRPs', () => {
+  const running = (guid: string) => buildActual({ guid, state: 'RUNNING', cellId: 'a', routable: true });
+  const calm = Array.from({ length: 50 }, (_, at) => `calm-${String(at).padStart(2, '0')}`);
+  const shop = {
+    v: 1,
+    name: 'shop',
+    history: [{ number: 1, at: builtAt, by: 'tom', message: '', changes: [], outcome: 'done' }],
+    services: [{ name: 'web', guid: 'shop_web', needs: [] }],
+    routes: [],
+    secrets: [],
+    filled: {},
+    middlewares: [],
+    apply: { id: 'first', kind: 'up', at: builtAt, by: 'tom', steps: [], endedAt: builtAt },
+  };
+  const addShop = () => replica.write({ [applicationKey('shop')]: applicationSchema.parse(shop) });
+  const overview = (): Lease => acquire({ kind: 'lrps', scope: { overview: 3 } });
+  beforeEach(() => {
+    const desired = [...calm, 'zebra'].map((guid) => buildDesired({ guid }));
+    replica.put({
+      desired: [...desired, buildDesired({ guid: 'shop_web', domain: 'shop' })],
+      actual: [...calm, 'shop_web'].map(running),
+    });
+  });
+
+  test('has the services of applications and what is not well, and fills up with others', () => {
+    addShop();
+    expect(keys(overview())).toEqual(['calm-00', 'calm-01', 'shop_web', 'zebra']);
+  });
+
+  test('follows who breaks, who gets well, and a new application', async () => {
+    const lease = overview();
+    replica.put({ actual: [running('zebra'), buildActual({ guid: 'calm-40' }), running('calm-41')] });
+    addShop();
+    await clock.advance(10);
+    expect(keys(lease)).toEqual(['calm-00', 'calm-01', 'calm-02', 'calm-40', 'shop_web']);
+  });
 });

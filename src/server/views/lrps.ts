@@ -11,6 +11,7 @@ import { lrpsTouched } from '../images/pulls.ts';
 import { recordsOf } from '../rows.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
 import type { LrpTally } from './lrp-counts.ts';
+import { Overview, servicesOf } from './overview.ts';
 import { clipText, labelText, noLabels, type Scope, usedValues, type ViewSource } from './source.ts';
 
 export const desiredOf = (state: ClusterState, guid: string): DesiredLrp | undefined =>
@@ -69,22 +70,39 @@ function guidsOn(state: ClusterState, cell: string): Set<string> {
 /** The metrics of larger LRPs are sums of many, and hardly change within 15 s. */
 const measuredMax = 100;
 
-export function lrpsSource(context: SourceContext): ViewSource {
-  const { counter, figures } = context;
+/** Which LRPs a list has. */
+function membersOf({
+  counter,
+}: SourceContext): Pick<ViewSource, 'scopes' | 'keys' | 'touched' | 'estimate' | 'stateOf'> {
+  const chosen = new Overview();
   return {
-    keyColumn: 'lrp',
-    scopes: ['guid', 'cell', 'domain'],
-    keys(state, { guid, cell }) {
+    scopes: ['guid', 'cell', 'domain', 'overview'],
+    keys(state, { guid, cell, overview }) {
       if (guid !== undefined) return [guid];
+      if (overview !== undefined) return chosen.keys(state, overview);
       return cell === undefined ? state.desired.keys() : guidsOn(state, cell);
     },
-    touched: lrpsTouched,
-    estimate: (state, { guid }) => (guid === undefined ? state.desired.size : 1),
+    touched(touched, state, { overview }) {
+      const guids = lrpsTouched(touched, state);
+      // A new application may take over LRPs that do not change.
+      return overview !== undefined && touched.applications ? [...guids, ...servicesOf(state)] : guids;
+    },
+    estimate: (state, { guid, overview }) => (guid === undefined ? (overview ?? state.desired.size) : 1),
     stateOf(state, guid, scope) {
+      const { overview } = scope;
+      if (overview !== undefined && !chosen.admit(state, guid as ProcessGuid, overview)) return undefined;
       const desired = desiredOf(state, guid);
       if (desired === undefined || !isInScope(state, desired, scope)) return undefined;
       return lrpState(desired, counter.of(state, desired.guid));
     },
+  };
+}
+
+export function lrpsSource(context: SourceContext): ViewSource {
+  const { counter, figures } = context;
+  return {
+    keyColumn: 'lrp',
+    ...membersOf(context),
     healthOf(state, guid) {
       const desired = desiredOf(state, guid);
       return desired && healthOf(state, desired, counter.of(state, desired.guid), context).health;

@@ -58,6 +58,11 @@ export class LrpWatch {
   /** When an instance of it came back after a crash. */
   readonly #recovered = new Map<ProcessGuid, Millis>();
 
+  /** The LRPs that lack an instance, or have one with a problem. */
+  get unwell(): Pick<ReadonlySet<ProcessGuid>, 'has' | 'keys'> {
+    return this.#unwell;
+  }
+
   /** The definition of an LRP has changed. */
   desired(guid: ProcessGuid, before: DesiredLrp | undefined, after: DesiredLrp | undefined): void {
     const wanted = wantedOf(after);
