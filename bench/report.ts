@@ -18,6 +18,8 @@ export interface BenchReport extends Measured {
 
 export interface BenchOptions {
   readonly quick: boolean;
+  /** The checkout of another release, for a bench that can measure it as a peer. */
+  readonly beside?: string | undefined;
   say(line: string): void;
 }
 
@@ -29,6 +31,8 @@ export interface RatioOf {
 
 export interface BenchModule {
   readonly ratioOf: RatioOf;
+  /** It takes `beside`. */
+  readonly takesCheckout?: true;
   measure(options: BenchOptions): Promise<Measured>;
 }
 

@@ -14,19 +14,27 @@ const folder = fileURLToPath(new URL('.', import.meta.url));
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { quick: { type: 'boolean', default: false }, json: { type: 'boolean', default: false } },
+    options: {
+      quick: { type: 'boolean', default: false },
+      json: { type: 'boolean', default: false },
+      beside: { type: 'string' },
+    },
   });
   const [name] = positionals;
   const names = readdirSync(folder).flatMap((file) => /^(.*)\.bench\.ts$/.exec(file)?.[1] ?? []);
   if (name === undefined || !existsSync(`${folder}${name}.bench.ts`)) {
     process.stderr.write(
-      `usage: npm run --silent bench -- NAME [--quick] [--json]\nNAME: ${names.join(', ')}\n`,
+      `usage: npm run --silent bench -- NAME [--quick] [--json] [--beside CHECKOUT]\nNAME: ${names.join(', ')}\n`,
     );
     return 2;
   }
   const bench = (await import(`./${name}.bench.ts`)) as BenchModule;
+  if (values.beside !== undefined && !bench.takesCheckout) {
+    process.stderr.write(`${name} cannot measure another checkout: leave out --beside\n`);
+    return 2;
+  }
   const say = (line: string): boolean => process.stderr.write(`${line}\n`);
-  const measured = await measure(bench, { quick: values.quick, say });
+  const measured = await measure(bench, { quick: values.quick, beside: values.beside, say });
   const report: BenchReport = {
     bench: name,
     ...measured,

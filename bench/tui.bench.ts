@@ -5,20 +5,21 @@
  * `idle` is the budget's case, because nothing on the screen changes. With `figures`, all figures on the screen change
  * every two seconds. With `busy`, 80 changes a second are on the screen, too.
  * All that is on the list of instances. The figures with `tree_` are of the first page of a cluster with an application.
+ * `--beside CHECKOUT` measures the large cluster with that release too, and leaves out the small one.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join, resolve as resolvePath } from 'node:path';
 import { spawn as spawnPty } from '@lydell/node-pty';
 import { withDeadline } from '../src/base/clock.ts';
 import { systemClock } from '../src/base/node/system-clock.ts';
-import { buildBundle } from './bundle.ts';
+import type { buildBundle } from './bundle.ts';
 import { fullUnits, instancesPerUnit } from './mix.ts';
 import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 
 export const ratioOf = { figure: 'p99_ms', better: 'less' } as const;
+export const takesCheckout = true;
 
 const size = { cols: 120, rows: 40 };
 /** Apart from each other as a person presses them, never in step with anything. */
@@ -26,14 +27,37 @@ const keyEveryMs = 70;
 const keyDeadlineMs = 5_000;
 const serverDeadlineMs = 120_000;
 /** Until the answers to what was done before are on the screen. */
-const settleMs = 4_000;
+const settleMs = 2_500;
+const starts = 11;
 /** Down, up, a page down, a page up, the end, the beginning: each makes another frame. */
 const keys = ['\x1b[B', '\x1b[B', 'k', '\x1b[6~', '\x1b[6~', '\x1b[5~', 'G', 'k', 'g', 'j'];
 
-export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
-  const samples = quick ? 60 : 600;
-  const overMs = quick ? 4_000 : 15_000;
-  const bundle = await buildBundle();
+const here = resolvePath(import.meta.dirname, '..');
+
+interface Amount {
+  readonly units: number;
+  readonly samples: number;
+  readonly overMs: number;
+}
+
+export async function measure({ quick, beside, say }: BenchOptions): Promise<Measured> {
+  const large = quick
+    ? { units: fullUnits / 10, samples: 60, overMs: 4_000 }
+    : { units: fullUnits, samples: 300, overMs: 12_000 };
+  const measured = async (checkout: string, amount: Amount): Promise<Measurements> => {
+    const figures = await measureRelease(checkout, amount);
+    say(`${checkout}, ${amount.units * instancesPerUnit} instances: ${JSON.stringify(figures)}`);
+    return figures;
+  };
+  const small = beside ? {} : prefixed('small', await measured(here, { ...large, units: 1 }));
+  const peers = beside ? { release: await measured(resolvePath(beside), large) } : {};
+  return { ours: { ...small, ...(await measured(here, large)) }, peers, samples: large.samples };
+}
+
+/** Each release builds its own program, and has its own server. */
+async function measureRelease(checkout: string, amount: Amount): Promise<Measurements> {
+  const builder = (await import(join(checkout, 'bench/bundle.ts'))) as { buildBundle: typeof buildBundle };
+  const bundle = await builder.buildBundle();
   const folder = mkdtempSync(join(tmpdir(), 'skep-tui-'));
   const env = {
     ...process.env,
@@ -42,41 +66,38 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
     TERM: 'xterm-256color',
     LANG: 'C.UTF-8',
   };
-  const figures: Record<string, number> = {};
+  let server: BenchServer | undefined;
   try {
-    for (const [name, units] of [
-      ['small', 1],
-      ['large', quick ? fullUnits / 10 : fullUnits],
-    ] as const) {
-      const server = await startServer(units, join(folder, `${name}.sock`));
-      say(`${name}: ${units * instancesPerUnit} instances are served`);
-      try {
-        const program = [...bundle.program, 'ui', '--server', server.address];
-        // The first run fills the cache of compiled code, as the first run after an installation does.
-        await (await openUi(program, env)).close();
-        const list = await measureUi(await openUi(program, env), server, { samples, overMs });
-        const made = {
-          ...list,
-          ...(await measureTree(() => openUi(program, env, /apps\].*\d\/\d/s), server, samples)),
-        };
-        Object.assign(figures, prefixed(name, made));
-        say(`${name}: ${JSON.stringify(made)}`);
-      } finally {
-        server.stop();
-      }
-    }
+    server = await startServer(checkout, amount.units, join(folder, 'api.sock'));
+    const program = [...bundle.program, 'ui', '--server', server.address];
+    const list = {
+      ...(await measureStarts(() => openUi(program, env))),
+      ...(await measureUi(await openUi(program, env), server, amount)),
+    };
+    if (checkout !== here) return list;
+    const openTree = (): Promise<Ui> => openUi(program, env, /apps\].*\d\/\d/s);
+    return { ...list, ...(await measureTree(openTree, server, amount.samples)) };
   } finally {
+    server?.stop();
     bundle.remove();
     rmSync(folder, { recursive: true, force: true });
   }
-  return { ours: figures, peers: {}, samples };
 }
 
-/** The figures of the large cluster have the plain names: they are what the budget is about. */
-function prefixed(name: string, figures: Measurements): Record<string, number> {
-  const prefix = name === 'large' ? '' : `${name}_`;
-  return Object.fromEntries(Object.entries(figures).map(([key, value]) => [prefix + key, value]));
+/** At the first start the server sorts the list, which it then keeps for a while. */
+async function measureStarts(open: () => Promise<Ui>): Promise<Measurements> {
+  const times: number[] = [];
+  while (times.length <= starts) {
+    const ui = await open();
+    times.push(ui.startMs);
+    await ui.close();
+  }
+  const [first = 0, ...later] = times;
+  return { first_start_ms: first, start_ms: median(later) };
 }
+
+const prefixed = (name: string, figures: Measurements): Measurements =>
+  Object.fromEntries(Object.entries(figures).map(([key, value]) => [`${name}_${key}`, value]));
 
 interface BenchServer {
   readonly address: string;
@@ -85,8 +106,8 @@ interface BenchServer {
   stop(): void;
 }
 
-async function startServer(units: number, socketPath: string): Promise<BenchServer> {
-  const script = fileURLToPath(new URL('tui/server.ts', import.meta.url));
+async function startServer(checkout: string, units: number, socketPath: string): Promise<BenchServer> {
+  const script = join(checkout, 'bench/tui/server.ts');
   const child: ChildProcess = spawn(
     process.execPath,
     ['--max-old-space-size=4096', script, String(units), socketPath],
@@ -161,17 +182,13 @@ async function openUi(program: readonly string[], env: NodeJS.ProcessEnv, isFull
 
 /** A slow machine needs seconds to open a list of 250,000. Its first frame is not part of the idle time. */
 async function untilListIsOpen(ui: Ui): Promise<void> {
-  for (let tries = 0, before = -1; tries < 5 && ui.written() !== before; tries++) {
+  for (let tries = 0, before = -1; tries < 8 && ui.written() !== before; tries++) {
     before = ui.written();
     await pause(settleMs);
   }
 }
 
-async function measureUi(
-  ui: Ui,
-  server: BenchServer,
-  { samples, overMs }: { readonly samples: number; readonly overMs: number },
-): Promise<Measurements> {
+async function measureUi(ui: Ui, server: BenchServer, { samples, overMs }: Amount): Promise<Measurements> {
   try {
     ui.type(':instances\r');
     server.say('elsewhere');
@@ -186,7 +203,6 @@ async function measureUi(
     const busy = await overTime(ui, overMs);
     return {
       ...ofKeys,
-      start_ms: ui.startMs,
       idle_bytes_per_s: idle.bytesPerS,
       figures_bytes_per_s: figures.bytesPerS,
       busy_bytes_per_s: busy.bytesPerS,
@@ -208,12 +224,13 @@ async function measureTree(
   server.say('application');
   server.say('figures');
   await pause(settleMs);
+  const ofStarts = await measureStarts(open);
   const ui = await open();
   try {
     await pause(settleMs);
     return prefixed('tree', {
       ...(await measureKeys(ui, samples)),
-      start_ms: ui.startMs,
+      ...ofStarts,
       rss_mb: rssMb(ui.pid),
     });
   } finally {
@@ -258,12 +275,11 @@ function percentile(values: readonly number[], share: number): number {
 const rssMb = (pid: number): number =>
   Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) / 1_024;
 
-function cpuMs(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    .replace(/^.*\) /, '')
-    .split(' ');
-  return (Number(fields[11]) + Number(fields[12])) * 10;
-}
+/** Of all threads. /proc/PID/stat counts in steps of 10 ms, which is too coarse for an idle process. */
+const cpuMs = (pid: number): number =>
+  readdirSync(`/proc/${pid}/task`)
+    .map((thread) => Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10))
+    .reduce((sum, ns) => sum + ns / 1e6, 0);
 
 const pause = (ms: number): Promise<void> => systemClock.sleep(ms, AbortSignal.timeout(ms + 60_000));
 
