@@ -185,7 +185,7 @@ test('plan a rollback', async () => {
 
 test('run a schedule', async () => {
   await select(/schedule db_vacuum/);
-  await press('r', /Run schedule shop_db_vacuum/);
+  await press('X', /Run schedule shop_db_vacuum/);
   await press('\t\r', /schedule db_vacuum +succeeded/);
 });
 

@@ -230,7 +230,7 @@ describe('consoles', () => {
     const terminal = await openUi();
     await command(terminal, 'instances web');
     await terminal.untilScreen(/✓ web\/0 /);
-    terminal.type('s');
+    terminal.type('$');
     await terminal.untilScreen(/^\/ #$/m);
     terminal.type('stty size; echo first-$((40+2))\r');
     await terminal.untilScreen(/^22 80[\s\S]*first-42/m);
@@ -257,7 +257,7 @@ describe('consoles', () => {
     const terminal = await openUi();
     await command(terminal, 'instances api');
     await terminal.untilScreen(/✓ api\/0 /);
-    terminal.type('s');
+    terminal.type('$');
     await terminal.untilScreen(/^\/ #$/m);
     terminal.type('echo kept-$((60+4))\r');
     await terminal.untilScreen(/kept-64/);
@@ -331,7 +331,7 @@ describe('trouble', () => {
     await terminal.untilScreen(/✓ web\/0 /);
     terminal.type(`/^web.${far?.index ?? 0}${keys.enter}`);
     await terminal.untilScreen(/ 1 of 3/);
-    terminal.type('s');
+    terminal.type('$');
     await terminal.untilScreen(/^\/ #$/m);
     terminal.type('echo before-$((70+5))\r');
     await terminal.untilScreen(/before-75/);

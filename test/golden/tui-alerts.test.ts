@@ -31,7 +31,7 @@ function open(keys = '', value = alertsAnswer) {
 
 test.each([
   ['alerts', ''],
-  ['alerts-mute', 'm'],
+  ['alerts-mute', 'Q'],
 ])('%s', async (name, keys) => {
   const theme = roleTheme(unicodeGlyphs);
   await expect(screenText(open(keys).app.draw(theme), theme)).toMatchFileSnapshot(
@@ -44,7 +44,7 @@ test('without a channel it says how to add one', () => {
 });
 
 test.each([
-  ['m enter enter enter', 'muteAlerts', { body: { target: 'shop_web', forMs: 3_600_000 } }],
+  ['Q enter enter enter', 'muteAlerts', { body: { target: 'shop_web', forMs: 3_600_000 } }],
   ['j ctrl-d right enter', 'removeAlertChannel', { params: { name: 'mail' } }],
   ['G ctrl-d right enter', 'unmuteAlerts', { query: { target: 'host-c' } }],
 ])('%s calls %s', (keys, route, input) => {
@@ -54,17 +54,17 @@ test.each([
 test.each([
   [{}, 'mail accepted the test from h1'],
   [{ failure: 'nothing listens' }, 'The test from h1 failed: nothing listens'],
-])('t tests the channel, and says what happened: %j', (result, words) => {
-  const { app, calls, screen } = open('j t');
+])('X tests the channel, and says what happened: %j', (result, words) => {
+  const { app, calls, screen } = open('j X');
   expect(calls()).toMatchObject([{ route: 'testAlertChannel', input: { params: { name: 'mail' } } }]);
   for (const { page, id } of calls())
     app.send({ kind: 'answer', page, id, value: { server: 'h1', ...result } });
   expect(screen()).toContain(words);
 });
 
-test('t also works on the alert about a channel', () => {
+test('X also works on the alert about a channel', () => {
   const firing = alertsAnswer.firing.map((alert) => ({ ...alert, code: 'alert.channel', subject: 'mail' }));
-  expect(open('t', { ...alertsAnswer, firing }).calls()).toMatchObject([
+  expect(open('X', { ...alertsAnswer, firing }).calls()).toMatchObject([
     { input: { params: { name: 'mail' } } },
   ]);
 });

@@ -148,13 +148,13 @@ test.each<[string, RouteName, object]>([
   ['volumes|t tab enter', 'takeOverVolume', { params: uploads, body: { copies: ['c1'] } }],
   ['volumes|B enter enter tab enter', 'restoreVolume', { params: uploads, body: { backup: '4f2a91c0' } }],
   [`volumes|. / o f f enter enter ${typed('shop/uploads')}`, 'removeStandby', { params: uploads }],
-  ['volumes shop/db|M enter enter', 'moveVolume', { params: db, body: { cell: 'host-b' } }],
+  ['volumes shop/db|ctrl-g enter enter', 'moveVolume', { params: db, body: { cell: 'host-b' } }],
   [
-    'volumes shop/db|s 1 h enter enter enter',
+    'volumes shop/db|K 1 h enter enter enter',
     'setStandby',
     { params: db, body: { everyMs: 3_600_000, cell: null } },
   ],
-  ['volumes shop/db|r tab enter', 'setStandby', { params: db, body: { now: true } }],
+  ['volumes shop/db|X tab enter', 'setStandby', { params: db, body: { now: true } }],
   ['volumes shop/db|b tab enter', 'startVolumeBackup', { params: db }],
   ['volumes shop/db|G B tab enter', 'restoreVolume', { params: db, body: { backup: '77b0e2d1' } }],
   [
@@ -163,7 +163,7 @@ test.each<[string, RouteName, object]>([
     { query: { ifId: 'id-db', set: 'a1' } },
   ],
   [`volumes shop/old|ctrl-d ${typed('shop/old')}`, 'removeVolume', { query: { ifId: 'id-old' } }],
-  ['volumes shop/cache|x tab enter', 'cancelVolumeJob', { params: { name: 'cache' } }],
+  ['volumes shop/cache|z tab enter', 'cancelVolumeJob', { params: { name: 'cache' } }],
   ['apps shop|H G B tab enter', 'applyApplication', { body: { to: 1, basis: 'seen' } }],
   [`|ctrl-d ${typed('shop')}`, 'removeApplication', { params: { name: 'shop' } }],
 ])('%s calls %s, but not before its last key, and not in read-only mode', (line, route, input) => {

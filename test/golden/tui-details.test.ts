@@ -87,12 +87,12 @@ describe('with keys', () => {
     const lets = driveDetails((all) => all.cell('host-12'), largeScreen);
     await goldenScreen(lets, 'detail-cell-host-shell');
     const refuses = open('cell', largeScreen);
-    refuses.press('s');
+    refuses.press('$');
     await goldenScreen(refuses, 'detail-cell-no-host-shell');
   });
   test('a tree with a branch unfolded', async () => {
     const app = open('tree');
-    app.press('down', 'down', 'space', 'down', 'down');
+    app.press('down', 'down', 'right', 'down', 'down');
     await goldenScreen(app, 'detail-tree-unfolded');
   });
   test('a text that is searched, then filtered', async () => {

@@ -148,11 +148,11 @@ test.each([
   expect(asked()).toBe(present);
 });
 
-test('x and a filter show the other fields of a line', async () => {
+test('* and a filter show the other fields of a line', async () => {
   const { app, press, screen } = openShop({ size: { columns: 160, rows: 24 } });
-  await press('l', 'x');
+  await press('l', '*');
   expect(screen()).toContain('"user":"ann"');
-  await press('x');
+  await press('*');
   expect(screen()).toContain('INFO  GET /cart 200 (+2)');
   app.type('/ann');
   expect(screen()).toContain('"user":"ann"');

@@ -62,7 +62,7 @@ async function panes(): Promise<Frame> {
     screens: (id) => screens.get(id),
   });
   app.send({ kind: 'status', status: clusterStatus, skewMs: 0 });
-  app.press('s', 'ctrl-]', '|');
+  app.press('$', 'ctrl-]', '|');
   return app.draw();
 }
 

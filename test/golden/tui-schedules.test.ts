@@ -33,8 +33,8 @@ test.each([
 });
 
 test.each([
-  ['r', 'runSchedule', 'shop_db_dump'],
-  ['j p', 'pauseSchedule', 'report'],
+  ['X', 'runSchedule', 'shop_db_dump'],
+  ['j Z', 'pauseSchedule', 'report'],
   ['G u', 'resumeSchedule', 'sync'],
 ])('%s asks, and then calls %s', (keys, route, name) => {
   const changes = (typed: string) =>

@@ -47,7 +47,7 @@ async function golden(app: TuiApp, name: string, look = theme): Promise<void> {
 /** As if the operator had typed another image and seen the plan. */
 function planned(size: Size): TuiApp {
   const app = open((pages) => pages.list({ kind: 'lrps' }), size, { phase: 'ended' });
-  app.press('u', 'backspace', '1', 'enter');
+  app.press('i', 'backspace', '1', 'enter');
   const page = app.model.dialogs.at(-1)?.key ?? '';
   app.send({ kind: 'answer', page, id: 'plan', value: updatePlan });
   return app;

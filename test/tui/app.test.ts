@@ -78,10 +78,10 @@ describe('pages', () => {
     expect(screen(app).split('\n')[1]).toMatch(/\[2:cells .\].* instances on host-04/);
   });
 
-  test('on a page of logs digits choose the time', () => {
+  test('on a page of logs digits open the tabs too', () => {
     const app = open();
     app.press('l', '1', '2');
-    expect(crumbs(app).at(-1)).toMatch(/^logs/);
+    expect(crumbs(app).at(-1)).toBe('cells');
   });
 
   test('the first page is not left by going back', () => {

@@ -82,3 +82,34 @@ describe.each(Object.entries(modes))('for %s', (mode, options) => {
     else expect(changes).toEqual([]);
   });
 });
+
+describe('a key of release 0.2.0 that means something else now', () => {
+  test.each([
+    ['2', 'host-a', 'r', '"drain" is now D, not r'],
+    ['enter', 'db/0', 's', '"shell in a pane" is now $, not s'],
+    ['5', '  web', 'u', '"image" is now i, not u'],
+    ['5', 'volume db', 's', '"standby" is now K, not s'],
+    ['5', 'volume db', 'm', '"move" is now Ctrl-G, not m'],
+    ['l', '', '2', '"1m" is now F2, not 2'],
+  ])('on page %s, row "%s", %s says: %s', async (page, row, key, text) => {
+    const { press, select, screen } = openShop();
+    await press(page);
+    if (row !== '') select(row);
+    await press(key);
+    expect(screen()).toContain(text);
+  });
+
+  test('says so only once if its new meaning works there', async () => {
+    const { app, press } = openShop();
+    await press('l', '2', '5', 'l', '2');
+    expect(app.model.messages.filter(({ text }) => text.includes('F2'))).toHaveLength(1);
+    expect(topOf(app.model).page.kind).toBe('cells');
+  });
+});
+
+test('after a form has refused its field, the next keys correct that field', async () => {
+  const { press, select, screen } = openShop();
+  select('  web');
+  await press('s', 'q', 'enter', 'enter', 'backspace', '7');
+  expect(screen()).toContain('skep scale shop_web 7');
+});

@@ -56,7 +56,7 @@ const screen = (): string => frameText(app.draw());
 const place = (): string | undefined => app.model.stack.at(-1)?.page.place?.(contextOf(app.model));
 /** The row that Enter would open. */
 function underCursor(): string | undefined {
-  app.send({ kind: 'key', key: { name: 'c', text: 'c', bytes: 'c' } });
+  app.send({ kind: 'key', key: { name: 'Y', text: 'Y', bytes: 'Y' } });
   const last = app.effects.at(-1);
   return last !== undefined && 'effect' in last && last.effect.do === 'copy' ? last.effect.text : undefined;
 }

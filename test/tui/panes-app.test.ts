@@ -110,7 +110,7 @@ function start() {
 test('a shell, a second one beside it, typing in both, a lost line, and back to the page', async () => {
   const { terminal, cell, ended, settle, clock } = start();
   await settle();
-  terminal.type('s');
+  terminal.type('$');
   await settle();
   expect(cell(0).query).toMatchObject({ target: 'web/0', columns: 80, rows: 22 });
   await cell(0).opens('cell-1.a');
@@ -195,7 +195,7 @@ test('the whole screen is handed over and taken back', async () => {
 test('leaving the UI leaves the sessions and ends nothing', async () => {
   const { terminal, cell, ended, settle, clock } = start();
   await settle();
-  terminal.type('s');
+  terminal.type('$');
   await settle();
   await cell(0).opens();
   await settle();

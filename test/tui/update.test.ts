@@ -49,9 +49,9 @@ const write = (key: string, noun: RecordValue) =>
 const replace = (index: number, { id }: Rollout) =>
   write(actualKey(web, index, 'ordinary'), buildActual({ ...running, index, definition: 2, rollout: id }));
 
-test('u changes the image, shows the plan first, and then how the update ends', async () => {
+test('i changes the image, shows the plan first, and then how the update ends', async () => {
   await terminal.untilScreen(/web +2\/2/);
-  terminal.type('u');
+  terminal.type('i');
   await terminal.untilScreen(/image +web:1/);
   terminal.type(`${backspace}2${enter}`);
   await terminal.untilScreen(/image web:1 → web:2[\s\S]*\[ Update \]/);

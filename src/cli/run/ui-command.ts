@@ -18,7 +18,7 @@ interface Flags {
 }
 
 const manual = `
-The keys are those of k9s; ? shows all of them. To leave, type :quit or press Ctrl-C. Open
+Many keys are those of k9s; ? shows all of them. To leave, type :quit or press Ctrl-C. Open
 consoles run on for ten minutes.
 
 Files:

@@ -20,3 +20,17 @@ export interface Action {
   /** The word that does the same when typed after `:`. */
   readonly command?: string;
 }
+
+/** An action that changes something. By default it belongs to rows and things. */
+export const change = (
+  keys: readonly string[],
+  hint: string,
+  help: string,
+  pages: readonly PageKind[] = [],
+): Action => ({
+  hint,
+  help,
+  keys,
+  pages,
+  changes: true,
+});

@@ -1,7 +1,7 @@
 /**
  * Everything that an operator can do in the terminal UI, with its default keys and its help text. Hints, the help page,
- * completion, docs/reference/terminal-ui.md and the check of keys.yaml come from this table. The keys are those of k9s
- * where k9s has them.
+ * completion, docs/reference/terminal-ui.md and the check of keys.yaml come from this table. A key has one meaning
+ * everywhere: keymap.test.ts lists the actions that may share one.
  */
 
 import type { Action } from './action.ts';
@@ -112,7 +112,7 @@ const table = {
   // Tables.
   enter: { hint: 'open', help: 'Open what the row is about', keys: ['enter'], pages: scrolled },
   mark: { hint: 'mark', help: 'Mark the row and move to the next', keys: ['space'], pages: tables },
-  fold: { hint: 'fold', help: 'Fold the branch, or unfold it', keys: ['space'], pages: ['tree'] },
+  fold: { hint: 'fold', help: 'Fold the branch, or unfold it', keys: ['|'], pages: ['tree'] },
   markRange: {
     hint: 'mark range',
     help: 'Mark all rows from the last marked one to here',
@@ -133,7 +133,7 @@ const table = {
     pages: tables,
   },
   sortReverse: { hint: 'reverse', help: 'Reverse the order', keys: ['O'], pages: tables },
-  sortName: { hint: 'by name', help: 'Sort by name', keys: ['N'], pages: tables },
+  sortName: { hint: 'by name', help: 'Sort by name', keys: ['ctrl-n'], pages: tables },
   sortAge: { hint: 'by age', help: 'Sort by age', keys: ['A'], pages: tables },
   sortState: {
     hint: 'broken first',
@@ -173,10 +173,9 @@ const table = {
   copy: {
     hint: 'copy name',
     help: 'Copy the name to the clipboard of your terminal',
-    keys: ['c', 'Y'],
+    keys: ['Y'],
     pages: ofRows,
   },
-  /** On cells, `c` means cordon, as in k9s. */
   copyCell: {
     hint: 'copy name',
     help: "Copy the cell's name to the clipboard of your terminal",
@@ -223,7 +222,7 @@ const table = {
     keys: ['o'],
     pages: ofRows,
   },
-  routes: { hint: 'routes', help: 'Show the routes to it', keys: ['o'], pages: ofRows },
+  routes: { hint: 'routes', help: 'Show the routes to it', keys: ['I'], pages: ofRows },
   logs: {
     hint: 'logs',
     help: 'Show the output of all its instances',
@@ -241,7 +240,7 @@ const table = {
   shell: {
     hint: 'shell in a pane',
     help: 'Open a shell in a pane',
-    keys: ['s'],
+    keys: ['$'],
     pages: ofRows,
     changes: true,
     right: 'console',
@@ -257,7 +256,7 @@ const table = {
   hostShell: {
     hint: 'host shell in a pane',
     help: 'Open a shell on the host itself, if its settings allow that',
-    keys: ['s'],
+    keys: ['$'],
     pages: ofRows,
     changes: true,
     right: 'console',
@@ -316,7 +315,7 @@ const table = {
   drain: {
     hint: 'drain',
     help: 'Move everything off the cell; first shows what finds no place',
-    keys: ['r'],
+    keys: ['D'],
     pages: ofRows,
     changes: true,
   },
@@ -354,7 +353,7 @@ const table = {
   follow: {
     hint: 'follow',
     help: 'Pause, or follow again; no line is lost',
-    keys: ['s'],
+    keys: ['Z'],
     pages: ['logs'],
   },
   ...logActions,

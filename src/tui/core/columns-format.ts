@@ -88,7 +88,7 @@ export function formatClock(at: number, times: Settings['times']): string {
 }
 
 /** `11-21 21:41:25` by this host's clock; in UTC with a Z. */
-export function formatTime(at: number, times: 'local' | 'utc'): string {
+export function formatTime(at: number, times: Settings['times']): string {
   const date = new Date(at);
   if (Number.isNaN(date.getTime())) return '-';
   if (times === 'utc') return `${date.toISOString().slice(5, 19).replace('T', ' ')}Z`;

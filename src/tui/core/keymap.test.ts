@@ -1,4 +1,4 @@
-/** The keys: none means two things on a page, changes that make no sense are refused. */
+/** The keys: each has one meaning, changes that make no sense are refused. */
 
 import { describe, expect, test } from 'vitest';
 import { type ActionId, actionIds, actions } from './actions.ts';
@@ -13,29 +13,49 @@ const at = (kind: ThingKind, key: string, changes: KeyChanges = {}) =>
     keymapOf(changes).keymap.keysOf,
   ).get(key);
 
-test('no default key hides an action of a thing, but for the shell of a service', () => {
+/** Actions that mean the same on different things, and so may share a key. */
+const meanings: Readonly<Record<string, readonly ActionId[]>> = {
+  'copy the name': ['copy', 'copyCell'],
+  'open a shell in a pane': ['shell', 'hostShell'],
+  describe: ['describe', 'showFile'],
+  edit: ['edit', 'editApp', 'setSecret', 'routeTargets'],
+  add: ['addRoute', 'newSecret', 'newChannel'],
+  remove: ['delete', 'appDown', 'endForward'],
+  stop: ['stop', 'cancelJob'],
+  pause: ['pauseJob', 'pauseUpdate', 'follow'],
+  'let it take work again': ['uncordon', 'resumeJob'],
+  'do it once, now': ['runJob', 'refreshCopy', 'testChannel'],
+  'return to an earlier version': ['rollback', 'restore', 'returnSecret'],
+  'show the progress': ['updateProgress', 'drainProgress'],
+  'show charts': ['metrics', 'volumeMetrics'],
+  'show how its parts belong together': ['tree', 'drawApp'],
+  'show the next view': ['paneNext', 'nextUpdate', 'metricSpan', 'highlight'],
+};
+
+test('each key has one meaning', () => {
+  const meaningOf = (id: ActionId) => Object.keys(meanings).find((one) => meanings[one]?.includes(id)) ?? id;
+  const uses = actionIds.flatMap((id) => actions[id].keys.map((key) => ({ key, meaning: meaningOf(id) })));
+  const twice = [...Map.groupBy(uses, ({ key }) => key)].filter(
+    ([, all]) => new Set(all.map(({ meaning }) => meaning)).size > 1,
+  );
+  expect(twice).toEqual([]);
+});
+
+test('no default key hides an action of a thing', () => {
   const hidden = actionIds.flatMap((id) =>
     kindsWith(id).flatMap((kind) =>
       actions[id].keys.filter((key) => at(kind, key) !== id).map(() => `${kind} ${id}`),
     ),
   );
-  expect(hidden).toEqual(['service shell']);
-});
-
-test('keys that every k9s user has in the fingers', () => {
-  expect([
-    at('host', 'c'),
-    at('instance', 'c'),
-    at('service', 's'),
-    at('instance', 's'),
-    at('instance', 'ctrl-d'),
-  ]).toEqual(['cordon', 'copy', 'scale', 'shell', 'delete']);
+  expect(hidden).toEqual([]);
 });
 
 describe('changes of the operator', () => {
   test.each<[KeyChanges, ThingKind, string, ActionId | undefined]>([
     [{ scale: ['f5'], shell: ['f5'] }, 'service', 'f5', 'scale'],
     [{ scale: ['f5'], shell: ['f5'] }, 'instance', 'f5', 'shell'],
+    [{ shell: ['s'], scale: ['s'] }, 'service', 's', 'scale'],
+    [{ shell: ['s'], scale: ['s'] }, 'instance', 's', 'shell'],
     [{ logs: [] }, 'service', 'l', undefined],
     [{ describe: ['.'] }, 'service', '.', 'describe'],
     [{ help: ['.'] }, 'service', '.', 'help'],

@@ -16,6 +16,10 @@ export const warn = (text: string, hint?: string): readonly Effect[] => [
   { do: 'flash', level: 'warn', text, hint },
 ];
 
+export const inform = (text: string, hint?: string): readonly Effect[] => [
+  { do: 'flash', level: 'info', text, hint },
+];
+
 export const perform = (does: Does): readonly Effect[] => (typeof does === 'string' ? warn(does) : does());
 
 /** Runs the real `skep` command in a pane. */

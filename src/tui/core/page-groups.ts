@@ -20,22 +20,22 @@ export const tables: Group = [
   'volumes',
   'apps',
   'problems',
+  'tree',
+  'cell',
 ];
 
 export const scrolled: Group = [
   ...tables,
-  'tree',
   'drain',
   'update',
   'text',
   'logs',
-  'cell',
   'instance',
   'task',
   'pulses',
   'metrics',
 ];
-export const texts: Group = ['text', 'task', 'drain', 'logs'];
+export const texts: Group = ['text', 'instance', 'task', 'drain', 'logs'];
 
 /** The action belongs to rows and things, and to no page. */
 export const ofRows: Group = [];

@@ -10,7 +10,13 @@ import type { RouteInput, RouteName } from '../../api/endpoints.ts';
 import type { NameQuestion } from '../../api/names.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
 import type { Severity } from '../../api/views/view-columns.ts';
-import type { ViewKind, ViewMessage, ViewQuery, ViewRow } from '../../api/views/view-shapes.ts';
+import {
+  type ViewKind,
+  type ViewMessage,
+  type ViewQuery,
+  type ViewRow,
+  windowRowsMax,
+} from '../../api/views/view-shapes.ts';
 import type { ErrorBody } from '../../base/core/errors.ts';
 import type { PortPair } from '../../client/core/port-pair.ts';
 import type { ClusterEvent } from '../../model/event.ts';
@@ -190,6 +196,11 @@ export function poll<N extends RouteName>(id: string, route: N, input: RouteInpu
   return { kind: 'poll', id, route, input, everyMs };
 }
 
+/** Makes a want for the first rows of a list that the server sorts. */
+export function viewWant(id: string, query: Omit<ViewQuery, 'window'>, count = windowRowsMax): Want {
+  return { kind: 'view', id, query: { ...query, window: { start: 0, count } } };
+}
+
 export interface ForwardRequest extends PortPair {
   /** `db`, `db/1`, or with `task` the guid of a task. */
   readonly target: string;
@@ -324,6 +335,8 @@ export interface Row extends ViewRow {
   readonly keys?: Keys;
   /** The key of the row above it in a tree. */
   readonly parent?: string | undefined;
+  /** It begins folded, and its children are asked for when it is unfolded. */
+  readonly isLazy?: true;
   /** By column: what to sort by, where the value is a text such as `38M`. */
   readonly order?: Readonly<Record<string, number | undefined>>;
   /** For the pane. */

@@ -176,7 +176,7 @@ describe('a table of rows that are all here', () => {
     ['(', []],
     ['!', names],
   ])('is filtered by %s', (filter, wanted) => {
-    expect(arrange(content, { filter, faults: false, folded: new Set() }).map(({ key }) => key)).toEqual(
+    expect(arrange(content, { filter, faults: false, turned: new Set() }).map(({ key }) => key)).toEqual(
       wanted,
     );
   });

@@ -37,7 +37,7 @@ const jobs: readonly Job[] = [
   {
     job: 'shell',
     from: instanceAt('RUNNING'),
-    keys: 's',
+    keys: '$',
     k9s: 1,
     done: ({ model }) => [focusedPane(model.workspace)?.request.kind, 'shell'],
   },

@@ -1,6 +1,7 @@
 /** One line of a page of text. */
 
 import type { Severity } from '../../api/views/view-columns.ts';
+import { isPlain, wrap } from './screen/text.ts';
 import type { Role } from './screen/theme.ts';
 
 /** A line with its role. `key` stands before the text, in its own column and colour. */
@@ -12,4 +13,16 @@ export interface TextLine {
   readonly table?: boolean | undefined;
   /** Signs that replace a blank of the text, each with its own colour. Only for lines of tables. */
   readonly signs?: readonly { readonly at: number; readonly severity: Severity }[] | undefined;
+}
+
+/** Breaks a line. Its later parts keep the indent, and stand behind an empty key. */
+export function wrapLine(line: TextLine, columns: number, keyColumns: number): readonly TextLine[] {
+  const room = Math.max(10, columns - (line.key === undefined ? 0 : keyColumns));
+  if (line.table === true || (line.text.length <= room && isPlain(line.text))) return [line];
+  const indent = ' '.repeat(Math.min(line.text.search(/[^ ]|$/), Math.floor(room / 2)));
+  return wrap(line.text.slice(indent.length), room - indent.length).map((part, at) => ({
+    ...line,
+    text: indent + part,
+    ...(at > 0 && line.key !== undefined && { key: '' }),
+  }));
 }

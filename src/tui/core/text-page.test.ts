@@ -107,7 +107,7 @@ test('a feed that broke says why until it answers again; events come once', () =
   const page = textPage({
     crumb: 'c',
     title: 't',
-    wants,
+    wants: [{ kind: 'events', id: 'events' }],
     lines: ({ answers, problems }) => [
       { text: `${(answers['events'] as readonly unknown[] | undefined)?.length ?? 0} events` },
       ...Object.values(problems).map((problem) => ({ text: problem })),

@@ -1,13 +1,12 @@
 /** A page of text that scrolls, wraps, searches and filters. It makes its text again whenever new data comes. */
 
 import { type ActionId, scrolling } from './actions.ts';
-import { type ListedEvent, withEvents } from './details/event-lines.ts';
-import type { LogLine } from './logs/log-buffer.ts';
-import type { Data, DrawContext, Effect, Page, PageContext, PageEvent, Turn, Want } from './page.ts';
+import { type Facts, factsFor, factsWith, noFacts } from './facts.ts';
+import type { DrawContext, Effect, Page, PageContext, PageEvent, Turn, Want } from './page.ts';
 import type { Canvas } from './screen/frame.ts';
-import { clip, glyphsOf, isPlain, widthOf, wrap } from './screen/text.ts';
-import { type PageKind, problemText } from './subject.ts';
-import type { TextLine } from './text-line.ts';
+import { clip, glyphsOf, widthOf } from './screen/text.ts';
+import { type PageKind } from './subject.ts';
+import { type TextLine, wrapLine } from './text-line.ts';
 import type { Thing } from './things/thing.ts';
 import { waitingText } from './waiting.ts';
 
@@ -18,6 +17,8 @@ export interface TextSpec {
   readonly crumb: string;
   readonly title: string;
   readonly wants: readonly Want[];
+  /** Feeds that depend on what the others have said. */
+  moreWants?(facts: Facts): readonly Want[];
   thing?(facts: Facts): Thing;
   /** Makes the lines. While a feed has not answered, its lines are missing or say so. */
   lines(facts: Facts, context: PageContext): readonly TextLine[];
@@ -32,11 +33,6 @@ export interface TextSpec {
 
 type PageAction = (facts: Facts, context: PageContext) => readonly Effect[];
 
-export interface Facts {
-  readonly answers: Readonly<Record<string, unknown>>;
-  readonly problems: Readonly<Record<string, string>>;
-}
-
 interface State {
   readonly facts: Facts;
   readonly top: number;
@@ -49,10 +45,9 @@ interface State {
 
 /** Width of the column with the keys. A longer key is cut. */
 const keyMax = 22;
-const eventsMax = 200;
 
 /** @param facts what the page before this one already knew */
-export function textPage(spec: TextSpec, facts: Facts = { answers: {}, problems: {} }): Page {
+export function textPage(spec: TextSpec, facts = noFacts): Page {
   return pageOf(spec, { facts, top: 0, left: 0, wrap: true, filter: '', hides: false });
 }
 
@@ -65,7 +60,7 @@ function pageOf(spec: TextSpec, state: State): Page {
     typing: false,
     // Until somebody searches, the keys of its thing are more useful.
     quiet: spec.thing && state.filter === '' ? [...textActions, 'enter'] : [],
-    wants: spec.wants,
+    wants: wantsOf(spec, state.facts),
     thing: spec.thing?.(state.facts),
     actions: () => [...(Object.keys(spec.more ?? {}) as ActionId[]), ...textActions],
     on: (event, context) => turnOf(spec, state, event, context),
@@ -76,6 +71,11 @@ function pageOf(spec: TextSpec, state: State): Page {
     names: () => spec.names ?? [],
   };
 }
+
+const wantsOf = (spec: TextSpec, facts: Facts): readonly Want[] => [
+  ...spec.wants,
+  ...(spec.moreWants?.(facts) ?? []),
+];
 
 const textActions: readonly ActionId[] = [
   'escape',
@@ -92,8 +92,10 @@ const plain = ({ key, text }: TextLine): string =>
 
 function turnOf(spec: TextSpec, state: State, event: PageEvent, context: PageContext): Turn {
   switch (event.kind) {
-    case 'data':
-      return { page: pageOf(spec, { ...state, facts: factsWith(state.facts, event.want, event.data) }) };
+    case 'data': {
+      const facts = factsWith(state.facts, event.want, event.data);
+      return { page: pageOf(spec, { ...state, facts: factsFor(facts, wantsOf(spec, facts)) }) };
+    }
     case 'filter':
       return { page: pageOf(spec, found({ ...state, filter: event.text }, spec, context, 0)) };
     case 'action':
@@ -104,46 +106,6 @@ function turnOf(spec: TextSpec, state: State, event: PageEvent, context: PageCon
     }
     default:
       return { page: pageOf(spec, state) };
-  }
-}
-
-/** More lines than the largest terminal shows. */
-const linesMax = 300;
-
-/** Adds the data of a feed. If the feed has broken, its earlier data stays, with the reason. */
-export function factsWith(facts: Facts, want: string, data: Data): Facts {
-  if (data.kind === 'broken')
-    return { ...facts, problems: { ...facts.problems, [want]: problemText(data.error) } };
-  const answer = answerAfter(facts.answers[want], data);
-  if (answer === undefined) return facts;
-  return {
-    answers: { ...facts.answers, [want]: answer },
-    problems: { ...facts.problems, [want]: '' },
-  };
-}
-
-/**
- * The new answer of a feed; undefined when nothing changes.
- * @param before what the feed has sent so far
- */
-function answerAfter(before: unknown, data: Exclude<Data, { kind: 'broken' }>): unknown {
-  switch (data.kind) {
-    case 'answer':
-      return data.value;
-    case 'events':
-      return withEvents((before ?? []) as readonly ListedEvent[], data.events, eventsMax);
-    case 'logs': {
-      const lines = data.anew === true ? [] : ((before ?? []) as readonly LogLine[]);
-      return [...lines, ...data.lines].slice(-linesMax);
-    }
-    case 'stats':
-      return data.sample;
-    case 'view':
-      return data.message.type === 'rows' ? data.message : undefined;
-    case 'consoles':
-      return data;
-    case 'storedLogs':
-      return data.answer;
   }
 }
 
@@ -201,18 +163,7 @@ function laidOut(spec: TextSpec, state: State, context: PageContext): readonly T
   const lines = spec
     .lines(state.facts, context)
     .filter((line) => !state.hides || matches(line, state.filter));
-  if (!state.wrap) return lines;
-  return lines.flatMap((line) => {
-    if (line.table === true) return [line];
-    const room = Math.max(10, context.size.columns - 1 - (line.key === undefined ? 0 : keyMax + 1));
-    if (line.text.length <= room && isPlain(line.text)) return [line];
-    const indent = ' '.repeat(Math.min(line.text.search(/[^ ]|$/), Math.floor(room / 2)));
-    return wrap(line.text.slice(indent.length), room - indent.length).map((part, at): TextLine => {
-      const text = indent + part;
-      if (at === 0) return { ...line, text };
-      return line.key === undefined ? { ...line, text } : { ...line, text, key: '' };
-    });
-  });
+  return state.wrap ? lines.flatMap((line) => wrapLine(line, context.size.columns - 1, keyMax + 1)) : lines;
 }
 
 /** How far the page can scroll to the right. */

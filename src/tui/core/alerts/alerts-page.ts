@@ -96,7 +96,7 @@ const keys: Keys = {
   newChannel: () => [{ do: 'prompt', text: 'alert add ' }],
 };
 
-const advice = `Note: ${noChannelText}. To add one, press n and Enter. Skep then asks for its URL.`;
+const advice = `Note: ${noChannelText}. To add one, press + and Enter. Skep then asks for its URL.`;
 
 export const alertsPage = (filter: string): Page =>
   rowsPage<RouteOutput<'listAlerts'>>(

@@ -10,7 +10,7 @@ import { problemText } from '../subject.ts';
 import { type AppModel, type Message, type Prompt, topOf } from './app-model.ts';
 import { hintWord, type Offers } from './offers.ts';
 
-/** Keys that everybody knows have no hint. Nor has the `s` of k9s for a shell: `S` opens one on every row. */
+/** Keys that everybody knows have no hint. Nor has the shell in a pane: `S` opens one on every row. */
 const quiet: ReadonlySet<ActionId> = new Set<ActionId>([
   ...scrolling,
   ...sorting,

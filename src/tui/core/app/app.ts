@@ -32,11 +32,13 @@ import { newsFor, withLeftAt } from './app-return.ts';
 import { switchMouse, switchReadOnly, switchTimes, withSettings } from './app-settings.ts';
 import { atTab, forwarded, gone, pushed, type Tab, tabs } from './app-stack.ts';
 import { withStatus } from './app-status.ts';
-import { actionOfKey, refuseAction, refuseKey } from './offers.ts';
+import { actionOfKey, movedText, refuseAction, refuseKey } from './offers.ts';
 import { guardConsoles, lockOf, refusalOf } from './read-only.ts';
 
 /** How long a message stays. An error stays until a key is pressed. A warning also disappears with the next key. */
 const flashMs = 6_000;
+
+const only = (model: AppModel): AppStep => ({ model, effects: [] });
 
 /** @param prefix the key that must be pressed before each key of the panes */
 export function startApp(
@@ -147,12 +149,14 @@ function keyPressed(model: AppModel, key: Key, parts: AppParts): AppStep {
   if (model.inPanes) return paneKey(seen, key, parts);
   const { key: page, page: top } = topOf(seen);
   const action = actionOfKey(seen, key.name, parts);
-  if (action !== undefined && !(top.typing && key.text !== '')) {
-    const step = doAction(seen, action, parts);
-    if (step !== undefined) return step;
-  }
-  if (top.kind !== 'dialog') return { model: refuseKey(seen, key.name, parts), effects: [] };
-  return toEntry(seen, page, { kind: 'key', key }, parts);
+  const step = action && !(top.typing && key.text !== '') ? doAction(seen, action, parts) : undefined;
+  if (top.kind === 'dialog') return step ?? toEntry(seen, page, { kind: 'key', key }, parts);
+  const moved = movedText(seen, key.name, parts);
+  if (step === undefined)
+    return only(moved ? flashed(seen, 'warn', moved) : refuseKey(seen, key.name, parts));
+  // Somebody who wants the new meaning needs to hear of the old one only once.
+  const isNews = moved && !seen.messages.some(({ text }) => text === moved);
+  return isNews ? { ...step, model: flashed(step.model, 'warn', moved) } : step;
 }
 
 function prompted({ model, filter, command }: PromptTurn, parts: AppParts): AppStep {
@@ -179,7 +183,6 @@ export function doAction(model: AppModel, action: ActionId, parts: AppParts): Ap
 }
 
 function globalAction(model: AppModel, action: ActionId, parts: AppParts): AppStep | undefined {
-  const only = (next: AppModel): AppStep => ({ model: next, effects: [] });
   const inDialog = model.dialogs.length > 0;
   switch (action) {
     case 'quit':
@@ -196,16 +199,11 @@ function globalAction(model: AppModel, action: ActionId, parts: AppParts): AppSt
     case 'showCommand':
       return copyCommand(model);
     default:
-      return inDialog ? undefined : pageAction(model, action, parts, only);
+      return inDialog ? undefined : pageAction(model, action, parts);
   }
 }
 
-function pageAction(
-  model: AppModel,
-  action: ActionId,
-  parts: AppParts,
-  only: (next: AppModel) => AppStep,
-): AppStep | undefined {
+function pageAction(model: AppModel, action: ActionId, parts: AppParts): AppStep | undefined {
   const { page } = pageOf(model);
   switch (action) {
     case 'filter':
@@ -252,8 +250,7 @@ function pageAction(
     }
     default: {
       const tab = tabs.find((each) => each.action === action);
-      // On a logs page, the digits choose a time.
-      return tab === undefined || page.kind === 'logs' ? undefined : toTab(model, tab, parts);
+      return tab && toTab(model, tab, parts);
     }
   }
 }
@@ -323,7 +320,6 @@ function runEffects(model: AppModel, key: PageKey, effects: readonly Effect[], p
 }
 
 function runEffect(model: AppModel, key: PageKey, effect: Effect, parts: AppParts): AppStep {
-  const only = (next: AppModel): AppStep => ({ model: next, effects: [] });
   switch (effect.do) {
     case 'open':
       return shown(pushed(model, effect.page), parts);

@@ -2,6 +2,7 @@
 
 import { messageOf } from '../../../base/core/errors.ts';
 import { didYouMean, nearest } from '../../../base/core/words.ts';
+import { inform, warn } from '../keys.ts';
 import type { Effect, Settings } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import { themeNames } from '../screen/palettes.ts';
@@ -34,20 +35,16 @@ export interface Command {
   run(input: CommandInput): readonly Effect[];
 }
 
-const flash = (level: 'info' | 'warn', text: string, hint?: string): readonly Effect[] => [
-  { do: 'flash', level, text, hint },
-];
 const set = (change: Partial<Settings>): readonly Effect[] => [{ do: 'setting', change }];
 
 const themes: readonly string[] = themeNames;
 const times = ['age', 'local', 'utc'] as const;
 
 function setTheme(name: string | undefined, { theme }: Settings): readonly Effect[] {
-  if (name === undefined) return flash('info', `theme ${theme}`, `there are ${themes.join(', ')}`);
+  if (name === undefined) return inform(`theme ${theme}`, `there are ${themes.join(', ')}`);
   if (themes.includes(name)) return set({ theme: name });
   const near = nearest(name, themes);
-  return flash(
-    'warn',
+  return warn(
     `there is no theme "${name}"`,
     near === undefined ? themes.join(', ') : `did you mean ${near}?`,
   );
@@ -62,38 +59,35 @@ function setSetting({ words: [name, value], model: { settings } }: CommandInput)
     case undefined: {
       const { readOnly, theme, times: written, wide } = settings;
       const say = (on: boolean): string => (on ? 'on' : 'off');
-      return flash('info', `theme ${theme}, times ${written}, wide ${say(wide)}, readonly ${say(readOnly)}`);
+      return inform(`theme ${theme}, times ${written}, wide ${say(wide)}, readonly ${say(readOnly)}`);
     }
     case 'theme':
       return setTheme(value, settings);
     case 'times': {
       const found = times.find((each) => each === value);
-      return found === undefined ? flash('warn', `times are ${times.join(', ')}`) : set({ times: found });
+      return found === undefined ? warn(`times are ${times.join(', ')}`) : set({ times: found });
     }
     case 'wide':
-      return isOn === undefined ? flash('warn', 'wide is on or off') : set({ wide: isOn });
+      return isOn === undefined ? warn('wide is on or off') : set({ wide: isOn });
     case 'readonly':
-      return isOn === undefined ? flash('warn', 'readonly is on or off') : set({ readOnly: isOn });
+      return isOn === undefined ? warn('readonly is on or off') : set({ readOnly: isOn });
     default:
-      return flash('warn', `there is no setting "${name}"`, 'theme, times, wide, readonly');
+      return warn(`there is no setting "${name}"`, 'theme, times, wide, readonly');
   }
 }
 
 function setTime({ words, model, shell }: CommandInput): readonly Effect[] {
   const text = words.join('T') || 'now';
-  if (text === 'now') return [...set({ at: undefined }), ...flash('info', 'this is the present')];
+  if (text === 'now') return [...set({ at: undefined }), ...inform('this is the present')];
   const now = Math.round(model.now + model.skewMs);
   const offsetMinutes = (at: number): number =>
     model.settings.times === 'utc' ? 0 : new Date(at).getTimezoneOffset();
   try {
     const at = Math.round(shell.parseTime('at', text, { now, offsetMinutes }));
-    if (at < 0 || at > now) return flash('warn', `${text} is not between 1970 and now`);
-    return [
-      ...set({ at }),
-      ...flash('info', 'nothing can be changed in the past', '@ and Enter return to now'),
-    ];
+    if (at < 0 || at > now) return warn(`${text} is not between 1970 and now`);
+    return [...set({ at }), ...inform('nothing can be changed in the past', '@ and Enter return to now')];
   } catch (error) {
-    return flash('warn', messageOf(error));
+    return warn(messageOf(error));
   }
 }
 
@@ -133,10 +127,10 @@ function goToContext({ words: [name], model }: CommandInput): readonly Effect[] 
   const others = contexts.filter((each) => each !== context);
   const hint =
     others.length === 0 ? '`skep ctx add FILE` adds another' : `":ctx NAME" goes to ${others.join(', ')}`;
-  if (name === undefined) return flash('info', `cluster ${context}, by server ${connection.server}`, hint);
-  if (name === context) return flash('info', `this is ${context}`, hint);
+  if (name === undefined) return inform(`cluster ${context}, by server ${connection.server}`, hint);
+  if (name === context) return inform(`this is ${context}`, hint);
   if (!contexts.includes(name))
-    return flash('warn', `there is no context "${name}"`, didYouMean(name, contexts) ?? hint);
+    return warn(`there is no context "${name}"`, didYouMean(name, contexts) ?? hint);
   const consoles = workspace.panes.length;
   if (consoles === 0) return [{ do: 'context', name }];
   return [{ do: 'dialog', dialog: contextDialog({ name, from: context, consoles }) }];

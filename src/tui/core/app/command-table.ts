@@ -68,11 +68,11 @@ function listCommand(
     takes: `${scopeWord === 'domain' ? '[APP]' : '[NAME]'} ${hasCell ? '[cell=ID] ' : ''}[domain=NAME] [/filter]`,
     help: `The list of ${kind === 'lrps' ? 'LRPs' : kind}`,
     run: ({ words, filter, model, pages }) => {
-      const scope: Record<string, string> = {};
+      const scope: Partial<Record<'guid' | 'cell' | 'domain', string>> = {};
       let cursor: string | undefined;
       for (const word of words) {
         const [, name, value] = /^(domain|cell)=(.+)$/.exec(word) ?? [];
-        if (name !== undefined && value !== undefined) scope[name] = value;
+        if ((name === 'domain' || name === 'cell') && value !== undefined) scope[name] = value;
         else if (scopeWord === '' && cursor === undefined) cursor = word;
         else if (scopeWord !== '' && scope[scopeWord] === undefined) scope[scopeWord] = word;
         else return warn(`":${names[0]}" does not take "${word}"`, 'a filter begins with /');

@@ -281,7 +281,7 @@ describe('consoles in read-only mode', () => {
     },
   );
 
-  test.each(['s', 'S'])('the key %s opens none', (key) => {
+  test.each(['$', 'S'])('the key %s opens none', (key) => {
     const app = drive('instances', true);
     app.press(key);
     expect([app.model.workspace.panes, app.effects]).toEqual([[], []]);

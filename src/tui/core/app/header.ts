@@ -32,7 +32,7 @@ export function drawHeader(model: AppModel, canvas: Canvas, theme: Theme, keysOf
   if (model.settings.readOnly) x = canvas.text(x, 0, 'READ-ONLY', theme.attr('strong')) + 2;
   const { at, times } = model.settings;
   if (at !== undefined) {
-    const text = pastText(formatTime(at, times === 'utc' ? 'utc' : 'local'), canvas.columns - x);
+    const text = pastText(formatTime(at, times), canvas.columns - x);
     canvas.text(x, 0, fit(text, canvas.columns - x), theme.attr('flashWarn'));
     return;
   }

@@ -46,7 +46,7 @@ describe('help', () => {
       keys: { scale: ['f5'] },
     });
     app.press('?');
-    expect(screen(app)).toMatch(/f5 +Change the number.*not in read-only mode/);
+    expect(screen(app)).toMatch(/F5 +Change the number.*not in read-only mode/);
   });
 });
 
@@ -67,10 +67,10 @@ test('messages are kept, newest first, and can be copied', () => {
   app.send({ kind: 'flash', level: 'warn', text: 'second', hint: 'do that' });
   app.press(':');
   app.type('messages');
-  app.press('enter', 'c');
+  app.press('enter', 'Y');
   const text = 'second: do that';
   expect(app.effects).toContainEqual({ page: 'p1', effect: { do: 'copy', text, what: 'the message' } });
-  app.press('G', 'c');
+  app.press('G', 'Y');
   expect(app.effects).toContainEqual({
     page: 'p1',
     effect: { do: 'copy', text: 'first', what: 'the message' },

@@ -1,8 +1,8 @@
 /** What can be done now, and with which key. Keys, hints, help and the menu all ask here. */
 import { type ActionId, actionIds, actions, moving, tabling } from '../actions.ts';
-import { bind } from '../keymap.ts';
+import { bind, formerKeys, hasKeptKey } from '../keymap.ts';
 import type { Keys, Page } from '../page.ts';
-import { keyName } from '../screen/key.ts';
+import { keyName, keyTitle } from '../screen/key.ts';
 import { paneActions } from '../split/pane-actions.ts';
 import { thingHints } from '../things/thing-actions.ts';
 import { kindsWith, notFor, pageKeys } from '../things/thing-keys.ts';
@@ -65,10 +65,20 @@ export function actionOfKey(model: AppModel, key: string, parts: AppParts): Acti
 export const hintWord = ({ hintWords, thing }: Page, id: ActionId): string =>
   hintWords?.[id] ?? (thing && thingHints[thing.kind]?.[id]) ?? actions[id].hint;
 
+/** What the key did here in an earlier release, and what does that now. Undefined: nothing has changed. */
+export function movedText(model: AppModel, key: string, parts: AppParts): string | undefined {
+  if (!Object.values(formerKeys).includes(key)) return undefined;
+  const { ids, actionOf, keysOf } = offersOf(model, parts);
+  const moved = ids.find((id) => formerKeys[id] === key && !parts.keysOf(id).includes(key));
+  if (moved === undefined || hasKeptKey(actionOf(key))) return undefined;
+  const [now] = keysOf(moved);
+  const where = now === undefined ? 'in the menu' : keyTitle(now);
+  return `"${hintWord(topOf(model).page, moved)}" is now ${where}, not ${keyTitle(key)}`;
+}
+
 /** Says why a key does nothing here. */
 export function refuseKey(model: AppModel, key: string, { keysOf }: AppParts): AppModel {
-  const meant = actionIds.filter((id) => keysOf(id).includes(key));
-  const action = meant.findLast((id) => id === 'scale') ?? meant.find((id) => kindsWith(id).length > 0);
+  const action = actionIds.find((id) => keysOf(id).includes(key) && kindsWith(id).length > 0);
   return action
     ? refuseAction(model, action)
     : flashed(model, 'warn', `${keyName(key)} does nothing on this page`, '? lists its keys');

@@ -28,7 +28,7 @@ export const applicationsPage = (filter: string): Page =>
       crumb: 'apps',
       title: 'applications',
       want: poll('apps', 'listApplications', {}, everyMs),
-      others: partWants(),
+      others: (facts) => partWants(facts),
       newIn: 'applications',
       pane,
       content: ({ rows }, context) => ({
@@ -64,7 +64,7 @@ export const applicationPage = (name: string): Page =>
     {
       crumb: `app(${name})`,
       title: `application ${name}`,
-      others: partWants(name),
+      others: (facts) => partWants(facts, name),
       pane: { ...pane, rows: 5 },
       command: `skep apps ${name}`,
     },

@@ -15,14 +15,14 @@ import { instanceName } from '../../../model/instance-name.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
 import { formatCount, imageName } from '../columns-format.ts';
 import { answerOf, withLocalTimes } from '../details/lines.ts';
+import { type Facts, rowsOf } from '../facts.ts';
 import type { RowsContext } from '../lists/list-spec.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
-import { reasonOf, severityOf } from '../lists/view-state.ts';
-import type { PageContext, Row, Want } from '../page.ts';
+import { byHealth, reasonOf, severityOf } from '../lists/view-state.ts';
+import { type PageContext, type Row, viewWant, type Want } from '../page.ts';
 import { routesWant } from '../routes/route-page.ts';
 import { routeRow } from '../routes/routes-page.ts';
 import { scheduleRow, schedulesWant } from '../schedules/schedule-pages.ts';
-import { rowsOf } from '../split/part.ts';
 import { stateName } from '../subject.ts';
 import { localColumn } from '../table.ts';
 import { applicationThing, lrpsOf, membersOf, sidecarThing, thingOf } from '../things/thing.ts';
@@ -46,21 +46,14 @@ export const treeColumns = (context: PageContext) => [
 const lrpsMax = 300;
 
 /** @param domain absent: of all applications */
-export const partWants = (domain?: string): readonly Want[] => [
-  {
-    kind: 'view',
-    id: 'lrps',
-    query: {
-      kind: 'lrps',
-      scope: domain ? { domain } : {},
-      sort: { column: 'health', descending: false },
-      window: { start: 0, count: lrpsMax },
-    },
-  },
-  volumesWant,
-  routesWant,
-  schedulesWant,
-];
+export function partWants(facts: Facts, domain?: string): readonly Want[] {
+  const others = [volumesWant, routesWant, schedulesWant];
+  const applications = answerOf(facts, 'apps', 'listApplications')?.rows;
+  if (domain === undefined && applications === undefined) return others;
+  // A server that names no members is older. It knows no overview, and must sort all LRPs.
+  const scope = domain ? { domain } : applications?.[0]?.members ? { overview: lrpsMax } : {};
+  return [viewWant('lrps', { kind: 'lrps', scope, sort: byHealth }, lrpsMax), ...others];
+}
 
 const blank = { count: '', on: '', cpu: '', memoryUsedMb: '' };
 const joined = (...texts: readonly unknown[]): string => texts.filter(Boolean).join('; ');
@@ -220,7 +213,8 @@ export function clusterTree(applications: readonly ApplicationRow[], context: Ro
     values: { ...blank, name: 'and more', why: 'Enter lists all LRPs' },
     keys: { enter: () => [{ do: 'action', action: 'openLrps' }] },
   };
-  return [...branches, ...loose, ...parts(''), ...(lrps.size < lrpsMax ? [] : [more])].sort(brokenFirst);
+  const isCut = lrps.size >= lrpsMax || (lrps.size > 0 && (context.status?.lrps.desired ?? 0) > lrpsMax);
+  return [...branches, ...loose, ...parts(''), ...(isCut ? [more] : [])].sort(brokenFirst);
 }
 
 /** Enter on the service lists all. */

@@ -41,7 +41,7 @@ export const consolesPage = (subject?: Subject): Page =>
       })),
       columns,
       rows: consoles.map((info) => rowOf(info, own)),
-      none: 'No console is open. Press s on an instance to open one. It runs on for ten minutes after you leave it.',
+      none: 'No console is open. Press $ on an instance to open one. It runs on for ten minutes after you leave it.',
     }),
   });
 

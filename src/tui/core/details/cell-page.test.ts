@@ -6,8 +6,8 @@ import { now } from '../../../../test/kit/tui/tui-data.ts';
 import { cellViewOf, drainView } from '../../../../test/kit/tui/tui-details-data.ts';
 import { sampleOf } from '../../../../test/kit/tui/tui-samples.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import { samplesMax } from '../facts.ts';
 import { cellPage } from './cell-page.ts';
-import { historyMax } from './chart.ts';
 
 const row = (key: string, values: ViewRow['values'] = {}): ViewRow => ({
   key,
@@ -32,6 +32,7 @@ describe('its instances', () => {
     const { driver, act } = open();
     driver.send(rows(row('a/0'), row('b/0'), row('c/0')));
     act('down');
+    driver.pass(3_000);
     driver.send(rows(row('0/0'), row('a/0'), row('a/1'), row('b/0')));
     expect(act('enter')).toEqual(['instance [{"kind":"instance","guid":"b","index":0}]']);
     driver.send(rows(row('a/0')));
@@ -57,6 +58,22 @@ describe('its instances', () => {
     expect(lines.find((line) => line.includes('web/1'))).toContain('77M');
     expect(lines.find((line) => line.includes('web/0'))).not.toContain('77M');
   });
+  test('they can be sorted by what they use', () => {
+    const { driver, act } = open();
+    driver.send(rows(row('a/0', { memoryUsedMb: 9 }), row('b/0', { memoryUsedMb: 80 })));
+    act('sortMemory');
+    expect(driver.screen()).toMatch(/b\/0.*\n.*a\/0/);
+  });
+  test('a click selects the row below the facts', () => {
+    const { driver, act } = open();
+    driver.send(rows(row('a/0'), row('b/0'), row('c/0')));
+    const y = driver
+      .screen()
+      .split('\n')
+      .findIndex((line) => line.includes('b/0'));
+    driver.send({ kind: 'mouse', mouse: { kind: 'press', x: 5, y }, isDouble: false });
+    expect(act('enter')).toEqual(['instance [{"kind":"instance","guid":"b","index":0}]']);
+  });
   test('a filter is asked of the server', () => {
     const { driver, act } = open();
     driver.send({ kind: 'filter', text: 'web' });
@@ -77,7 +94,7 @@ describe('its host', () => {
   });
   test('the history of measures has an end', () => {
     const { driver } = open();
-    for (let i = 0; i < 3 * historyMax; i += 1)
+    for (let i = 0; i < 3 * samplesMax; i += 1)
       driver.send({ kind: 'data', want: 'stats', data: { kind: 'stats', sample: sampleOf(i, true) } });
     const [line = ''] = driver
       .screen()

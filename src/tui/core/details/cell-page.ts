@@ -1,77 +1,115 @@
 /** The page of one cell: the load of its host, its instances with what each uses, and the progress of a drain. */
 
+import { type ContainerSample, statsIntervalMs } from '../../../api/cells/stats-shapes.ts';
 import { formatBytes } from '../../../base/core/text.ts';
-import { moving } from '../actions.ts';
+import type { CellId } from '../../../model/ids.ts';
+import { instanceName } from '../../../model/instance-name.ts';
+import { type Facts, rowsOf, samplesOf } from '../facts.ts';
 import { opens } from '../keys.ts';
-import type { Page, PageContext, PageEvent, Turn } from '../page.ts';
+import type { Content, RowsContext } from '../lists/list-spec.ts';
+import { cutRows } from '../lists/local-rows.ts';
+import { severityOf } from '../lists/view-state.ts';
+import { type Page, poll, type Row, viewWant } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { instanceNamed } from '../subject.ts';
-import { visibleRows } from '../table.ts';
-import { moved } from '../table-cursor.ts';
+import { rowsPage } from '../rows-page.ts';
+import { withPart } from '../split/with-part.ts';
+import { instanceNamed, subjectName } from '../subject.ts';
+import { localColumn } from '../table.ts';
 import { thingOf } from '../things/thing.ts';
-import { drawCell, listRows } from './cell-draw.ts';
-import { type CellState, cellRows, cellWants, cellWithData } from './cell-state.ts';
-import { formatPercent, formatRate, noMeasures } from './chart.ts';
+import { waitingText } from '../waiting.ts';
+import { cellHead } from './cell-head.ts';
+import { formatPercent, formatRate } from './chart.ts';
 import { cellState } from './describe-cell.ts';
-import { progressText } from './drain-page.ts';
+import { drainRowText, drainWant, progressText } from './drain-page.ts';
+import { answerOf } from './lines.ts';
+
+const columns = [
+  localColumn('instance', 'INSTANCE', 1, [12, 52]),
+  localColumn('state', 'STATE', 1, [10, 10], 'state'),
+  localColumn('leaving', 'LEAVING', 1, [14, 60]),
+  localColumn('cpu', 'CPU%', 2, [6, 6], 'percent'),
+  localColumn('memoryUsedMb', 'MEM', 1, [6, 6], 'mb'),
+  localColumn('net', 'NET', 4, [8, 8], 'count'),
+  localColumn('disk', 'DISK', 4, [8, 8], 'count'),
+  localColumn('pids', 'PIDS', 6, [5, 5], 'count'),
+  localColumn('crashes', 'CRASHES', 5, [7, 7], 'count'),
+  localColumn('reason', 'REASON', 3, [8, 80]),
+  localColumn('since', 'AGE', 2, [5, 5], 'age'),
+];
 
 export function cellPage(id: string, pages: PageFactories): Page {
-  return pageOf({
-    id,
-    pages,
-    history: noMeasures,
-    rows: [],
-    total: 0,
-    filter: '',
-    view: { at: 0, top: 0 },
-    problems: {},
-  });
-}
-
-function pageOf(state: CellState): Page {
-  const { id } = state;
-  const instance = instanceNamed(state.rows[state.view.at]?.key ?? '');
-  return {
+  const list = rowsPage({
     kind: 'cell',
     crumb: `cell(${id})`,
     title: `cell ${id}`,
-    filter: state.filter,
-    typing: false,
-    wants: cellWants(state),
-    actions: () => ['escape', ...moving],
-    thing: thingOf(
-      { kind: 'cell', id },
-      { state: cellState(state.cell), hostShell: state.cell ? state.cell.presence.hostShell === true : null },
-    ),
-    keys: {
-      enter: instance ? opens(() => state.pages.instance(instance)) : `no instance is on ${id}`,
-      cellOf: `this is the page of ${id}`,
-    },
+    command: `skep cell show ${id}`,
     hintWords: { enter: 'open' },
-    on: (event, context) => turnOf(state, event, context),
-    draw: (canvas, context) => drawCell(state, canvas, context),
-    command: () => `skep cell show ${id}`,
-    lines: () => linesOf(state),
+    others: (facts) => [
+      poll('cell', 'getCell', { params: { id: id as CellId } }, statsIntervalMs),
+      { kind: 'stats', id: 'stats', target: { cell: id } },
+      viewWant('rows', { kind: 'instances', scope: { cell: id } }),
+      ...(cellState(answerOf(facts, 'cell', 'getCell')) === 'draining' ? [drainWant(id)] : []),
+    ],
+    filtered: 'rows',
+    content: (_, context) => contentOf(id, context, pages),
+  });
+  return withPart(list, cellHead);
+}
+
+function contentOf(id: string, context: RowsContext, pages: PageFactories): Content {
+  const { facts } = context;
+  const cell = answerOf(facts, 'cell', 'getCell');
+  const hidden = 'drain' in facts.answers ? 'reason' : 'leaving';
+  const hostShell = cell ? cell.presence.hostShell === true : null;
+  return {
+    saved: () => hostLines(id, facts),
+    columns: columns.filter((column) => column.id !== hidden),
+    rows: [...instanceRows(facts, pages), ...cutRows(facts, 'rows', columns)],
+    none: 'rows' in facts.answers ? 'no instance is here' : waitingText(context, 'its instances'),
+    thing: thingOf({ kind: 'cell', id }, { state: cellState(cell), hostShell }),
+    keys: { enter: 'no instance is selected', cellOf: `this is the page of ${id}` },
   };
 }
 
-function turnOf(state: CellState, event: PageEvent, context: PageContext): Turn {
-  if (event.kind === 'data') return { page: pageOf(cellWithData(state, event.want, event.data)) };
-  if (event.kind === 'filter')
-    return { page: pageOf({ ...state, filter: event.text, view: { at: 0, top: 0 } }) };
-  if (event.kind !== 'action') return { page: pageOf(state) };
-  if (event.action === 'escape' && state.filter !== '') return { page: pageOf({ ...state, filter: '' }) };
-  const room = visibleRows(listRows(state, context.size));
-  const next = moved(event.action, state.view, state.rows.length, room);
-  if (next !== undefined) return { page: pageOf({ ...state, view: next }) };
-  return { page: pageOf(state), effects: event.action === 'escape' ? [{ do: 'back' }] : [] };
+/** With what each instance uses now. During a drain, also with its progress. */
+function instanceRows(facts: Facts, pages: PageFactories): Row[] {
+  const samples = new Map(
+    samplesOf(facts, 'stats')
+      .at(-1)
+      ?.containers.map((one) => [one.instanceGuid, one]),
+  );
+  const drain = answerOf(facts, 'drain', 'getDrain');
+  const leaving = new Map(drain?.rows.map((row) => [instanceName(row.guid, row.index), drainRowText(row)]));
+  return rowsOf(facts, 'rows').map((row) => {
+    const subject = instanceNamed(row.key);
+    const sample = samples.get(String(row.values['instanceGuid']));
+    const { values, order } = sample ? measured(sample) : { values: {}, order: {} };
+    return {
+      key: row.key,
+      values: { ...row.values, ...values, leaving: (subject && leaving.get(subjectName(subject))) ?? null },
+      order,
+      severity: severityOf('instances', row),
+      keys: subject ? { enter: opens(() => pages.instance(subject)) } : {},
+    };
+  });
 }
 
-function linesOf(state: CellState): readonly string[] {
-  const { cell, drain, stats, id } = state;
-  const host = stats?.host;
+function measured(sample: ContainerSample) {
+  const { cpuPercent: cpu, memoryBytes, pids } = sample;
+  const net = sample.rxBytesPerS + sample.txBytesPerS;
+  const disk = sample.diskReadBytesPerS + sample.diskWriteBytesPerS;
+  const rates = { net: formatRate(net), disk: formatRate(disk) };
+  return {
+    values: { cpu: formatPercent(cpu), memoryUsedMb: formatBytes(memoryBytes), ...rates, pids },
+    order: { cpu, memoryUsedMb: memoryBytes / 2 ** 20, net, disk },
+  };
+}
+
+function hostLines(id: string, facts: Facts): readonly string[] {
+  const drain = answerOf(facts, 'drain', 'getDrain');
+  const host = samplesOf(facts, 'stats').at(-1)?.host;
   return [
-    `cell ${id}: ${cellState(cell)}`,
+    `cell ${id}: ${cellState(answerOf(facts, 'cell', 'getCell'))}`,
     ...(drain === undefined ? [] : [`drain: ${progressText(drain)}`]),
     ...(host === undefined
       ? []
@@ -81,10 +119,5 @@ function linesOf(state: CellState): readonly string[] {
           `net in ${formatRate(host.rxBytesPerS)} out ${formatRate(host.txBytesPerS)}`,
           `disk ${formatBytes(host.diskUsedBytes)} of ${formatBytes(host.diskBytes)}, read ${formatRate(host.diskReadBytesPerS)} write ${formatRate(host.diskWriteBytesPerS)}`,
         ]),
-    ...cellRows(state).map(({ key, values }) =>
-      [key, values['state'], values['leaving'], values['cpu'], values['memory'], values['reason']]
-        .filter((value) => value !== undefined && value !== '')
-        .join('  '),
-    ),
   ];
 }

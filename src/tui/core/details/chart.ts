@@ -1,8 +1,7 @@
 /**
  * Draws a chart as lines, as an area, or as a sparkline with the newest value. The terminal and the room decide which.
- * Also keeps the latest measurements for the charts.
  */
-import { statsIntervalMs } from '../../../api/cells/stats-shapes.ts';
+import { type ContainerSample, statsIntervalMs } from '../../../api/cells/stats-shapes.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import type { DrawContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
@@ -55,8 +54,6 @@ interface Chart {
   /** The top of the scale. Absent: it follows the values. */
   readonly max?: number | undefined;
   readonly format: (value: number) => string;
-  /** The time between two values. */
-  readonly stepMs: number;
 }
 
 /** On a lower canvas, a line chart shows less than a sparkline. */
@@ -66,7 +63,7 @@ const lineColumnsMin = 36;
 /** From this height on, each series has its own area: a title and three rows. */
 const areaRowsMin = 4;
 
-export function drawChart(canvas: Canvas, chart: Chart, context: DrawContext): void {
+function drawChart(canvas: Canvas, chart: Chart, context: DrawContext): void {
   if (canvas.rows < 1 || canvas.columns < 1) return;
   if (drawLines(canvas, chart, context)) return;
   if (canvas.rows >= areaRowsMin * chart.series.length && canvas.columns >= lineColumnsMin)
@@ -82,7 +79,7 @@ function drawLines(canvas: Canvas, chart: Chart, { theme, charts }: DrawContext)
   const line = {
     title: chart.title,
     series: chart.series,
-    from: `-${Math.round((count * chart.stepMs) / 1_000)}s`,
+    from: `-${Math.round((count * statsIntervalMs) / 1_000)}s`,
     to: 'now',
     max: chart.max,
     format: chart.format,
@@ -151,65 +148,54 @@ export const formatRate = (bytesPerS: number): string => `${formatBytes(bytesPer
 export const formatPercent = (percent: number): string =>
   `${percent < 10 ? percent.toFixed(1) : Math.round(percent)}%`;
 
-/** Two minutes with a measurement every two seconds. This is more than the widest chart shows. */
-export const historyMax = 120;
-
-export type History<K extends string> = Readonly<Record<K, readonly number[]>>;
-
-/** Adds a measurement. If there are too many, the oldest is removed. */
-export function withSample<K extends string>(
-  history: History<K>,
-  sample: Readonly<Record<K, number>>,
-): History<K> {
-  const next: Record<string, readonly number[]> = {};
-  for (const [key, value] of Object.entries<number>(sample))
-    next[key] = [...(history[key as K] ?? []), value].slice(-historyMax);
-  return next as History<K>;
-}
-
-export type Measure = 'cpu' | 'memory' | 'rx' | 'tx' | 'read' | 'write';
-
-export const noMeasures: History<Measure> = { cpu: [], memory: [], rx: [], tx: [], read: [], write: [] };
-
-interface Rates {
-  readonly cpuPercent: number;
-  readonly rxBytesPerS: number;
-  readonly txBytesPerS: number;
-  readonly diskReadBytesPerS: number;
-  readonly diskWriteBytesPerS: number;
-}
-
-export function measuresOf(sample: Rates, memory: number): Record<Measure, number> {
-  return {
-    cpu: sample.cpuPercent,
-    memory,
-    rx: sample.rxBytesPerS,
-    tx: sample.txBytesPerS,
-    read: sample.diskReadBytesPerS,
-    write: sample.diskWriteBytesPerS,
-  };
-}
+/** One measurement of a host, or of all containers of an instance. */
+export type Measure = Pick<
+  ContainerSample,
+  'cpuPercent' | 'memoryBytes' | 'rxBytesPerS' | 'txBytesPerS' | 'diskReadBytesPerS' | 'diskWriteBytesPerS'
+>;
 
 /** Charts of CPU, memory, network and disk. Without a top, the scale follows the values. */
 export function chartsOf(
-  history: History<Measure>,
+  history: readonly Measure[],
   tops: { readonly cpu?: number | undefined; readonly memory?: number | undefined },
 ): readonly Chart[] {
-  const series = (name: string, measure: Measure, colour: ChartSeries['colour']): ChartSeries => ({
+  const line = (name: string, measure: keyof Measure, colour: ChartSeries['colour']): ChartSeries => ({
     name,
-    values: history[measure],
+    values: history.map((one) => one[measure]),
     colour,
   });
-  const stepMs = statsIntervalMs;
+  const disk = [line('read', 'diskReadBytesPerS', 3), line('write', 'diskWriteBytesPerS', 4)];
   return [
-    { title: 'CPU', stepMs, max: tops.cpu, format: formatPercent, series: [series('', 'cpu', 1)] },
-    { title: 'memory', stepMs, max: tops.memory, format: formatBytes, series: [series('', 'memory', 2)] },
-    { title: 'net', stepMs, format: formatRate, series: [series('in', 'rx', 3), series('out', 'tx', 4)] },
+    { title: 'CPU', max: tops.cpu, format: formatPercent, series: [line('', 'cpuPercent', 1)] },
+    { title: 'memory', max: tops.memory, format: formatBytes, series: [line('', 'memoryBytes', 2)] },
     {
-      title: 'disk',
-      stepMs,
+      title: 'net',
       format: formatRate,
-      series: [series('read', 'read', 3), series('write', 'write', 4)],
+      series: [line('in', 'rxBytesPerS', 3), line('out', 'txBytesPerS', 4)],
     },
+    { title: 'disk', format: formatRate, series: disk },
   ];
+}
+
+/** Each series of `chartsOf` needs one row as a sparkline. */
+export const sparkRows = 6;
+
+/** On a low canvas each series gets one row. Otherwise the charts share it, `across` of them in a row. */
+export function drawCharts(
+  canvas: Canvas,
+  charts: readonly Chart[],
+  across: number,
+  context: DrawContext,
+): void {
+  const columns = Math.floor((canvas.columns + 2) / across) - 2;
+  const rows = Math.floor((canvas.rows * across) / charts.length);
+  let y = 0;
+  for (const [at, chart] of charts.entries()) {
+    const area =
+      canvas.rows <= sparkRows
+        ? { x: 0, y, columns: canvas.columns, rows: chart.series.length }
+        : { x: (at % across) * (columns + 2), y: Math.floor(at / across) * rows, columns, rows };
+    drawChart(canvas.within(area), chart, context);
+    y += area.rows;
+  }
 }

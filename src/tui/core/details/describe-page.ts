@@ -1,12 +1,12 @@
 /** Three text pages about a subject: its description, its records, and why it runs where it runs. */
 
-import type { ViewMessage, ViewRow } from '../../../api/views/view-shapes.ts';
 import type { Yaml } from '../../../client/core/edit-text.ts';
 import { instanceName } from '../../../model/instance-name.ts';
+import { type Facts, rowsOf } from '../facts.ts';
 import type { Page, PageContext } from '../page.ts';
 import { type Subject, subjectName } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
-import { type Facts, type TextSpec, textPage } from '../text-page.ts';
+import { type TextSpec, textPage } from '../text-page.ts';
 import { type Thing, thingOf } from '../things/thing.ts';
 import { cannotLandLines, cellLines, cellState } from './describe-cell.ts';
 import { lrpLines, taskLines } from './describe-workload.ts';
@@ -29,7 +29,7 @@ export function describeText(subject: Subject): TextSpec {
       ...describedLines(facts, context),
       ...endLines(facts, context, name),
     ],
-    command: () => commandOf(subject),
+    command: () => commandOf(subject, 'why'),
     thing: (facts) => thingIn(subject, facts),
   };
 }
@@ -59,16 +59,10 @@ function endLines(facts: Facts, context: PageContext, name: string): readonly Te
   return events.length === 0 ? [] : [gap, heading('Events'), ...events];
 }
 
-function commandOf(subject: Subject): string {
-  const name = subjectName(subject);
-  switch (subject.kind) {
-    case 'cell':
-      return `skep cell show ${name}`;
-    case 'task':
-      return `skep task show ${name}`;
-    default:
-      return `skep why ${name}`;
-  }
+/** @param verb the command for an LRP or an instance */
+function commandOf(subject: Subject, verb: 'why' | 'ps'): string {
+  const words = subject.kind === 'cell' || subject.kind === 'task' ? `${subject.kind} show` : verb;
+  return `skep ${words} ${subjectName(subject)}`;
 }
 
 /** The records exactly as the API returns them, in one YAML document. The action `raw` switches to JSON. */
@@ -92,7 +86,7 @@ export function rawText(subject: Subject, yaml: Yaml, as: 'yaml' | 'json' = 'yam
       const lines = textOf(record).trimEnd().split('\n');
       return [...problemLines(facts), ...lines.map((text): TextLine => ({ text }))];
     },
-    command: () => rawCommand(subject, as),
+    command: () => `${commandOf(subject, 'ps')} -o ${as}`,
     more: { raw: (facts) => [{ do: 'replace', page: rawAs(subject, yaml, other, facts) }] },
   };
 }
@@ -106,18 +100,6 @@ function rawOf(facts: Facts): unknown {
     answerOf(facts, 'task', 'getTask') ??
     answerOf(facts, 'lrp', 'getLrp')
   );
-}
-
-function rawCommand(subject: Subject, as: string): string {
-  const name = subjectName(subject);
-  switch (subject.kind) {
-    case 'cell':
-      return `skep cell show ${name} -o ${as}`;
-    case 'task':
-      return `skep task show ${name} -o ${as}`;
-    default:
-      return `skep ps ${name} -o ${as}`;
-  }
 }
 
 export function whyText(subject: Subject): TextSpec {
@@ -135,17 +117,12 @@ export function whyText(subject: Subject): TextSpec {
       return [
         ...problemLines(facts),
         ...(why === undefined ? [] : whyLines(why, context)),
-        ...(cell === undefined ? [] : cannotLandLines(cell, largestOf(facts), context)),
+        ...(cell === undefined ? [] : cannotLandLines(cell, rowsOf(facts, largestWant.id), context)),
         ...(events.length === 0 ? [] : [gap, heading('Events'), ...events]),
       ];
     },
     command: () => (isCell ? `skep cell show ${name}` : `skep why ${name}`),
   };
-}
-
-function largestOf({ answers }: Facts): readonly ViewRow[] {
-  const message = answers[largestWant.id] as Extract<ViewMessage, { type: 'rows' }> | undefined;
-  return (message?.rows ?? []).filter((row): row is ViewRow => typeof row !== 'string');
 }
 
 /** With what dialogs and keys need to know about it. */

@@ -25,7 +25,7 @@ import { mountText } from '../../../model/volume-use.ts';
 import { grouped } from '../columns-format.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
-import { gap, heading, timeText } from './lines.ts';
+import { fact, gap, heading, present, timeText } from './lines.ts';
 
 /** The lines about one LRP. Facts that are missing are left out. */
 export function lrpLines({ desired, counts }: LrpView, context: PageContext): readonly TextLine[] {
@@ -108,15 +108,6 @@ export function taskLines(task: TaskView, context: PageContext): readonly TextLi
     ...longLines(task),
   ]);
 }
-
-const present = (lines: readonly (TextLine | undefined)[]): readonly TextLine[] =>
-  lines.filter((line): line is TextLine => line !== undefined);
-
-const fact = (
-  key: string,
-  text: string | undefined,
-  role: TextLine['role'] = 'text',
-): TextLine | undefined => (text === undefined || text === '' ? undefined : { key, text, role });
 
 /** In a record, zero means no limit. */
 const amount = (mb: number): string => (mb === 0 ? 'no limit' : formatMb(mb));

@@ -11,7 +11,7 @@ import type { PageContext } from '../page.ts';
 import { stateName } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
 import { updateOf } from '../updates/running.ts';
-import { gap, heading, timeText } from './lines.ts';
+import { fact, gap, heading, present, timeText } from './lines.ts';
 
 export function factLines(record: InstanceView, context: PageContext): readonly TextLine[] {
   const { state, presence, netInfo, retire } = record;
@@ -20,7 +20,7 @@ export function factLines(record: InstanceView, context: PageContext): readonly 
   const ports = netInfo?.ports.map(
     ({ containerPort, hostPort }) => `${withPort(outerOf(netInfo), hostPort)} to ${containerPort}`,
   );
-  const lines: (TextLine | undefined)[] = [
+  return present([
     { key: 'state', text: `${word} since ${timeText(record.since, context)}`, role: bad ? 'bad' : 'strong' },
     healthLine(record),
     fact('step', record.step),
@@ -44,15 +44,8 @@ export function factLines(record: InstanceView, context: PageContext): readonly 
     fact('no place', record.placementError?.message, 'bad'),
     fact('container', record.containerId?.slice(0, 12)),
     fact('guid', record.instanceGuid),
-  ];
-  return lines.filter((line): line is TextLine => line !== undefined);
+  ]);
 }
-
-const fact = (
-  key: string,
-  text: string | undefined,
-  role: TextLine['role'] = 'text',
-): TextLine | undefined => (text === undefined || text === '' ? undefined : { key, text, role });
 
 /** The result of its checks. While the instance starts, these are the liveness checks; later, the readiness checks. */
 function healthLine({ state, routable }: ActualLrp): TextLine | undefined {

@@ -17,8 +17,9 @@ const said = (want: string, ...texts: readonly string[]) => {
   const line = (text: string): LogLine => ({ at: now, source: 'web/0', cell: 'a', stream: 'stderr', text });
   return { kind: 'data', want, data: { kind: 'logs', lines: texts.map(line) } } as const;
 };
+const stats = `stats ${actualOf(0).instanceGuid}`;
 const measured = (at: number) =>
-  ({ kind: 'data', want: 'stats', data: { kind: 'stats', sample: sampleOf(at, false) } }) as const;
+  ({ kind: 'data', want: stats, data: { kind: 'stats', sample: sampleOf(at, false) } }) as const;
 
 function open(size = { columns: 80, rows: 30 }) {
   const driver = drivePage(instancePage(subject), { now, size });
@@ -29,11 +30,11 @@ function open(size = { columns: 80, rows: 30 }) {
 describe('what is asked for', () => {
   test('samples only of what runs, last lines only of what crashed', () => {
     const { driver, ids } = open();
-    expect(ids()).toEqual(['instance', 'why', 'events']);
+    expect(ids()).toEqual(['instance', 'events', 'why']);
     driver.send(records(actualOf(0)));
-    expect(ids()).toEqual(['instance', 'why', 'events', 'stats']);
+    expect(ids()).toEqual(['instance', 'events', 'why', stats]);
     driver.send(records(actualOf(18)));
-    expect(ids()).toEqual(['instance', 'why', 'events', 'last 3']);
+    expect(ids()).toEqual(['instance', 'events', 'why', 'last 3']);
   });
 
   test('why, more often while it starts: then its cell tells how far it is', () => {
@@ -46,10 +47,11 @@ describe('what is asked for', () => {
   });
 });
 
-test('a filter shows only lines that match, and Escape ends it before it leaves', () => {
+test('a filter can show only lines that match, and Escape ends it before it leaves', () => {
   const { driver } = open();
   driver.send(records(actualOf(0)));
   expect(driver.screen()).toContain('RUNNING');
+  driver.send({ kind: 'action', action: 'highlight' });
   driver.send({ kind: 'filter', text: 'no such words' });
   expect(driver.screen()).toContain('no line matches');
   driver.send({ kind: 'filter', text: 'STATE' });
@@ -174,7 +176,7 @@ test('the charts add up the sidecars, and each container has a line', () => {
     memoryBytes: mb * 2 ** 20,
   });
   const containers = [one('web/0', 3), one('web/0:cache', 40)];
-  driver.send({ kind: 'data', want: 'stats', data: { kind: 'stats', sample: { ...sample, containers } } });
+  driver.send({ kind: 'data', want: stats, data: { kind: 'stats', sample: { ...sample, containers } } });
   expect(driver.screen()).toMatch(
     /memory.* 43(\.0)? ?M.*main: .*memory 3.*cache: .*memory 40.*:shell web\/0:cache/s,
   );

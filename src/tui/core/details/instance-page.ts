@@ -1,52 +1,117 @@
 /**
  * The page of one instance: its state and history, its health, the last crash, what it uses now, and why it runs
- * there.
+ * there. On a wide screen the charts stand beside the text, otherwise above it.
  */
 
-import { moving } from '../actions.ts';
-import type { Page, PageContext, PageEvent, Turn } from '../page.ts';
+import { type ContainerSample, statsIntervalMs } from '../../../api/cells/stats-shapes.ts';
+import { type Facts, logLines, samplesOf } from '../facts.ts';
+import { warn } from '../keys.ts';
+import { type Page, type PageContext, poll, type Want } from '../page.ts';
+import { type Shared, withPart } from '../split/with-part.ts';
 import { type InstanceSubject, subjectName } from '../subject.ts';
+import type { TextLine } from '../text-line.ts';
+import { textPage } from '../text-page.ts';
 import { thingOf } from '../things/thing.ts';
-import { drawInstance, instanceLines, scrolledTo } from './instance-draw.ts';
-import {
-  type InstanceState,
-  instanceWants,
-  instanceWithData,
-  newInstance,
-  recordOf,
-} from './instance-state.ts';
+import { chartsOf, drawCharts, sparkRows } from './chart.ts';
+import { historyLines } from './event-lines.ts';
+import { containerLines, crashLines, factLines } from './instance-lines.ts';
+import { answerOf, eventsOf, gap, heading, problemLines, scoreLines, whyLines } from './lines.ts';
+import { eventsWant, whyWant } from './subject-feeds.ts';
+
+/** How many of the last lines of the crashed container are shown. */
+const lastLinesMax = 8;
+/** From this width on, the charts stand beside the text. */
+const wideColumns = 120;
 
 export function instancePage(subject: InstanceSubject): Page {
-  return pageOf(newInstance(subject));
-}
-
-function pageOf(state: InstanceState): Page {
-  const name = subjectName(state.subject);
-  return {
+  const name = subjectName(subject);
+  const query = { guid: subject.guid, index: subject.index };
+  const text = textPage({
     kind: 'instance',
     crumb: name,
     title: `instance ${name}`,
-    filter: state.filter,
-    typing: false,
-    wants: instanceWants(state),
-    actions: () => ['escape', ...moving],
-    thing: thingOf(state.subject, { cell: recordOf(state)?.cellId ?? '' }),
-    keys: { enter: `this is the page of ${name}` },
-    on: (event, context) => turnOf(state, event, context),
-    draw: (canvas, context) => drawInstance(state, canvas, context),
+    wants: [poll('instance', 'listInstances', { query }, statsIntervalMs), eventsWant(subject)],
+    moreWants: (facts) => moreWants(subject, facts),
+    thing: (facts) => thingOf(subject, { cell: recordOf(facts)?.cellId ?? '' }),
+    more: { enter: () => warn(`this is the page of ${name}`) },
+    lines: (facts, context) => instanceLines(name, facts, context),
     command: () => `skep why ${name}`,
-    lines: (context) =>
-      instanceLines(state, context).map(({ key, text }) => (key === undefined ? text : `${key}: ${text}`)),
-  };
+  });
+  return withPart(text, withCharts);
 }
 
-function turnOf(state: InstanceState, event: PageEvent, context: PageContext): Turn {
-  if (event.kind === 'data') return { page: pageOf(instanceWithData(state, event.want, event.data)) };
-  if (event.kind === 'filter') return { page: pageOf({ ...state, filter: event.text, top: 0 }) };
-  if (event.kind !== 'action') return { page: pageOf(state) };
-  if (event.action === 'escape' && state.filter !== '')
-    return { page: pageOf({ ...state, filter: '', top: 0 }) };
-  const top = scrolledTo(state, event.action, context);
-  if (top !== undefined) return { page: pageOf({ ...state, top }) };
-  return { page: pageOf(state), effects: event.action === 'escape' ? [{ do: 'back' }] : [] };
+const recordsOf = (facts: Facts) => answerOf(facts, 'instance', 'listInstances')?.rows;
+
+/** The record that counts. If there is none, the one that stays until its replacement runs. */
+const recordOf = (facts: Facts) =>
+  recordsOf(facts)?.find(({ presence }) => presence === 'ORDINARY') ?? recordsOf(facts)?.[0];
+
+// Each container and each crash has its own id, so that nothing of an earlier one is shown.
+const statsId = (facts: Facts): string => `stats ${recordOf(facts)?.instanceGuid}`;
+const lastId = (facts: Facts): string => `last ${recordOf(facts)?.crashCount}`;
+
+/** Measurements only while the instance runs, and last lines only after a crash. */
+function moreWants(subject: InstanceSubject, facts: Facts): readonly Want[] {
+  const { state, crashCount = 0 } = recordOf(facts) ?? {};
+  const target = { instance: subjectName(subject) };
+  const wants = [whyWant(subject, state === 'CLAIMED')];
+  if (state === 'RUNNING') wants.push({ kind: 'stats', id: statsId(facts), target });
+  if (crashCount > 0)
+    wants.push({ kind: 'logs', id: lastId(facts), request: { target, tail: lastLinesMax, previous: true } });
+  return wants;
+}
+
+/** What somebody must look at comes first. */
+function instanceLines(name: string, facts: Facts, context: PageContext): readonly TextLine[] {
+  const records = recordsOf(facts);
+  const why = answerOf(facts, 'why', 'why');
+  const history = historyLines(eventsOf(facts), context);
+  return [
+    ...problemLines(facts),
+    ...(why === undefined ? [] : [...whyLines({ ...why, standing: undefined, events: [] }, context), gap]),
+    ...(records?.length === 0 ? [{ text: `there is no instance ${name} now`, role: 'warn' as const }] : []),
+    ...(records ?? []).flatMap((record, at) => [...(at === 0 ? [] : [gap]), ...factLines(record, context)]),
+    ...containerLines(samplesOf(facts, statsId(facts)).at(-1)?.containers),
+    ...crashLines(recordOf(facts), logLines(facts, lastId(facts)).slice(-lastLinesMax), context),
+    ...scoreLines(why ?? {}),
+    ...(history.length === 0 ? [] : [gap, heading('History'), ...history]),
+  ];
+}
+
+/** They share one network, so each has the traffic of all. */
+const together = (a: ContainerSample, b: ContainerSample): ContainerSample => ({
+  ...a,
+  cpuPercent: a.cpuPercent + b.cpuPercent,
+  memoryBytes: a.memoryBytes + b.memoryBytes,
+  memoryLimitBytes: a.memoryLimitBytes && b.memoryLimitBytes && a.memoryLimitBytes + b.memoryLimitBytes,
+  diskReadBytesPerS: a.diskReadBytesPerS + b.diskReadBytesPerS,
+  diskWriteBytesPerS: a.diskWriteBytesPerS + b.diskWriteBytesPerS,
+});
+
+function withCharts(facts: Facts, { size: { columns, rows } }: PageContext): Shared | undefined {
+  const history = samplesOf(facts, statsId(facts)).flatMap(({ containers }) =>
+    containers.length === 0 ? [] : containers.reduce(together),
+  );
+  const isWide = columns >= wideColumns;
+  if (history.length === 0 || (!isWide && rows < 2 * sparkRows)) return undefined;
+  const charts = chartsOf(history, { memory: history.at(-1)?.memoryLimitBytes });
+  const part: Shared['part'] = {
+    wants: [],
+    draw(canvas, _, context) {
+      drawCharts(canvas, charts, 1, context);
+      return canvas.rows;
+    },
+  };
+  const [x, y] = [Math.floor(columns * 0.58), sparkRows + 1];
+  return isWide
+    ? {
+        part,
+        page: { x: 0, y: 0, columns: x, rows },
+        area: { x: x + 2, y: 0, columns: columns - x - 3, rows },
+      }
+    : {
+        part,
+        page: { x: 0, y, columns, rows: rows - y },
+        area: { x: 1, y: 0, columns: columns - 2, rows: sparkRows },
+      };
 }

@@ -11,11 +11,11 @@ import { roughSpan } from '../../../base/core/words.ts';
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { formatTime, grouped } from '../columns-format.ts';
+import type { Facts } from '../facts.ts';
 import type { PageContext } from '../page.ts';
 import { fit, widthOf } from '../screen/text.ts';
 import type { Role } from '../screen/theme.ts';
 import type { TextLine } from '../text-line.ts';
-import type { Facts } from '../text-page.ts';
 import type { ListedEvent } from './event-lines.ts';
 import { eventLines, joinedEvents } from './event-lines.ts';
 
@@ -41,20 +41,27 @@ export function problemLines({ problems }: Facts): readonly TextLine[] {
 
 /** `3m12s ago (11-21 21:41:25)`. Both forms, because nobody wants to subtract times at night. */
 export function timeText(at: Millis, { now, settings }: PageContext): string {
-  const clock = formatTime(at, settings.times === 'utc' ? 'utc' : 'local');
+  const clock = formatTime(at, settings.times);
   return `${roughSpan(now - at)} ago (${clock})`;
 }
 
 /** A sentence from a server, with its times by the clock of the screen: `next try at 22:10:36`. */
 export const withLocalTimes = (sentence: string, { now, settings }: PageContext): string =>
   withTimes(sentence, (at) => {
-    const time = formatTime(at, settings.times === 'utc' ? 'utc' : 'local');
+    const time = formatTime(at, settings.times);
     return Math.abs(now - at) < dayMs ? time.slice(6) : time;
   });
 const dayMs = 86_400_000;
 
 export const heading = (text: string): TextLine => ({ text, role: 'title' });
 export const gap: TextLine = { text: '' };
+
+/** Undefined when there is nothing to say. `present` leaves those out. */
+export const fact = (key: string, text: string | undefined, role: Role = 'text'): TextLine | undefined =>
+  text ? { key, text, role } : undefined;
+
+export const present = (lines: readonly (TextLine | undefined)[]): readonly TextLine[] =>
+  lines.filter((line) => line !== undefined);
 
 interface TextColumn<T> {
   readonly title: string;

@@ -7,6 +7,7 @@ import { survivesText } from '../../../api/status/status-text.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { formatTime, grouped } from '../columns-format.ts';
+import { type Facts, viewOf } from '../facts.ts';
 import type { DrawContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip, fit, widthOf } from '../screen/text.ts';
@@ -15,6 +16,7 @@ import { stateName } from '../subject.ts';
 import { waitingText } from '../waiting.ts';
 import { drawArea, sparkline } from './chart.ts';
 import { happened, isProblem } from './event-lines.ts';
+import { eventsOf } from './lines.ts';
 import { knownSeconds, type RateCounts, rateSeries, rates, secondsMax } from './pulse-rates.ts';
 import {
   type Part,
@@ -63,7 +65,7 @@ function drawProblems(state: PulsesState, canvas: Canvas, context: DrawContext):
     canvas.text(0, y, clip(line, canvas.columns, theme.glyphs.more), theme.attr('bad'));
   }
   if (all.length > room)
-    canvas.text(0, shown, `and ${grouped(all.length - shown)} more: skep status`, theme.attr('bad'));
+    canvas.text(0, shown, `and ${grouped(all.length - shown)} more: press !`, theme.attr('bad'));
   return room + 1;
 }
 
@@ -72,7 +74,7 @@ function calmText(state: PulsesState, context: DrawContext): readonly [string, R
   const { theme, status } = context;
   if (status === undefined) return [waitingText(context, 'the status'), 'dim'];
   const isBad = pulseKinds.some((kind) => {
-    const known = state.totals[kind];
+    const known = viewOf(state.facts, kind);
     return known !== undefined && partsOf(kind, known).some(({ severity }) => severity === 'bad');
   });
   if (isBad) return ['the cluster itself is well, but some things on it are not', 'warn'];
@@ -82,7 +84,6 @@ function calmText(state: PulsesState, context: DrawContext): readonly [string, R
   return [`${theme.glyphs.severity.ok} nothing is wrong`, 'ok'];
 }
 
-const severityRole: Readonly<Record<Severity, Role>> = { ok: 'ok', warn: 'warn', bad: 'bad', idle: 'idle' };
 interface Said {
   readonly text: string;
   readonly severity: Severity;
@@ -97,12 +98,12 @@ const saidOf = (parts: readonly Part[], { glyphs }: Theme): readonly Said[] =>
 /** The column behind the total. */
 const partsFrom = labelColumns + 10;
 
-function drawTotals({ totals, focus }: PulsesState, canvas: Canvas, from: number, theme: Theme): number {
-  const bar = barColumns(totals, canvas.columns, theme);
+function drawTotals({ facts, focus }: PulsesState, canvas: Canvas, from: number, theme: Theme): number {
+  const bar = barColumns(facts, canvas.columns, theme);
   for (const [at, kind] of pulseKinds.entries()) {
     const row = canvas.within({ x: 0, y: from + at, columns: canvas.columns, rows: 1 });
     row.text(0, 0, fit(kind, labelColumns - 1), theme.attr(kind === focus ? 'cursorRow' : 'strong'));
-    const known = totals[kind];
+    const known = viewOf(facts, kind);
     if (known === undefined) row.text(labelColumns, 0, 'not known yet', theme.attr('dim'));
     else drawKind(row, kind, known, { theme, bar });
   }
@@ -110,9 +111,9 @@ function drawTotals({ totals, focus }: PulsesState, canvas: Canvas, from: number
 }
 
 /** The bars get the room that the texts leave. Short bars are useless, so then there are none. */
-function barColumns(totals: PulsesState['totals'], columns: number, theme: Theme): number {
+function barColumns(facts: Facts, columns: number, theme: Theme): number {
   const rooms = pulseKinds.map((kind) => {
-    const known = totals[kind];
+    const known = viewOf(facts, kind);
     const words = known === undefined ? [] : saidOf(partsOf(kind, known), theme);
     return columns - partsFrom - words.reduce((sum, { text }) => sum + widthOf(text) + 2, 0);
   });
@@ -136,7 +137,7 @@ function drawKind(
       row.text(x, 0, theme.glyphs.more, theme.attr('dim'));
       return;
     }
-    x = row.text(x, 0, text, theme.attr(severityRole[severity])) + 2;
+    x = row.text(x, 0, text, theme.attr(severity)) + 2;
   }
 }
 
@@ -158,7 +159,7 @@ function drawStack(
     const share = Math.max(1, Math.round((count / Math.max(1, total)) * columns));
     const cells = isLast ? left : Math.min(left, share);
     const mark = severity === 'ok' ? full : signs[severity];
-    x = canvas.text(x, 0, mark.repeat(cells), theme.attr(severityRole[severity]));
+    x = canvas.text(x, 0, mark.repeat(cells), theme.attr(severity));
     left -= cells;
   }
   return from + columns;
@@ -213,6 +214,7 @@ function drawRates(counts: RateCounts, canvas: Canvas, y: number, context: DrawC
     return y + 1;
   }
   const rows = canvas.rows >= chartRows ? Math.min(6, Math.floor((canvas.rows - y) / rates.length)) : 1;
+  const format = (value: number): string => `${grouped(value)}/s`;
   for (const [at, each] of numbers.entries()) {
     const top = y + at * rows;
     canvas.text(0, top, each.text, theme.attr('strong'));
@@ -227,7 +229,7 @@ function drawRates(counts: RateCounts, canvas: Canvas, y: number, context: DrawC
     if (columns < 4) continue;
     const values = rateSeries(counts, each.rate, now, columns);
     if (rows === 1) canvas.text(x, top, sparkline(values, columns, theme), theme.attr(each.role));
-    else drawRateArea(canvas.within({ x, y: top, columns, rows: rows - 1 }), values, each.role, theme);
+    else drawArea(canvas.within({ x, y: top, columns, rows: rows - 1 }), { ...each, values, format }, theme);
   }
   return y + rows * rates.length;
 }
@@ -248,14 +250,10 @@ function drawRateLine(
   }
 }
 
-function drawRateArea(canvas: Canvas, values: readonly number[], role: Role, theme: Theme): void {
-  drawArea(canvas, { values, role, format: (value) => `${grouped(value)}/s` }, theme);
-}
-
-function drawEvents({ events }: PulsesState, canvas: Canvas, context: DrawContext): void {
+function drawEvents({ facts }: PulsesState, canvas: Canvas, context: DrawContext): void {
   const { theme, settings } = context;
   const now = context.now + context.skewMs;
-  for (const [y, event] of events.slice(-Math.max(1, canvas.rows)).reverse().entries()) {
+  for (const [y, event] of eventsOf(facts).slice(-Math.max(1, canvas.rows)).reverse().entries()) {
     const { at, subject } = event;
     const when =
       settings.times === 'age' ? fit(roughSpan(now - at), 6, 'end') : formatTime(at, settings.times);

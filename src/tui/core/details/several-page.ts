@@ -2,7 +2,7 @@
  * The same text about several subjects, one below the other: their descriptions, their records, or why they run where
  * they run.
  */
-import { factsUnder } from '../split/part.ts';
+import { factsUnder } from '../facts.ts';
 import type { TextSpec } from '../text-page.ts';
 import { gap, heading } from './lines.ts';
 

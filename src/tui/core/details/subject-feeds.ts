@@ -1,6 +1,6 @@
 /** The data that text pages ask for about a subject. */
 import type { CellId, ProcessGuid, TaskGuid } from '../../../model/ids.ts';
-import { poll, type Want } from '../page.ts';
+import { poll, viewWant, type Want } from '../page.ts';
 import { type Subject, subjectName } from '../subject.ts';
 
 const recordEveryMs = 2_000;
@@ -42,12 +42,8 @@ export const eventsWant = (subject: Subject): Want => ({
 });
 
 /** The LRPs that need most memory for one instance. They may be too large for a cell. */
-export const largestWant: Want = {
-  kind: 'view',
-  id: 'largest',
-  query: {
-    kind: 'lrps',
-    sort: { column: 'memoryMb', descending: true },
-    window: { start: 0, count: 20 },
-  },
-};
+export const largestWant = viewWant(
+  'largest',
+  { kind: 'lrps', sort: { column: 'memoryMb', descending: true } },
+  20,
+);

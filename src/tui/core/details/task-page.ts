@@ -1,12 +1,13 @@
 /** The page of one task: its state, its result, and why. */
 
 import { plainText } from '../../../base/core/log-text.ts';
+import type { Facts } from '../facts.ts';
 import type { LogRequest } from '../log-request.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
 import type { Page } from '../page.ts';
 import type { Subject } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
-import { type Facts, textPage } from '../text-page.ts';
+import { textPage } from '../text-page.ts';
 import { thingIn } from './describe-page.ts';
 import { taskLines } from './describe-workload.ts';
 import { answerOf, gap, heading, problemLines, whyLines } from './lines.ts';

@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
 import { leadsTo } from '../../../../test/kit/tui/stub-pages.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import { unfoldedMax } from '../lists/view-events.ts';
 import type { Subject } from '../subject.ts';
 import { treePage } from './tree-page.ts';
-import { openMax } from './tree-state.ts';
 
 const rows = (want: string, all: readonly ViewRow[], matched = all.length) => {
   const message = {
@@ -43,9 +43,8 @@ describe('of everything', () => {
     expect(wants()).toEqual(['rows']);
     act('down', 'fold');
     expect(wants()).toEqual(['rows', 'lrp web']);
-    expect(driver.screen()).toContain('asking for its instances');
     driver.send(rows('lrp web', [instance('web/0'), instance('web/1', 'CRASHED')]));
-    expect(driver.screen()).toContain('web/1  CRASHED  host-1  out of memory');
+    expect(driver.screen()).toMatch(/web\/1 +CRASHED +host-1 .*out of memory/);
     act('left');
     expect(wants()).toEqual(['rows']);
     expect(driver.screen()).not.toContain('web/1');
@@ -58,30 +57,27 @@ describe('of everything', () => {
         Array.from({ length: 20 }, (_, i) => lrp(`lrp-${i}`)),
       ),
     );
-    for (let i = 0; i < 12; i += 1) {
-      act('right', 'down');
-      // Below what is open now there is a line that says it is asked for.
-      act('down');
-    }
-    expect(wants().length).toBe(openMax + 1);
+    for (let i = 0; i < 12; i += 1) act('right', 'down');
+    expect(wants().length).toBe(unfoldedMax + 1);
   });
   test('says how much of a large LRP is not shown', () => {
     const { driver, act } = open();
     driver.send(rows('rows', [lrp('web')]));
     act('right');
     driver.send(rows('lrp web', [instance('web/0')], 100_000));
-    expect(driver.screen()).toContain('the first 1 of 100,000: / narrows');
+    expect(driver.screen()).toContain('the first 1 of 100,000');
   });
   test('an empty cluster, and one that does not answer', () => {
     const { driver, act } = open();
-    expect(driver.screen()).toContain('asking the cluster for the tree');
+    expect(driver.screen()).toContain('asking the cluster for tree');
     driver.send(rows('rows', []));
     expect(driver.screen()).toContain('nothing is here');
     expect(act('enter', 'fold', 'down', 'logs')).toEqual([]);
+    driver.pass(3_000);
     driver.send(rows('rows', [lrp('web')]));
     const error = { code: 'Unavailable', message: 'no server answers' } as const;
     driver.send({ kind: 'data', want: 'rows', data: { kind: 'broken', error } });
-    expect(driver.screen()).toContain('web  2 of 2 running');
+    expect(driver.screen()).toMatch(/web .*2 of 2 running/);
     expect(driver.screen()).toContain('no server answers');
   });
   test('a filter that makes no sense is told', () => {
@@ -97,8 +93,8 @@ describe('of one thing', () => {
   test('of a cell: its LRPs and their instances, branches fold', () => {
     const { driver, act } = open({ kind: 'cell', id: 'host-1' });
     driver.send(rows('rows', [instance('api/0'), instance('web/0'), instance('web/4', 'CRASHED')]));
-    expect(driver.screen()).toContain('host-1  2 of 3 running');
-    expect(driver.screen()).toContain('web  1 of 2 running');
+    expect(driver.screen()).toMatch(/host-1 +2 of 3 running/);
+    expect(driver.screen()).toMatch(/web +1 of 2 running/);
     act('left');
     expect(driver.screen()).not.toContain('api');
     act('fold');

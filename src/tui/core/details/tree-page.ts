@@ -1,119 +1,106 @@
-/** The cluster as a tree: LRPs with their instances, or a cell with its LRPs. Branches can be folded. */
+/** The cluster as a tree: LRPs with their instances, or a cell with its LRPs. */
 
-import { type ActionId, scrolling } from '../actions.ts';
-import type { DrawContext, Page, PageContext, PageEvent, Turn } from '../page.ts';
-import type { Canvas } from '../screen/frame.ts';
-import { clip } from '../screen/text.ts';
-import type { Theme } from '../screen/theme.ts';
-import { type Subject, subjectName } from '../subject.ts';
-import { moved, settled } from '../table-cursor.ts';
+import type { ViewQuery, ViewRow } from '../../../api/views/view-shapes.ts';
+import { type Facts, rowsOf } from '../facts.ts';
+import { cutRows } from '../lists/local-rows.ts';
+import { severityOf } from '../lists/view-state.ts';
+import { type Page, type Row, viewWant } from '../page.ts';
+import { rowsPage } from '../rows-page.ts';
+import { instanceNamed, type Subject, stateName, subjectName } from '../subject.ts';
+import { localColumn } from '../table.ts';
 import { thingOf } from '../things/thing.ts';
-import { waitingText } from '../waiting.ts';
-import type { TreeNode } from './tree-nodes.ts';
-import { folded, type TreeState, treeNodes, treeWants, treeWithData } from './tree-state.ts';
+
+const columns = [
+  localColumn('name', 'NAME', 1, [12, 52]),
+  localColumn('state', 'STATE', 1, [10, 26]),
+  localColumn('cell', 'CELL', 2, [4, 32]),
+  localColumn('ports', 'PORTS', 3, [5, 40]),
+  localColumn('reason', 'REASON', 2, [8, 200]),
+];
+
+const blank = { state: '', cell: '', ports: '', reason: '' };
+
+const instancesOf = (id: string, scope: NonNullable<ViewQuery['scope']>) =>
+  viewWant(id, { kind: 'instances', scope });
 
 export function treePage(subject: Subject | undefined): Page {
-  return pageOf({
-    subject: subject?.kind === 'instance' ? { kind: 'lrp', guid: subject.guid } : subject,
-    feeds: {},
-    filter: '',
-    turned: [],
-    cursor: subject?.kind === 'instance' ? `instance ${subjectName(subject)}` : '',
-    view: { at: 0, top: 0 },
-    problems: {},
+  if (subject === undefined)
+    return rowsPage({
+      kind: 'tree',
+      crumb: 'tree(all)',
+      title: 'tree of all LRPs',
+      command: 'skep ps',
+      want: viewWant('rows', { kind: 'lrps' }),
+      filtered: 'rows',
+      others: (_, unfolded) => [...unfolded].map((guid) => instancesOf(`lrp ${guid}`, { guid })),
+      content: (_, { facts }) =>
+        contentOf(
+          facts,
+          rowsOf(facts, 'rows').flatMap((lrp) => lazyBranch(lrp, facts)),
+        ),
+    });
+  const root: Subject = subject.kind === 'instance' ? { kind: 'lrp', guid: subject.guid } : subject;
+  const name = subjectName(root);
+  return rowsPage({
+    kind: 'tree',
+    crumb: `tree(${name})`,
+    title: `tree of ${name}`,
+    command: root.kind === 'cell' ? `skep cell show ${name}` : `skep ps ${name}`,
+    cursor: subject.kind === 'instance' ? subjectName(subject) : undefined,
+    want: instancesOf('rows', root.kind === 'cell' ? { cell: name } : { guid: name }),
+    filtered: 'rows',
+    content: (_, { facts }) => contentOf(facts, branch(root, rowsOf(facts, 'rows'))),
   });
 }
 
-function pageOf(state: TreeState): Page {
-  const { subject, filter } = state;
-  const nodes = treeNodes(state);
-  const selected = nodes[Math.min(state.view.at, nodes.length - 1)]?.subject;
-  const name = subject === undefined ? 'all' : subjectName(subject);
+const contentOf = (facts: Facts, rows: readonly Row[]) => ({
+  columns,
+  rows: [...rows, ...cutRows(facts, 'rows', columns)],
+  none: 'nothing is here',
+});
+
+const instanceRow = (row: ViewRow, parent: string): Row => {
+  const subject = instanceNamed(row.key);
   return {
-    kind: 'tree',
-    crumb: `tree(${name})`,
-    title: subject === undefined ? 'tree of all LRPs' : `tree of ${name}`,
-    filter,
-    typing: false,
-    wants: treeWants(state),
-    actions: () => ['fold', 'escape', ...scrolling],
-    thing: selected && thingOf(selected),
-    on: (event, context) => turnOf(state, event, context),
-    draw: (canvas, context) => draw(state, canvas, context),
-    command: () => commandOf(subject),
-    lines: () => treeNodes(state).map(({ depth, text }) => '  '.repeat(depth) + text),
+    key: row.key,
+    parent,
+    values: { ...blank, ...row.values, name: row.key, state: stateName(String(row.values['state'])) },
+    severity: severityOf('instances', row),
+    thing: subject && thingOf(subject, row.values),
   };
-}
+};
 
-function commandOf(subject: Subject | undefined): string {
-  if (subject === undefined) return 'skep ps';
+/** Counts the instances below it. Those of a cell stand below their LRPs. */
+function branch(subject: Subject, instances: readonly ViewRow[], parent?: string): Row[] {
   const name = subjectName(subject);
-  return subject.kind === 'cell' ? `skep cell show ${name}` : `skep ps ${name}`;
+  const key = `${subject.kind} ${name}`;
+  const running = instances.filter(({ values }) => values['state'] === 'RUNNING').length;
+  const values = { ...blank, name, state: `${running} of ${instances.length} running` };
+  const below =
+    subject.kind === 'cell'
+      ? [...Map.groupBy(instances, (row) => instanceNamed(row.key)?.guid ?? row.key)].flatMap(([guid, own]) =>
+          branch({ kind: 'lrp', guid }, own, key),
+        )
+      : instances.map((row) => instanceRow(row, key));
+  const severity = running === instances.length ? 'ok' : 'warn';
+  return [{ key, parent, values, severity, thing: thingOf(subject) }, ...below];
 }
 
-function turnOf(state: TreeState, event: PageEvent, context: PageContext): Turn {
-  switch (event.kind) {
-    case 'data':
-      return { page: pageOf(treeWithData(state, event.want, event.data)) };
-    case 'filter':
-      return { page: pageOf({ ...state, filter: event.text, cursor: '', view: { at: 0, top: 0 } }) };
-    case 'action':
-      return acted(state, event.action, context);
-    default:
-      return { page: pageOf(state) };
-  }
-}
-
-function acted(state: TreeState, action: ActionId, { size }: PageContext): Turn {
-  const nodes = treeNodes(state);
-  const node = nodes[settled(state.view, nodes.length, size.rows).at];
-  const view = moved(action, state.view, nodes.length, size.rows);
-  if (view !== undefined) return { page: pageOf({ ...state, view, cursor: nodes[view.at]?.key ?? '' }) };
-  if (node !== undefined && (action === 'fold' || action === 'left' || action === 'right'))
-    return { page: pageOf(folded({ ...state, cursor: node.key }, node, action)) };
-  if (action === 'escape' && state.filter !== '')
-    return { page: pageOf({ ...state, filter: '', cursor: '', view: { at: 0, top: 0 } }) };
-  return { page: pageOf(state), effects: action === 'escape' ? [{ do: 'back' }] : [] };
-}
-
-function draw(state: TreeState, canvas: Canvas, context: DrawContext): void {
-  const { theme } = context;
-  const problem = Object.values(state.problems).find((text) => text !== '') ?? '';
-  const nodes = treeNodes(state);
-  if (nodes.length === 0) {
-    const text =
-      problem !== ''
-        ? problem
-        : state.feeds['rows'] === undefined
-          ? waitingText(context, 'the tree')
-          : 'nothing is here';
-    canvas.text(
-      2,
-      1,
-      clip(text, canvas.columns - 3, theme.glyphs.more),
-      theme.attr(problem === '' ? 'dim' : 'bad'),
-    );
-    return;
-  }
-  // The tree stays when a feed breaks. The last row says why it may be old.
-  const rows = canvas.rows - (problem === '' ? 0 : 1);
-  if (problem !== '')
-    canvas.text(1, rows, clip(problem, canvas.columns - 2, theme.glyphs.more), theme.attr('bad'));
-  const { at, top } = settled(state.view, nodes.length, rows);
-  for (const [y, node] of nodes.slice(top, top + rows).entries())
-    drawNode(node, canvas.within({ x: 0, y, columns: canvas.columns, rows: 1 }), theme, top + y === at);
-}
-
-function drawNode(node: TreeNode, row: Canvas, theme: Theme, isCursor: boolean): void {
-  if (isCursor) row.fill({ x: 0, y: 0, columns: row.columns, rows: 1 }, ' ', theme.attr('cursorRow'));
-  const lead = leadOf(node, theme);
-  const x = row.text(1, 0, lead, theme.attr(isCursor ? 'cursorRow' : 'border'));
-  const text = clip(node.text, row.columns - x, theme.glyphs.more);
-  row.text(x, 0, text, theme.attr(isCursor ? 'cursorRow' : node.role));
-}
-
-function leadOf({ hasChildren, isOpen, depth, isLast }: TreeNode, { glyphs }: Theme): string {
-  if (hasChildren) return `${'  '.repeat(depth)}${isOpen ? glyphs.unfolded : glyphs.folded} `;
-  if (depth === 0) return '  ';
-  return `${'  '.repeat(depth - 1)}${isLast ? glyphs.lastBranch : glyphs.branch} `;
+function lazyBranch(lrp: ViewRow, facts: Facts): Row[] {
+  const { key, values } = lrp;
+  const want = `lrp ${key}`;
+  const state = `${values['running']} of ${values['desired']} running`;
+  const reason = values['state'] === 'ok' ? '' : String(values['why'] || values['state']);
+  const thing = thingOf({ kind: 'lrp', guid: key }, values);
+  return [
+    {
+      key,
+      isLazy: true,
+      values: { ...blank, name: key, state, reason },
+      severity: severityOf('lrps', lrp),
+      thing,
+    },
+    ...rowsOf(facts, want).map((row) => instanceRow(row, key)),
+    ...cutRows(facts, want, columns, key),
+  ];
 }

@@ -23,7 +23,7 @@ import {
 import { lineEditor } from '../screen/line-editor.ts';
 import { problemText } from '../subject.ts';
 import { actionLines, drawAction } from './action-draw.ts';
-import { isSane, keyInAction } from './action-keys.ts';
+import { keyInAction, wrongField } from './action-keys.ts';
 import {
   type ActionSpec,
   type ActionState,
@@ -34,6 +34,7 @@ import {
   type Work,
   wantedName,
 } from './action-spec.ts';
+import { dialogBase } from './box.ts';
 
 /** How many calls run at the same time. */
 const callsMax = 8;
@@ -76,13 +77,8 @@ export function actionDialog(spec: ActionSpec): Page {
 
 function pageOf(spec: ActionSpec, state: ActionState): Page {
   return {
-    kind: 'dialog',
-    crumb: spec.title,
-    title: spec.title,
-    filter: '',
-    typing: true,
+    ...dialogBase(spec.title),
     wants: state.work === undefined ? wantsOf(spec) : [],
-    actions: () => [],
     ownKeys,
     on: (event, context) => turnOf(spec, state, event, context),
     draw: (canvas, context) => drawAction(spec, state, canvas, context),
@@ -158,7 +154,7 @@ function counted(state: ActionState, guid: string, data: Data, { now }: PageCont
 /** Asks for a plan for the current fields, unless this plan is there or on its way. */
 function planned(spec: ActionSpec, state: ActionState, context: PageContext): Turn {
   const known: Turn = { page: pageOf(spec, state) };
-  if (spec.plan === undefined || state.asking || state.work !== undefined || !isSane(spec, state))
+  if (spec.plan === undefined || state.asking || state.work !== undefined || wrongField(spec, state) >= 0)
     return known;
   const ask = spec.plan(valuesOf(state), state.seen);
   // Some fields, such as a reason, do not change the plan.

@@ -1,5 +1,6 @@
 /** The keys on the page of a plan: typing, moving the focus, scrolling, and pressing a button. */
 
+import { warn } from '../keys.ts';
 import type { Effect, PageContext, PageEvent } from '../page.ts';
 import { lineEditor, typeKey, typeText } from '../screen/line-editor.ts';
 import { planLayout } from './action-layout.ts';
@@ -86,7 +87,11 @@ function entered(spec: ActionSpec, state: ActionState): KeyTurn {
   }
   // Somebody who has typed the name has confirmed. The button needs no second Enter.
   const problem = state.news?.text ?? obstacle(spec, state);
-  if (problem !== '') return { state, effects: [{ do: 'flash', level: 'warn', text: problem }] };
+  if (problem !== '') {
+    // The next keys must correct the field, and not get lost on the button.
+    const wrong = wrongField(spec, state);
+    return { state: wrong < 0 ? state : { ...state, focus: wrong, scroll: 0 }, effects: warn(problem) };
+  }
   return state.work === undefined ? { state, go: true } : { state };
 }
 
@@ -125,6 +130,6 @@ function typed(spec: ActionSpec, state: ActionState, text: string, edit: Edit): 
   return { ...state, fresh, editors: { ...state.editors, [id]: next } };
 }
 
-/** Whether the text of every field is right. */
-export const isSane = (spec: ActionSpec, state: ActionState): boolean =>
-  spec.fields.every(({ id, problem }) => problem(valuesOf(state)[id] ?? '', state.seen) === undefined);
+/** The place of the first field whose text is wrong; -1 when all are right. */
+export const wrongField = (spec: ActionSpec, state: ActionState): number =>
+  spec.fields.findIndex(({ id, problem }) => problem(valuesOf(state)[id] ?? '', state.seen) !== undefined);

@@ -21,6 +21,13 @@ export interface Field {
   problem(text: string, seen: Seen): string | undefined;
 }
 
+export const reasonField: Field = {
+  id: 'reason',
+  label: 'reason',
+  initial: '',
+  problem: (text) => (text.length > 1_024 ? 'at most 1,024 characters' : undefined),
+};
+
 /** The texts of the fields, by id. */
 export type Values = Readonly<Record<string, string>>;
 

@@ -6,7 +6,7 @@ import { call, type Page, type PageContext, type PageEvent, type Turn } from '..
 import { wrap } from '../screen/text.ts';
 import { problemText } from '../subject.ts';
 import { waitingText } from '../waiting.ts';
-import { drawBox } from './box.ts';
+import { dialogBase, drawBox } from './box.ts';
 import type { Line } from './plan-lines.ts';
 
 export const isEscape = (event: PageEvent): boolean =>
@@ -21,13 +21,8 @@ export function notePage(
   wants: Page['wants'] = [],
 ): Page {
   return {
-    kind: 'dialog',
-    crumb: title,
-    title,
-    filter: '',
-    typing: true,
+    ...dialogBase(title),
     wants,
-    actions: () => [],
     ownKeys: [['Esc', 'close']],
     on,
     draw: (canvas, context) => {

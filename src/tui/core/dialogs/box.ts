@@ -41,6 +41,10 @@ export function countOf({ values }: Target, column: string): number | undefined 
 export const guidOf = (subject: Subject): ProcessGuid =>
   ('guid' in subject ? subject.guid : subject.id) as ProcessGuid;
 
+/** What most dialogs have in common. */
+export const dialogBase = (title: string) =>
+  ({ kind: 'dialog', crumb: title, title, filter: '', typing: true, wants: [], actions: () => [] }) as const;
+
 const maxColumns = 84;
 
 /** Draws the frame, clears its inside, and returns this area. One column at each side stays empty. */

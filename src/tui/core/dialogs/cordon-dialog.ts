@@ -6,6 +6,7 @@ import { grouped } from '../columns-format.ts';
 import { call, type Page } from '../page.ts';
 import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
+import { reasonField } from './action-spec.ts';
 import { countOf, namesOf, targetLines, titleOf } from './box.ts';
 import { say, survivesLines } from './plan-lines.ts';
 
@@ -16,14 +17,7 @@ export function cordonDialog(targets: readonly Target[]): Page {
     title: `Cordon ${title}`,
     verb: 'Cordon',
     danger: false,
-    fields: [
-      {
-        id: 'reason',
-        label: 'reason',
-        initial: '',
-        problem: (text) => (text.length > 1_024 ? 'at most 1,024 characters' : undefined),
-      },
-    ],
+    fields: [reasonField],
     parts: (_, { status }) => ({
       changes: [...targetLines(targets), ...say('Skep places nothing new there')],
       keeps: say(runningText(targets)),

@@ -6,7 +6,7 @@ import { instanceName } from '../../../model/instance-name.ts';
 import { call, type Page } from '../page.ts';
 import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
-import type { ActionSpec, Seen, Values } from './action-spec.ts';
+import { type ActionSpec, reasonField, type Seen, type Values } from './action-spec.ts';
 import { namesOf, targetLines, titleOf, typedFor } from './box.ts';
 import { movable, movesFirstDialog, volumeLines } from './drain-volumes.ts';
 import { planLines, say, survivesLines } from './plan-lines.ts';
@@ -22,12 +22,7 @@ export function drainDialog(targets: readonly Target[]): Page {
     verbAnyway: 'Drain anyway',
     danger: true,
     fields: [
-      {
-        id: 'reason',
-        label: 'reason',
-        initial: '',
-        problem: (text) => (text.length > 1_024 ? 'at most 1,024 characters' : undefined),
-      },
+      reasonField,
       {
         id: 'deadline',
         label: 'deadline',

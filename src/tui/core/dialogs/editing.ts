@@ -6,7 +6,7 @@
 import { type EditProblem, withoutProblem, withProblems } from '../../../client/core/edit-text.ts';
 import type { Effect, Page, PageEvent, Turn } from '../page.ts';
 import { wrap } from '../screen/text.ts';
-import { drawBox, drawButtons } from './box.ts';
+import { dialogBase, drawBox, drawButtons } from './box.ts';
 import { textAreaPage } from './text-area-page.ts';
 
 export interface Editing {
@@ -37,13 +37,7 @@ function pageOf(state: State): Page {
   const { editing, said, text } = state;
   const { title } = editing;
   return {
-    kind: 'dialog',
-    crumb: title,
-    title,
-    filter: '',
-    typing: true,
-    wants: [],
-    actions: () => [],
+    ...dialogBase(title),
     on: (event) => turnOf(state, event),
     draw: (canvas, { theme }) => {
       const shown = said === '' ? 'open in the editor' : said;

@@ -4,6 +4,7 @@ import type { DrawContext, Page, PageContext, PageEvent, Turn } from '../page.ts
 import type { Canvas } from '../screen/frame.ts';
 import { drawLine } from '../screen/line-editor.ts';
 import { clip } from '../screen/text.ts';
+import { dialogBase } from './box.ts';
 import { pastedInArea, type TextArea, textArea, textOf, typedInArea } from './text-area.ts';
 
 interface TextAreaSpec {
@@ -26,13 +27,7 @@ export const textAreaPage = (spec: TextAreaSpec): Page => pageOf(spec, textArea(
 function pageOf(spec: TextAreaSpec, area: TextArea, isLeaving: boolean): Page {
   const { title } = spec;
   return {
-    kind: 'dialog',
-    crumb: title,
-    title,
-    filter: '',
-    typing: true,
-    wants: [],
-    actions: () => [],
+    ...dialogBase(title),
     ownKeys,
     on: (event, context) => turnOf(spec, area, isLeaving, event, context),
     draw: (canvas, context) => drawArea(title, area, canvas, context),

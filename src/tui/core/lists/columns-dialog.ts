@@ -5,7 +5,7 @@
 
 import { listColumns } from '../../../api/views/view-columns.ts';
 import type { ViewKind, ViewRow } from '../../../api/views/view-shapes.ts';
-import { drawBox } from '../dialogs/box.ts';
+import { dialogBase, drawBox } from '../dialogs/box.ts';
 import type { DrawContext, Effect, Page, PageEvent, Settings, Turn } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip } from '../screen/text.ts';
@@ -57,13 +57,8 @@ function rowsOf(kind: ViewKind, { order, hidden }: Choice): readonly ViewRow[] {
 
 function pageOf(chooser: Chooser): Page {
   const page: Page = {
-    kind: 'dialog',
-    crumb: 'columns',
-    title: `columns of ${chooser.kind}`,
-    filter: '',
+    ...dialogBase(`columns of ${chooser.kind}`),
     typing: false,
-    wants: [],
-    actions: () => [],
     on: (event, { size }) => answered(chooser, event, page, rowsMax(size.rows)),
     draw: (canvas, context) => drawChooser(chooser, canvas, context),
     command: () => '',

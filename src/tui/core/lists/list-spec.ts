@@ -3,15 +3,17 @@
 import type { ViewColumn } from '../../../api/views/view-columns.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import type { ErrorBody } from '../../../base/core/errors.ts';
+import type { Facts } from '../facts.ts';
 import type { CallEffect, Keys, Page, PageContext, Row, Want } from '../page.ts';
 import type { ListRequest } from '../pages.ts';
 import type { Glyphs } from '../screen/theme.ts';
 import type { TextLine } from '../text-line.ts';
-import type { Facts } from '../text-page.ts';
 import type { Thing } from '../things/thing.ts';
 
 export interface Content {
   readonly above?: readonly TextLine[];
+  /** More lines above the table, for Ctrl-S and `--plain` only. */
+  saved?(): readonly string[];
   readonly columns: readonly ViewColumn[];
   readonly rows: readonly Row[];
   /** What the page says while it has no row. */
@@ -34,7 +36,9 @@ export interface Source<T> {
   /** Absent: the rows need no data. */
   readonly want?: Want;
   /** The rows do not wait for these. */
-  readonly others?: readonly Want[];
+  others?(facts: Facts, turned: ReadonlySet<string>): readonly Want[];
+  /** The id of a view that gets the filter. Absent: the UI filters the rows. */
+  readonly filtered?: string;
   /** What a server does not know if it lacks the route. Absent: the route is about one thing, which may be gone. */
   readonly newIn?: string;
   /** `want` asks seldom, so the page also asks after each dialog. */
@@ -48,6 +52,8 @@ export interface Source<T> {
 
 export interface ListSpec extends Pick<Page, 'kind' | 'crumb' | 'title' | 'hintWords' | 'noFilter'> {
   readonly command: string | ((row: Row | undefined) => string);
+  /** The key of the row on which the cursor begins. */
+  readonly cursor?: string | undefined;
   /** One of these two is set. */
   readonly request?: ListRequest;
   readonly source?: Source<unknown>;

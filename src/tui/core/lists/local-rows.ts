@@ -1,7 +1,9 @@
 /** Filters and sorts rows that the UI has made, as the server does with its own. A row stays below its parent. */
 
-import type { Severity } from '../../../api/views/view-columns.ts';
+import type { Severity, ViewColumn } from '../../../api/views/view-columns.ts';
 import { expressionOf } from '../../../base/core/expression.ts';
+import { grouped } from '../columns-format.ts';
+import { type Facts, viewOf } from '../facts.ts';
 import type { Row } from '../page.ts';
 import type { Sort } from '../table.ts';
 import type { Content } from './list-spec.ts';
@@ -10,7 +12,7 @@ interface Choice {
   readonly filter: string;
   readonly faults: boolean;
   readonly sort?: Sort | undefined;
-  readonly folded: ReadonlySet<string>;
+  readonly turned: ReadonlySet<string>;
 }
 
 const ranks: Readonly<Partial<Record<Severity, number>>> = { bad: 0, warn: 1 };
@@ -19,10 +21,13 @@ const ranks: Readonly<Partial<Record<Severity, number>>> = { bad: 0, warn: 1 };
 export const brokenFirst = (a: Pick<Row, 'severity'>, b: Pick<Row, 'severity'>): number =>
   (ranks[a.severity ?? 'ok'] ?? 2) - (ranks[b.severity ?? 'ok'] ?? 2);
 
+export const isShut = ({ key, isLazy }: Row, turned: ReadonlySet<string>): boolean =>
+  turned.has(key) !== (isLazy === true);
+
 /** A filter shows the rows that it finds, their parents, and what is below a name that it finds. */
 export function arrange(
   { rows, columns }: Content,
-  { filter, faults, sort, folded }: Choice,
+  { filter, faults, sort, turned }: Choice,
 ): readonly Row[] {
   const children = Map.groupBy(sort ? rows.toSorted(bySort(sort)) : rows, ({ parent }) => parent);
   const isInverse = filter.startsWith('!');
@@ -42,9 +47,9 @@ export function arrange(
       );
       const passes = (pattern === '' || isHit !== isInverse) && (!faults || (row.severity ?? 'ok') in ranks);
       if (!passes && own.length === 0) return [];
-      const isFolded = folded.has(row.key) && pattern === '';
+      const isFolded = isShut(row, turned) && pattern === '';
       if (indent === '' && !isFolded) return [row, ...own];
-      const text = `${indent}${row.values[name]}${isFolded ? ` (+${own.length})` : ''}`;
+      const text = `${indent}${row.values[name]}${isFolded ? ` (+${own.length || ''})` : ''}`;
       return [{ ...row, values: { ...row.values, [name]: text } }, ...(isFolded ? [] : own)];
     });
   return below(undefined, '', false);
@@ -82,4 +87,12 @@ function matcher(source: string): (text: string) => boolean {
   // An expression that could hang, or one that is only half typed, is searched as plain text.
   const { isLiteral, test } = expressionOf(source, undefined, true);
   return isLiteral ? literal : test;
+}
+
+/** A last row that says so, if the server has more rows than it has sent. */
+export function cutRows(facts: Facts, want: string, columns: readonly ViewColumn[], parent?: string): Row[] {
+  const { rows = [], matched = 0 } = viewOf(facts, want) ?? {};
+  const text = `the first ${rows.length} of ${grouped(matched)}`;
+  const values = Object.fromEntries(columns.map(({ id }, at) => [id, at === 0 ? text : '']));
+  return matched > rows.length ? [{ key: `${want} cut`, parent, values, severity: 'warn' }] : [];
 }

@@ -1,8 +1,9 @@
 /** Keeps the answers from which a list makes its own rows. */
+
+import { type Facts, factsWith } from '../facts.ts';
 import type { CallEffect, Data, PageContext, PageEvent, Want } from '../page.ts';
 import { asciiGlyphs } from '../screen/theme.ts';
 import { problemText } from '../subject.ts';
-import { type Facts, factsWith } from '../text-page.ts';
 import type { Content, RowsContext, Source } from './list-spec.ts';
 
 export interface Answers {
@@ -11,8 +12,21 @@ export interface Answers {
   readonly more?: RowsContext['more'];
 }
 
-export const sourceWants = ({ want, others = [] }: Source<unknown>): readonly Want[] =>
-  want ? [want, ...others] : others;
+interface Asking {
+  readonly answers: Answers;
+  readonly filter: string;
+  readonly turned: ReadonlySet<string>;
+}
+
+export function sourceWants(source: Source<unknown>, { answers, filter, turned }: Asking): readonly Want[] {
+  return [source.want ?? [], source.others?.(answers.facts, turned) ?? []]
+    .flat()
+    .map((want) =>
+      want.kind === 'view' && want.id === source.filtered
+        ? { ...want, query: { ...want.query, filter } }
+        : want,
+    );
+}
 
 export const askingAgain = 'asking again';
 

@@ -4,17 +4,18 @@ import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ActionId } from '../actions.ts';
 import { skipMax } from '../columns-layout.ts';
+import { factsFor, problemOf, viewOf } from '../facts.ts';
+import { warn } from '../keys.ts';
 import type { Data, Effect, PageContext, PageEvent } from '../page.ts';
 import type { Size } from '../screen/key.ts';
 import { wrap } from '../screen/text.ts';
 import type { Glyphs } from '../screen/theme.ts';
-import { problemOf } from '../split/part.ts';
 import { contentWidths } from '../table.ts';
 import type { TextLine } from '../text-line.ts';
 import { columnsDialog } from './columns-dialog.ts';
 import { tutorialAction } from './first-commands.ts';
 import type { Content } from './list-spec.ts';
-import { arrange, firstFound } from './local-rows.ts';
+import { arrange, firstFound, isShut } from './local-rows.ts';
 import { answersAfter, askingAgain, contentOf, dueCall, sourceWants } from './local-source.ts';
 import {
   aged,
@@ -49,15 +50,22 @@ export function viewEvent(before: ViewState, event: PageEvent, context: PageCont
   const { source } = before.spec;
   const step = react(settle(before, context), event, context);
   if (source === undefined) return step;
-  const answers = answersAfter(source, before.answers, event);
+  const came = answersAfter(source, before.answers, event);
+  const answers = {
+    ...came,
+    facts: factsFor(came.facts, sourceWants(source, { ...step.state, answers: came })),
+  };
   const due = dueCall(source, answers, event);
   const state = { ...step.state, answers: due && source.more ? { ...answers, moreId: due.id } : answers };
   const isAsked =
-    (['filter', 'faults', 'sort', 'folded'] as const).some((part) => state[part] !== before[part]) ||
+    (['filter', 'faults', 'sort', 'turned'] as const).some((part) => state[part] !== before[part]) ||
     answers.more !== before.answers.more ||
+    viewOf(answers.facts, source.filtered ?? '')?.seq !==
+      viewOf(before.answers.facts, source.filtered ?? '')?.seq ||
     Object.keys(answers.facts.answers).length !== Object.keys(before.answers.facts.answers).length;
   // Until the first key, the cursor stays at the top, where later answers may put a broken row.
-  const list = isAsked && event.kind === 'data' && state.keyAt === 0 ? reordered(state.list) : state.list;
+  const isAtTop = state.keyAt === 0 && state.spec.cursor === undefined;
+  const list = isAsked && event.kind === 'data' && isAtTop ? reordered(state.list) : state.list;
   const isMove = (event.kind === 'action' || event.kind === 'mouse') && !isAsked;
   return {
     state: isMove ? state : remade({ ...state, list }, context, isAsked),
@@ -71,17 +79,17 @@ export function viewEvent(before: ViewState, event: PageEvent, context: PageCont
  */
 export function remade(state: ViewState, context: PageContext, isAsked: boolean, glyphs?: Glyphs): ViewState {
   const {
-    spec: { source, kind },
+    spec: { source, kind, cursor },
     answers,
     list,
   } = state;
   if (source === undefined) return state;
   const content = contentOf(source, answers, context, glyphs);
-  const stale = problemOf(answers.facts, sourceWants(source));
+  const stale = problemOf(answers.facts, sourceWants(source, state));
   const old = stale === '' ? undefined : { since: oldSince(state, context.now), reason: stale };
   if (content === undefined)
-    return { ...state, content, above: [], list: emptyList(kind), held: undefined, old };
-  const rows = arrange(content, state);
+    return { ...state, content, above: [], list: emptyList(kind, cursor), held: undefined, old };
+  const rows = arrange(content, source.filtered ? { ...state, filter: '' } : state);
   const sizes = { total: content.rows.length, matched: rows.length, counts: {}, start: 0 };
   const message: RowsMessage = {
     type: 'rows',
@@ -203,13 +211,16 @@ function arrived(state: ViewState, message: RowsMessage, context: PageContext): 
   const { now, settings } = context;
   const list = rowsCame(state.list, message, rowsSeen(state, context), now);
   const time = { now, times: settings.times };
+  // A row that the server has not changed is the same object, and has been measured.
+  const measured = new Set(state.held ? [] : state.list.rows);
+  const fresh = list.rows.filter((row) => !measured.has(row));
   const isOld = message.stale !== '';
   return {
     ...state,
     list,
     held: undefined,
     marks: refreshed(state.marks, list.rows),
-    contents: contentWidths(allColumns(state), list.rows, state.contents, time),
+    contents: contentWidths(allColumns(state), fresh, state.contents, time),
     old: isOld ? { since: oldSince(state, now), reason: message.stale } : undefined,
     refusal: '',
     building: undefined,
@@ -225,11 +236,10 @@ function oldSince({ old, list }: ViewState, now: Millis): Millis | undefined {
 /**
  * Says that the row for which the list was opened does not exist. Otherwise, the operator takes the first row for it.
  */
-function missed({ list, spec: { request, title } }: ViewState, data: Data): readonly Effect[] {
+function missed({ list, spec: { cursor, title } }: ViewState, data: Data): readonly Effect[] {
   if (data.kind !== 'view' || data.message.type !== 'rows' || list.isFilled) return [];
-  if (request?.cursor === undefined || data.message.anchorAt !== -1) return [];
-  const text = `${request.cursor} is not among the ${title}`;
-  return [{ do: 'flash', level: 'warn', text }];
+  if (cursor === undefined || data.message.anchorAt !== -1) return [];
+  return warn(`${cursor} is not among the ${title}`);
 }
 
 /** Gives the marked rows their newest values. */
@@ -281,6 +291,8 @@ function showAction(state: ViewState, action: ActionId, context: PageContext): V
           },
         ],
       };
+    case 'fold':
+      return fold(state);
     case 'left':
       if (!settings.wide) return fold(state, true);
       return only({ ...state, skip: Math.max(0, state.skip - 1) });
@@ -302,13 +314,18 @@ function escaped(state: ViewState): ViewStep {
   return { state, effects: [{ do: 'back' }] };
 }
 
-/** On a row without children, Left folds its parent. */
-function fold(state: ViewState, hides: boolean): ViewStep {
-  const row = cursorRow(state.list);
-  const isParent = state.content?.rows.some(({ parent }) => parent === row?.key);
-  const key = isParent || !hides ? row?.key : row?.parent;
-  if (key === undefined || state.folded.has(key) === hides) return only(state);
-  const folded = new Set(state.folded);
-  if (!folded.delete(key)) folded.add(key);
-  return only({ ...state, folded, list: { ...state.list, cursorKey: key } });
+/** Each lazy row that is unfolded needs a feed. One more folds the one that was unfolded first. */
+export const unfoldedMax = 8;
+
+/** On a row without children, Left folds its parent. Without `hides`, it does what changes the row. */
+function fold(state: ViewState, hides?: boolean): ViewStep {
+  const rows = state.content?.rows ?? [];
+  const here = cursorRow(state.list);
+  const isParent = here?.isLazy ?? rows.some(({ parent }) => parent === here?.key);
+  const row = isParent ? here : rows.find(({ key }) => key === here?.parent);
+  if (row === undefined || isShut(row, state.turned) === hides) return only(state);
+  const turned = new Set(state.turned);
+  if (!turned.delete(row.key)) turned.add(row.key);
+  const kept = row.isLazy ? new Set([...turned].slice(-unfoldedMax)) : turned;
+  return only({ ...state, turned: kept, list: { ...state.list, cursorKey: row.key } });
 }

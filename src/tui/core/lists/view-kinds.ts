@@ -72,14 +72,22 @@ const listKinds: Readonly<Record<ViewKind, ListKind>> = {
 };
 
 export function viewPage(request: ListRequest, pages: PageFactories): Page {
-  const { kind, scope = {}, filter } = request;
+  const { kind, scope = {}, filter, cursor } = request;
   const { subjectOf, keys, command } = listKinds[kind];
   const complete = (row: ViewRow): Row => {
     const subject = subjectOf(row);
     return { ...row, thing: subject && thingOf(subject, row.values), keys: keys?.(row, pages) ?? {} };
   };
   const list = listPage(
-    { kind, crumb: crumbOf(request), title: titleOf(request), command: command(scope), request, complete },
+    {
+      kind,
+      crumb: crumbOf(request),
+      title: titleOf(request),
+      command: command(scope),
+      cursor,
+      request,
+      complete,
+    },
     filter,
   );
   return kind === 'events' ? list : splitPage(list);

@@ -1,7 +1,8 @@
 /** Marks rows of a list by key, so that new data, filters and sorting do not change the marks. */
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import type { ActionId } from '../actions.ts';
-import { cursorRow, rowAt, type ViewList, wentTo } from './view-list.ts';
+import { warn } from '../keys.ts';
+import { cursorRow, wentTo } from './view-list.ts';
 import { marksMax, type ViewState, type ViewStep } from './view-state.ts';
 
 /** Undefined when the action does not mark rows. */
@@ -21,7 +22,7 @@ export function markAction(state: ViewState, action: ActionId, visible: number):
 
 const warned = (state: ViewState, text: string, hint?: string): ViewStep => ({
   state,
-  effects: [{ do: 'flash', level: 'warn', text, hint }],
+  effects: warn(text, hint),
 });
 
 function toggled(state: ViewState, visible: number): ViewStep {
@@ -42,18 +43,8 @@ function ranged(state: ViewState): ViewStep {
   if (lastMark !== undefined && from < 0)
     return warned(state, 'the last marked row is too far away', 'mark the first row of the range with Space');
   const at = list.at - list.start;
-  const first = lastMark === undefined ? at : Math.min(from, at);
-  const last = lastMark === undefined ? at : Math.max(from, at);
-  return marked(state, between(list, first, last), row.key);
-}
-
-function between(list: ViewList, first: number, last: number): readonly ViewRow[] {
-  const rows: ViewRow[] = [];
-  for (let at = first; at <= last; at += 1) {
-    const row = rowAt(list, list.start + at);
-    if (row !== undefined) rows.push(row);
-  }
-  return rows;
+  const first = lastMark === undefined ? at : from;
+  return marked(state, list.rows.slice(Math.min(first, at), Math.max(first, at) + 1), row.key);
 }
 
 function marked(state: ViewState, rows: readonly ViewRow[], lastMark: string): ViewStep {

@@ -52,7 +52,7 @@ describe('marks', () => {
     expect(place(app)).toContain('2 marked');
     app.press('escape', 'g');
     expect(lineOf(app, 'host-04')).toMatch(/^>✗\*/);
-    app.press('r');
+    app.press('D');
     expect(app.model.dialogs.at(-1)?.page.title).toContain('2');
     expect(app.model.dialogs.at(-1)?.page.lines).toBeDefined();
   });
@@ -99,7 +99,7 @@ describe('order', () => {
     expect(queryOf(app)?.sort).toEqual({ column: 'hostCpuPercent', descending: true });
     app.press('<', '<', '<');
     expect(queryOf(app)?.sort?.column).toBe('since');
-    app.press('N', 'O');
+    app.press('ctrl-n', 'O');
     expect(queryOf(app)?.sort).toEqual({ column: 'cell', descending: true });
   });
   test('is remembered for later lists of the kind', () => {
@@ -165,7 +165,7 @@ describe('what keys open', () => {
     ['cells', 'enter', 'instances', 'instances on host-04'],
     ['cells', 'o', 'cell', undefined],
     ['lrps', 'enter', 'instances', 'instances of payments-worker'],
-    ['lrps', 'o', 'edge', 'routes of payments-worker'],
+    ['lrps', 'I', 'edge', 'routes of payments-worker'],
     ['lrps', 'v', 'events', 'events of payments-worker'],
     ['lrps', 'l', 'logs', undefined],
     ['instances', 'enter', 'instance', undefined],
@@ -191,7 +191,7 @@ describe('what keys open', () => {
   });
   test('a shell of an instance, of a task, over the whole screen', () => {
     const app = drive('instances');
-    app.press('s');
+    app.press('$');
     expect(app.model.workspace.panes.length).toBe(1);
     expect(app.model.inPanes).toBe(true);
     const tasks = drive('tasks');
@@ -209,7 +209,7 @@ describe('what keys open', () => {
   });
   test('copies what is marked', () => {
     const app = drive('instances');
-    app.press('space', 'space', 'c');
+    app.press('space', 'space', 'Y');
     const text = 'payments-worker/18\npayments-worker/36';
     expect(app.effects).toContainEqual({ page: 'p0', effect: { do: 'copy', text, what: '2 names' } });
   });
@@ -313,7 +313,7 @@ describe('while rows change', () => {
   });
   test('the answer to a key comes at once', () => {
     const app = begin();
-    app.press('down', 'N', 'O');
+    app.press('down', 'ctrl-n', 'O');
     expect(names(app)).toEqual(['ccc', 'bbb', 'aaa']);
   });
 });

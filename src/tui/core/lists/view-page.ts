@@ -54,10 +54,10 @@ function pageOf(state: ViewState): Page {
     wants: request
       ? [{ kind: 'view', id: 'rows', query: queryOf(state, request) }]
       : source
-        ? sourceWants(source)
+        ? sourceWants(source, state)
         : [],
     actions: () => (isEmpty ? lessonActions : actionsOf(spec)),
-    quiet: source && tabling,
+    quiet: source && [...tabling, 'fold'],
     // Marking moves the cursor on, perhaps to a row of another kind.
     thing: things[0] && things[0].kind !== here?.kind ? things[0] : here,
     marked: things,
@@ -108,7 +108,7 @@ function actionsOf({ request, source }: ListSpec): readonly ActionId[] {
   if (source?.isDrawing) return moving;
   const lacking: readonly ActionId[] =
     request === undefined ? ['columns'] : hasStates(request.kind) ? [] : ['faults', 'sortState'];
-  return [...scrolling, ...tabling.filter((id) => !lacking.includes(id))];
+  return [...scrolling, 'fold', ...tabling.filter((id) => !lacking.includes(id))];
 }
 
 /** The titles, the rows and a blank line; also the first commands if they are shown. */
@@ -195,7 +195,8 @@ function nothingText({ list, filter, faults, spec, old, content }: ViewState, co
   const { title, source } = spec;
   if (!list.isFilled) return (source && old?.reason) ?? waitingText(context, title, old?.reason);
   const rows = source ? 'rows' : title;
-  if (filter !== '' && list.total > 0) return `no ${rows} match /${filter}: press Esc to clear the filter`;
+  if (filter !== '' && (list.total > 0 || source?.filtered))
+    return `no ${rows} match /${filter}: press Esc to clear the filter`;
   if (faults && list.total > 0) return `all ${rows} are as they should be: press Ctrl-Z to see them`;
   return content?.none ?? `no ${title}`;
 }
@@ -207,7 +208,7 @@ function linesOf(state: ViewState, context: PageContext): readonly string[] {
     content,
     spec: { request },
   } = state;
-  const above = (content?.above ?? []).map(({ text }) => text);
+  const above = [...(content?.saved?.() ?? []), ...(content?.above ?? []).map(({ text }) => text)];
   if (request === undefined && list.total === 0) return [...above, nothingText(state, context)];
   const columns = columnsOf(state, context);
   const time = { now: context.now, times: context.settings.times };

@@ -59,8 +59,7 @@ function neighbour(state: ViewState, context: PageContext, step: number): ViewCo
  * the newest.
  */
 function sortedBy(state: ViewState, column: ViewColumn | undefined, context: PageContext): ViewStep {
-  if (column === undefined)
-    return { state, effects: [{ do: 'flash', level: 'warn', text: 'this list has no such column' }] };
+  if (column === undefined) return { state, effects: warn('this list has no such column') };
   const sort = sortOf(state);
   const isAgain = sort.column === column.id;
   const descending = isAgain ? !sort.descending : !['text', 'state', 'yesno'].includes(column.format);

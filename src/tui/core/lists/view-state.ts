@@ -11,9 +11,9 @@ import {
 import type { ViewKind, ViewQuery, ViewRow } from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { columnsFor, formatClock } from '../columns-format.ts';
+import { noFacts } from '../facts.ts';
 import type { Effect, PageContext } from '../page.ts';
 import type { ListRequest } from '../pages.ts';
-import { noFacts } from '../split/part.ts';
 import { type Sort, visibleRows } from '../table.ts';
 import { positionText } from '../table-cursor.ts';
 import type { TextLine } from '../text-line.ts';
@@ -31,8 +31,8 @@ export interface ViewState {
   /** The lines above the table, as they fit, and how many there would be without a limit. */
   readonly above: readonly TextLine[];
   readonly aboveRows: number;
-  /** The rows of a tree whose children are hidden. */
-  readonly folded: ReadonlySet<string>;
+  /** The rows of a tree that the operator has folded, or unfolded if they are lazy. */
+  readonly turned: ReadonlySet<string>;
   /** When the rows were last known to be current. */
   readonly currentAt?: Millis | undefined;
   readonly list: ViewList;
@@ -78,8 +78,8 @@ export function startState(spec: ListSpec, filter: string): ViewState {
     answers: { facts: noFacts },
     above: [],
     aboveRows: 0,
-    folded: new Set(),
-    list: emptyList(spec.kind, spec.request?.cursor),
+    turned: new Set(),
+    list: emptyList(spec.kind, spec.cursor),
     filter,
     sort: spec.request?.sort,
     faults: false,
@@ -113,7 +113,7 @@ export function queryOf(state: ViewState, request: ListRequest): ViewQuery {
 export const rowsSeen = ({ above }: ViewState, { size }: Pick<PageContext, 'size'>): number =>
   visibleRows(size.rows - above.length);
 
-const byHealth: Sort = { column: 'health', descending: false };
+export const byHealth: Sort = { column: 'health', descending: false };
 
 /** The current order, chosen or not. */
 export function sortOf({ spec, sort, isPlain }: ViewState): Sort {

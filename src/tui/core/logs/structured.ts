@@ -25,6 +25,8 @@ function parsed(text: string): unknown {
 
 /** Undefined unless the whole line consists of pairs. */
 function logfmtFields(text: string): Fields | undefined {
+  // Each frame asks for each visible line, and most have no pair.
+  if (!/^[\w.@-]+=/.test(text)) return undefined;
   const pairs = [...text.matchAll(/([\w.@-]+)=("(?:[^"\\]|\\.)*"|[^\s"]*)(?:\s+|$)/gy)];
   if (pairs.length < 2 || pairs.reduce((sum, [whole]) => sum + whole.length, 0) < text.length)
     return undefined;

@@ -20,7 +20,7 @@ export const metricActions = {
   metricSpan: {
     hint: 'hour/day/month',
     help: 'Show the last hour, day or month',
-    keys: ['tab', 'm'],
+    keys: ['tab'],
     pages: ['metrics'],
   },
 } as const satisfies Readonly<Record<string, Action>>;

@@ -31,7 +31,7 @@ export const stepOf = ({ since, stepMs }: MetricHistory, at: number): number =>
 
 /** `11-21 03:12`. */
 export const minuteText = (at: number, { settings }: PageContext): string =>
-  formatTime(at, settings.times === 'utc' ? 'utc' : 'local').replace(/:\d\d(Z?)$/, '$1');
+  formatTime(at, settings.times).replace(/:\d\d(Z?)$/, '$1');
 
 export const markLine = ({ at, text }: Mark, context: PageContext): string =>
   `${minuteText(at, context)}  ${text}`;

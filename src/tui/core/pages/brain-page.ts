@@ -12,24 +12,25 @@ import { roughSpan } from '../../../base/core/words.ts';
 import { type BrainSettings, defaultBrainSettings } from '../../../model/cell-spec.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { answerOf, eventsOf, gap, problemLines, tableLines } from '../details/lines.ts';
+import type { Facts } from '../facts.ts';
 import type { Page, PageContext, Want } from '../page.ts';
 import type { Role } from '../screen/theme.ts';
 import type { TextLine } from '../text-line.ts';
-import { type Facts, textPage } from '../text-page.ts';
+import { textPage } from '../text-page.ts';
 
 /** When a sync of the log takes longer than this, elections and writes are slow. `skep doctor` uses the same limit. */
 const slowSyncMs = 33;
 /** From this share of its quota on, the size of etcd is marked. When the quota is full, etcd takes no more writes. */
 const fullShare = 0.8;
 
-interface StoreFact {
+interface Fact {
   readonly key: string;
   readonly text: string;
   readonly role: Role;
 }
 
-export function storeFacts({ server, own, problem, members }: StoreMetrics): readonly StoreFact[] {
-  const facts: StoreFact[] = [];
+export function storeFacts({ server, own, problem, members }: StoreMetrics): readonly Fact[] {
+  const facts: Fact[] = [];
   if (problem !== '')
     facts.push({ key: 'etcd', text: server === '' ? problem : `${server}: ${problem}`, role: 'warn' });
   if (own !== undefined) {
@@ -52,7 +53,7 @@ export function storeFacts({ server, own, problem, members }: StoreMetrics): rea
   return facts;
 }
 
-function latencies({ fsyncP99Ms, commitP99Ms }: NonNullable<StoreMetrics['own']>): Omit<StoreFact, 'key'> {
+function latencies({ fsyncP99Ms, commitP99Ms }: NonNullable<StoreMetrics['own']>): Omit<Fact, 'key'> {
   if (fsyncP99Ms === undefined && commitP99Ms === undefined)
     return { text: 'too few so far to say how long they take', role: 'dim' };
   const said = [
@@ -118,12 +119,6 @@ function serverLines({ status, now }: PageContext): readonly TextLine[] {
     const severity = severities[servers[at - 1]?.health ?? ''];
     return { ...line, signs: severity && [{ at: 0, severity }] };
   });
-}
-
-interface Fact {
-  readonly key: string;
-  readonly text: string;
-  readonly role: Role;
 }
 
 const fact = (key: string, text: string, role: Role = 'text'): Fact => ({ key, text, role });

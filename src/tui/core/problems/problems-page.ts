@@ -18,11 +18,11 @@ import type { Command } from '../app/command-settings.ts';
 import { withLocalTimes } from '../details/lines.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import { commandQuestion } from '../dialogs/question.ts';
+import { rowsOf } from '../facts.ts';
 import { asks, copies, opens } from '../keys.ts';
 import { reasonOf } from '../lists/view-state.ts';
-import { type Keys, type Page, type PageContext, poll, type Row } from '../page.ts';
+import { type Keys, type Page, type PageContext, poll, type Row, viewWant } from '../page.ts';
 import { rowsPage } from '../rows-page.ts';
-import { rowsOf } from '../split/part.ts';
 import { problemText, type Subject } from '../subject.ts';
 import { localColumn } from '../table.ts';
 import { thingOf } from '../things/thing.ts';
@@ -183,13 +183,7 @@ const awayPage = (id: string, refusal: string): Page =>
     crumb: `cell(${id})`,
     title: `cell ${id}`,
     want: statusWant,
-    others: [
-      {
-        kind: 'view',
-        id: 'row',
-        query: { kind: 'cells', scope: { cell: id }, window: { start: 0, count: 1 } },
-      },
-    ],
+    others: () => [viewWant('row', { kind: 'cells', scope: { cell: id } }, 1)],
     content(status, context) {
       const row = rowsOf(context.facts, 'row').find(({ key }) => key === id);
       const state =

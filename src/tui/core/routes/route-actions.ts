@@ -4,7 +4,7 @@ import type { Action } from '../action.ts';
 import { ofRows } from '../page-groups.ts';
 
 export const routeActions = {
-  addRoute: { hint: 'new', help: 'Add a route', keys: ['n'], pages: ['edge'], changes: true },
+  addRoute: { hint: 'new', help: 'Add a route', keys: ['+'], pages: ['edge'], changes: true },
   routeTargets: {
     hint: 'weights',
     help: 'Change the LRPs of a route, or their weights',

@@ -53,7 +53,7 @@ export const routesPage = (guids: readonly string[], filter = ''): Page =>
           .filter(({ targets }) => guids.length === 0 || targets.some(({ guid }) => guids.includes(guid)))
           .map(routeRow)
           .sort(brokenFirst),
-        none: 'There is no route. n adds one. :route-data lists what LRPs say for other routers.',
+        none: 'There is no route. + adds one. :route-data lists what LRPs say for other routers.',
         keys: { addRoute: asks(() => addRouteDialog(guids)) },
       }),
     },

@@ -1,30 +1,9 @@
 /** The keys of the pages of schedules: a part of the table in ../actions.ts. */
 
-import type { Action } from '../action.ts';
-import { ofRows } from '../page-groups.ts';
-
-const pages = ofRows;
+import { change } from '../action.ts';
 
 export const scheduleActions = {
-  runJob: {
-    hint: 'run now',
-    help: 'Start a run of the schedule now; asks first',
-    keys: ['r'],
-    pages,
-    changes: true,
-  },
-  pauseJob: {
-    hint: 'pause',
-    help: 'Start no more runs for now; asks first',
-    keys: ['p'],
-    pages,
-    changes: true,
-  },
-  resumeJob: {
-    hint: 'resume',
-    help: 'Continue the paused schedule; asks first',
-    keys: ['u'],
-    pages,
-    changes: true,
-  },
-} as const satisfies Readonly<Record<string, Action>>;
+  runJob: change(['X'], 'run now', 'Start a run of the schedule now; asks first'),
+  pauseJob: change(['Z'], 'pause', 'Start no more runs for now; asks first'),
+  resumeJob: change(['u'], 'resume', 'Continue the paused schedule; asks first'),
+} as const;

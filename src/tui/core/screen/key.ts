@@ -46,7 +46,7 @@ const names: Readonly<Record<string, string>> = {
 /** The short form, for the line of hints. */
 export function keyName(key: string): string {
   const [, modifier, rest] = /^(ctrl|shift|alt)-(.+)$/.exec(key) ?? [];
-  if (modifier === undefined || rest === undefined) return names[key] ?? key;
+  if (modifier === undefined || rest === undefined) return names[key] ?? key.replace(/^f(?=\d)/, 'F');
   const shown = names[rest] ?? (rest.length === 1 ? rest.toUpperCase() : rest);
   if (modifier === 'ctrl') return rest.length === 1 ? `^${shown}` : `Ctrl-${shown}`;
   return modifier === 'shift' ? `Shift-${shown}` : `Alt-${shown}`;

@@ -73,11 +73,11 @@ describe('on a list', () => {
 
   test('the line above the pane goes where it is dragged', () => {
     const app = open();
-    const bar = lineWith(app, 'b hide');
+    const bar = lineWith(app, '_ hide');
     app.bytes(`\x1b[<0;5;${bar}M\x1b[<32;5;${bar - 4}M`);
-    expect(lineWith(app, 'b hide')).toBe(bar - 4);
+    expect(lineWith(app, '_ hide')).toBe(bar - 4);
     app.bytes(`\x1b[<0;5;${bar - 4}m\x1b[<32;5;${bar}M`);
-    expect(lineWith(app, 'b hide')).toBe(bar - 4);
+    expect(lineWith(app, '_ hide')).toBe(bar - 4);
   });
 });
 

@@ -59,16 +59,10 @@ export interface Glyphs {
   readonly topRight: string;
   readonly bottomLeft: string;
   readonly bottomRight: string;
-  readonly teeLeft: string;
   readonly teeRight: string;
   readonly more: string;
   readonly ascending: string;
   readonly descending: string;
-  readonly branch: string;
-  readonly lastBranch: string;
-  readonly trunk: string;
-  readonly folded: string;
-  readonly unfolded: string;
   /** From empty to full. Bars and sparklines use them. */
   readonly levels: readonly string[];
   readonly full: string;
@@ -92,16 +86,10 @@ export const unicodeGlyphs: Glyphs = {
   topRight: '┐',
   bottomLeft: '└',
   bottomRight: '┘',
-  teeLeft: '├',
   teeRight: '┤',
   more: '…',
   ascending: '^',
   descending: 'v',
-  branch: '├─',
-  lastBranch: '└─',
-  trunk: '│ ',
-  folded: '+',
-  unfolded: '-',
   levels: [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'],
   full: '█',
   empty: '░',
@@ -117,16 +105,10 @@ export const asciiGlyphs: Glyphs = {
   topRight: '+',
   bottomLeft: '+',
   bottomRight: '+',
-  teeLeft: '+',
   teeRight: '+',
   more: '~',
   ascending: '^',
   descending: 'v',
-  branch: '|-',
-  lastBranch: '`-',
-  trunk: '| ',
-  folded: '+',
-  unfolded: '-',
   levels: [' ', '.', ':', '-', '=', '+', '*', '#', '@'],
   full: '#',
   empty: '.',

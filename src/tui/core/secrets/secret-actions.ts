@@ -2,7 +2,7 @@
 import type { Action } from '../action.ts';
 
 export const secretActions = {
-  newSecret: { hint: 'new', help: 'Create a secret', keys: ['n'], pages: ['secrets'], changes: true },
+  newSecret: { hint: 'new', help: 'Create a secret', keys: ['+'], pages: ['secrets'], changes: true },
   setSecret: {
     hint: 'set',
     help: 'Store a new version, and update the LRPs that use it',

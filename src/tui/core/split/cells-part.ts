@@ -1,12 +1,13 @@
 /** Each host and what it uses. A host that has a problem shows its reason instead. */
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
-import { reasonOf, severityOf } from '../lists/view-state.ts';
-import type { DrawContext } from '../page.ts';
+import { rowsOf } from '../facts.ts';
+import { byHealth, reasonOf, severityOf } from '../lists/view-state.ts';
+import { type DrawContext, viewWant } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip, fit, widthOf } from '../screen/text.ts';
 import type { Role } from '../screen/theme.ts';
 import { barText } from '../table.ts';
-import { type Part, rowsOf } from './part.ts';
+import type { Part } from './part.ts';
 
 /** More than fit on the largest screen. */
 const count = 40;
@@ -17,17 +18,7 @@ const diskWarn = 85;
 const diskBad = 95;
 
 export const cellsPart: Part = {
-  wants: [
-    {
-      kind: 'view',
-      id: 'cells',
-      query: {
-        kind: 'cells',
-        sort: { column: 'health', descending: false },
-        window: { start: 0, count },
-      },
-    },
-  ],
+  wants: [viewWant('cells', { kind: 'cells', sort: byHealth }, count)],
   draw: (canvas, facts, context) => drawCells(canvas, rowsOf(facts, 'cells'), context),
 };
 

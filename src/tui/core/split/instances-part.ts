@@ -2,14 +2,15 @@
 
 import { listColumns, type ViewColumn } from '../../../api/views/view-columns.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
-import { reasonOf, severityOf } from '../lists/view-state.ts';
-import type { DrawContext } from '../page.ts';
+import { rowsOf } from '../facts.ts';
+import { byHealth, reasonOf, severityOf } from '../lists/view-state.ts';
+import { type DrawContext, viewWant } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { subjectName, type Target } from '../subject.ts';
 import { contentWidths, drawTable } from '../table.ts';
 import { withDefinitions, withoutDefinition } from '../updates/two-definitions.ts';
 import { waitingText } from '../waiting.ts';
-import { type Part, rowsOf } from './part.ts';
+import type { Part } from './part.ts';
 
 /** More than fit into the largest pane. */
 const count = 60;
@@ -20,11 +21,10 @@ export function instancesPart({ subject }: Target): Part {
   const query = {
     kind: 'instances',
     scope: isOfLrp ? { guid: name } : { cell: name },
-    sort: { column: 'health', descending: false },
-    window: { start: 0, count },
+    sort: byHealth,
   } as const;
   return {
-    wants: [{ kind: 'view', id: 'instances', query }],
+    wants: [viewWant('instances', query, count)],
     draw(canvas, facts, context) {
       const rows = rowsOf(facts, 'instances').toSorted(byCell);
       if (rows.length === 0) {

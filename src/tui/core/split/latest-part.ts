@@ -4,11 +4,12 @@ import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import type { ClusterEvent } from '../../../model/event.ts';
 import { happened, isProblem, joinedEvents, timesText } from '../details/event-lines.ts';
+import { rowsOf } from '../facts.ts';
 import { secondText } from '../logs/logs-draw.ts';
-import type { DrawContext, Settings } from '../page.ts';
+import { type DrawContext, type Settings, viewWant } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip, fit } from '../screen/text.ts';
-import { type Part, rowsOf } from './part.ts';
+import type { Part } from './part.ts';
 
 /** Enough to fill a screen after equal events are joined. */
 const count = 60;
@@ -20,16 +21,11 @@ const whenColumns = 5;
 /** @param subject absent: the events of all subjects */
 export const latestPart = (subject?: string): Part => ({
   wants: [
-    {
-      kind: 'view',
-      id: 'latest',
-      query: {
-        kind: 'events',
-        scope: subject === undefined ? {} : { subject },
-        filter: `type:!${quiet}`,
-        window: { start: 0, count },
-      },
-    },
+    viewWant(
+      'latest',
+      { kind: 'events', scope: subject ? { subject } : {}, filter: `type:!${quiet}` },
+      count,
+    ),
   ],
   draw(canvas, facts, context) {
     canvas.text(3, 0, 'LATEST', context.theme.attr('header'));

@@ -1,6 +1,7 @@
 /** The newest output of the selected row. The lines of all its instances are sorted by time. */
 
 import { missingText } from '../../../api/logs/log-filter.ts';
+import { logLines } from '../facts.ts';
 import type { LogRequest } from '../log-request.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
 import { drawLogLine, heightOf, type LineLayout } from '../logs/log-layout.ts';
@@ -11,7 +12,7 @@ import type { DrawContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { widthOf } from '../screen/text.ts';
 import { logRequestOf, lrpsOf, type Thing } from '../things/thing.ts';
-import { logLines, type Part } from './part.ts';
+import type { Part } from './part.ts';
 import { textPart } from './text-part.ts';
 
 /** How many lines of each instance to begin with: enough for a large pane. */

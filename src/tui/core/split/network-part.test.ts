@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { sampleOf } from '../../../../test/kit/tui/tui-samples.ts';
+import { type Facts, factsWith, noFacts } from '../facts.ts';
 import type { DrawContext } from '../page.ts';
 import { canvasOf, createFrame, frameText } from '../screen/frame.ts';
 import { paletteOf } from '../screen/palettes.ts';
 import { themeOf, unicodeGlyphs } from '../screen/theme.ts';
 import type { Target } from '../subject.ts';
-import { type Facts, factsWith } from '../text-page.ts';
 import { networkPart } from './network-part.ts';
-import { noFacts, type Part } from './part.ts';
+import type { Part } from './part.ts';
 
 const theme = themeOf('dark', paletteOf('dark', 256), unicodeGlyphs);
 

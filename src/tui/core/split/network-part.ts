@@ -1,9 +1,8 @@
 /** What the selected row receives and sends now, summed over all its instances. */
-import type { StatsSample } from '../../../api/cells/stats-shapes.ts';
 import { formatRate } from '../details/chart.ts';
+import { type Facts, samplesOf } from '../facts.ts';
 import type { StatsTarget, Want } from '../page.ts';
 import { subjectName, type Target } from '../subject.ts';
-import type { Facts } from '../text-page.ts';
 import type { Part } from './part.ts';
 
 /** Each instance needs a stream of its own from its cell. */
@@ -41,11 +40,10 @@ function targetsOf({ subject, values }: Target): readonly StatsTarget[] {
 }
 
 /** Shows dashes until all instances are measured, because a part of the sum would look like less traffic. */
-function trafficOf({ answers, problems }: Facts, wants: readonly Want[]) {
-  const containers = wants.flatMap(({ id }) => {
-    const sample = answers[id] as StatsSample | undefined;
-    return (problems[id] ?? '') === '' ? (sample?.containers.slice(0, 1) ?? []) : [];
-  });
+function trafficOf(facts: Facts, wants: readonly Want[]) {
+  const containers = wants.flatMap(({ id }) =>
+    facts.problems[id] ? [] : (samplesOf(facts, id).at(-1)?.containers[0] ?? []),
+  );
   if (containers.length < wants.length) return { received: '-', sent: '-' };
   return {
     received: formatRate(containers.reduce((sum, { rxBytesPerS }) => sum + rxBytesPerS, 0)),

@@ -12,7 +12,7 @@ export const paneActions = {
   paneHide: {
     hint: 'pane',
     help: 'Hide the pane below the list, or show it again',
-    keys: ['b'],
+    keys: ['_'],
     pages: tables,
   },
   paneUp: {

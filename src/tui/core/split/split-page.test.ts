@@ -154,7 +154,7 @@ describe('the pane', () => {
   test('is below a list of three, with its name, its views and its keys', () => {
     const rows = open().screen().split('\n');
     expect(rows[5]).toMatch(
-      /^── auth ── \[logs\] {2}why {2}usage {2}instances {2}chart ─+ Tab next {2}@ time {2}b hide ──$/,
+      /^── auth ── \[logs\] {2}why {2}usage {2}instances {2}chart ─+ Tab next {2}@ time {2}_ hide ──$/,
     );
   });
   test('keeps what it had when its feed breaks, and says why', () => {

@@ -4,15 +4,15 @@
  */
 
 import type { ActionId } from '../actions.ts';
+import { type Facts, factsUnder, factsWith, noFacts, problemOf } from '../facts.ts';
 import { warn } from '../keys.ts';
 import type { DrawContext, Effect, Page, PageContext, PageEvent, Row, Turn, Want } from '../page.ts';
 import type { Attr, Canvas, Rect } from '../screen/frame.ts';
 import type { Mouse } from '../screen/mouse.ts';
 import { clip } from '../screen/text.ts';
-import { type Facts, factsWith } from '../text-page.ts';
 import { drawBar } from './bar.ts';
 import { type Division, hasRoomForPane, type PaneRoom, type SplitLayout, splitLayout } from './layout.ts';
-import { factsUnder, noFacts, type Part, problemOf } from './part.ts';
+import type { Part } from './part.ts';
 import { clusterParts, cornerParts, firstView, type PaneView, partOf, viewsOf } from './views.ts';
 
 /** The panes ask for data only when the cursor has not moved for this long. */

@@ -1,10 +1,10 @@
 /** Text in a pane: its beginning, as far as it fits. */
 
+import type { Facts } from '../facts.ts';
 import type { DrawContext, Want } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
-import { clip, fit, wrap } from '../screen/text.ts';
-import type { TextLine } from '../text-line.ts';
-import type { Facts } from '../text-page.ts';
+import { clip, fit } from '../screen/text.ts';
+import { type TextLine, wrapLine } from '../text-line.ts';
 import { waitingText } from '../waiting.ts';
 import type { Part } from './part.ts';
 
@@ -27,7 +27,9 @@ export function textPart(text: TextParts): Part {
       const now = { ...context, now: context.now + context.skewMs, size: canvas };
       const room = canvas.columns - text.indent - 1;
       // The pane itself shows problems with the data, below all parts.
-      const lines = text.lines({ ...facts, problems: {} }, now).flatMap((line) => wrapped(line, room));
+      const lines = text
+        .lines({ ...facts, problems: {} }, now)
+        .flatMap((line) => wrapLine(line, room, keyColumns));
       const isWaiting = lines.length === 0 && text.wants.length > 0;
       return drawText(
         canvas,
@@ -37,16 +39,6 @@ export function textPart(text: TextParts): Part {
       );
     },
   };
-}
-
-function wrapped(line: TextLine, columns: number): readonly TextLine[] {
-  if (line.table === true) return [line];
-  const room = line.key === undefined ? columns : columns - keyColumns;
-  return wrap(line.text, Math.max(10, room)).map((text, at) => ({
-    ...line,
-    text,
-    ...(line.key === undefined || at === 0 ? {} : { key: '' }),
-  }));
 }
 
 function drawText(

@@ -5,12 +5,13 @@ import { whyText } from '../details/describe-page.ts';
 import { answerOf, problemLines } from '../details/lines.ts';
 import { severalText } from '../details/several-page.ts';
 import { storyText } from '../details/story-page.ts';
+import type { Facts } from '../facts.ts';
 import { type PageContext, poll, type Want } from '../page.ts';
 import { routeText } from '../routes/route-page.ts';
 import { scheduleLines } from '../schedules/schedule-lines.ts';
 import { subjectName } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
-import type { Facts, TextSpec } from '../text-page.ts';
+import type { TextSpec } from '../text-page.ts';
 import { volumeDetails } from '../volumes/volume-lines.ts';
 import { applicationThing, lrpsOf, routeThing, scheduleThing, type Thing, volumeThing } from './thing.ts';
 

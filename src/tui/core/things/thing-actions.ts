@@ -1,6 +1,6 @@
 /**
  * The actions of each kind of thing, on whichever page it is. Keys, hints, help, the menu, `:` and the reference read
- * this table. The order is that of the hints. Of two actions with the same key, the first one gets it.
+ * this table. The order is that of the hints.
  */
 
 import { hostShellIsOff } from '../../../api/cells/host-shell.ts';

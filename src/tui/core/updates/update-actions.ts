@@ -7,7 +7,7 @@ export const updateActions = {
   setImage: {
     hint: 'image',
     help: 'Change the image; shows the plan first',
-    keys: ['u'],
+    keys: ['i'],
     pages: ofRows,
     changes: true,
   },
@@ -33,7 +33,7 @@ export const updateActions = {
   pauseUpdate: {
     hint: 'pause',
     help: 'Pause the update, or let it continue',
-    keys: ['space'],
+    keys: ['Z'],
     pages: ['update'],
     changes: true,
   },
@@ -47,7 +47,7 @@ export const updateActions = {
   undoData: {
     hint: 'back with data',
     help: 'Roll back to the selected definition, and to the data of that time; asks first',
-    keys: ['D'],
+    keys: ['ctrl-u'],
     pages: ['history'],
     changes: true,
   },

@@ -1,12 +1,13 @@
 /** What the page of an update asks for, and what it knows. */
 import { definitionBefore } from '../../../api/updates/definition-diff.ts';
 import type { DefinitionView, RolloutView } from '../../../api/updates/rollout-routes.ts';
-import { type ViewRow, windowRowsMax } from '../../../api/views/view-shapes.ts';
+import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { answerOf } from '../details/lines.ts';
-import { poll, type Want } from '../page.ts';
-import { rowsOf } from '../split/part.ts';
-import type { Facts } from '../text-page.ts';
+import type { Facts } from '../facts.ts';
+import { rowsOf } from '../facts.ts';
+import { byHealth } from '../lists/view-state.ts';
+import { poll, viewWant, type Want } from '../page.ts';
 
 const progressEveryMs = 1_000;
 /** Definitions never change, but there may be a new one. */
@@ -18,16 +19,7 @@ export const definitionsWant = (guid: string): Want =>
 export const updateWants = (guid: string): readonly Want[] => [
   poll('lrp', 'getLrp', { params: { guid: guid as ProcessGuid } }, progressEveryMs),
   definitionsWant(guid),
-  {
-    kind: 'view',
-    id: 'instances',
-    query: {
-      kind: 'instances',
-      scope: { guid },
-      sort: { column: 'health', descending: false },
-      window: { start: 0, count: windowRowsMax },
-    },
-  },
+  viewWant('instances', { kind: 'instances', scope: { guid }, sort: byHealth }),
 ];
 
 export interface UpdateFacts {

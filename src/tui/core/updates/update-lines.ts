@@ -9,13 +9,13 @@ import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { formatClock, formatValue } from '../columns-format.ts';
 import { gap, problemLines } from '../details/lines.ts';
+import type { Facts } from '../facts.ts';
 import { reasonOf, severityOf } from '../lists/view-state.ts';
 import type { PageContext } from '../page.ts';
 import { fit, widthOf } from '../screen/text.ts';
 import type { Role } from '../screen/theme.ts';
 import { instanceNamed } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
-import type { Facts } from '../text-page.ts';
 import { differenceLines, type Sides, sideLine, sidesOf, signColumns, titleLine } from './side-by-side.ts';
 import { type UpdateFacts, updateFacts } from './update-facts.ts';
 

@@ -1,12 +1,15 @@
 /** The page of an update. It stays current, and still shows the result when the update has ended. */
 
 import type { ProcessGuid } from '../../../model/ids.ts';
+import type { Facts } from '../facts.ts';
+import { inform } from '../keys.ts';
 import { call, type Effect, type Page, type PageContext } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
+import { withPart } from '../split/with-part.ts';
 import type { Subject } from '../subject.ts';
-import { type Facts, textPage } from '../text-page.ts';
+import { textPage } from '../text-page.ts';
 import { thingOf } from '../things/thing.ts';
-import { withOutputBelow } from './output-below.ts';
+import { outputBelow } from './output-below.ts';
 import { updatesOf } from './running.ts';
 import { isUpdateInProgress, type UpdateFacts, updateFacts, updateWants } from './update-facts.ts';
 import { updateLines } from './update-lines.ts';
@@ -39,7 +42,9 @@ export function updatePage(guid: string, pages: PageFactories): Page {
       previousLogs: logs(true),
     },
   });
-  return withOutputBelow(text, guid, (facts) => newDefinition(updateFacts(facts)));
+  return withPart(text, (facts, context, page) =>
+    outputBelow(guid, newDefinition(updateFacts(facts)), context, page),
+  );
 }
 
 /** Undefined while no instance runs it. */
@@ -54,10 +59,8 @@ const hintsOf = (known: UpdateFacts): Page['hintWords'] => ({
   logs: 'logs of the new',
 });
 
-const info = (text: string, hint?: string): readonly Effect[] => [{ do: 'flash', level: 'info', text, hint }];
-
 function steered(guid: string, known: UpdateFacts): readonly Effect[] {
-  if (!isUpdateInProgress(known.rollout)) return info(`no update of ${guid} is in progress`);
+  if (!isUpdateInProgress(known.rollout)) return inform(`no update of ${guid} is in progress`);
   const order = isHeld(known) ? 'continue' : 'pause';
   return [call('steer', 'steerUpdate', { params: { guid: guid as ProcessGuid, order } }, true)];
 }
@@ -65,10 +68,10 @@ function steered(guid: string, known: UpdateFacts): readonly Effect[] {
 /** While the update is in progress, it returns. After its end, another update leads back to the old definition. */
 function wentBack(guid: string, { rollout, before }: UpdateFacts, pages: PageFactories): readonly Effect[] {
   if (isUpdateInProgress(rollout)) {
-    if (rollout.phase === 'returning') return info(`${guid} rolls back already`);
+    if (rollout.phase === 'returning') return inform(`${guid} rolls back already`);
     return [{ do: 'dialog', dialog: pages.abortDialog(guid, rollout) }];
   }
-  if (before === undefined) return info(`${guid} has no old definition here`, 'press H for its history');
+  if (before === undefined) return inform(`${guid} has no old definition here`, 'press H for its history');
   return [{ do: 'dialog', dialog: pages.rollbackDialog(guid, before.number) }];
 }
 
@@ -77,6 +80,6 @@ const tail = 200;
 function next(guid: string, { status }: PageContext, pages: PageFactories): readonly Effect[] {
   const names = updatesOf(status).map(({ name }) => name);
   const other = names[(names.indexOf(guid) + 1) % Math.max(1, names.length)];
-  if (other === undefined || other === guid) return info('no other update is in progress');
+  if (other === undefined || other === guid) return inform('no other update is in progress');
   return [{ do: 'replace', page: pages.update(other) }];
 }

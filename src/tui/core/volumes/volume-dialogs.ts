@@ -240,7 +240,7 @@ export const takeoverDialog = (id: VolumeId): Page =>
     input: { params: idOf(id) },
     answered(plan, context) {
       const names = plan.copies.map(({ volume }) => volume).join(', ');
-      const timeOf = (at: Millis) => formatTime(at, context.settings.times === 'utc' ? 'utc' : 'local');
+      const timeOf = (at: Millis) => formatTime(at, context.settings.times);
       const body = { copies: plan.copies.map((copy) => copy.id) };
       const page = question({
         title: `Take over the copy of ${names}`,

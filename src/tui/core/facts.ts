@@ -1,0 +1,106 @@
+/** What the feeds of a page have sent so far. */
+
+import type { StatsSample } from '../../api/cells/stats-shapes.ts';
+import type { ViewMessage, ViewRow } from '../../api/views/view-shapes.ts';
+import { type ListedEvent, withEvents } from './details/event-lines.ts';
+import type { LogLine } from './logs/log-buffer.ts';
+import type { Data, Want } from './page.ts';
+import { problemText } from './subject.ts';
+
+/** By the id of each want: its newest answer, and why it has broken. */
+export interface Facts {
+  readonly answers: Readonly<Record<string, unknown>>;
+  readonly problems: Readonly<Record<string, string>>;
+}
+
+export const noFacts: Facts = { answers: {}, problems: {} };
+
+const eventsMax = 200;
+/** Four minutes, with a measurement every two seconds. This is more than the widest chart shows. */
+export const samplesMax = 120;
+/** More lines than the largest terminal shows. */
+const linesMax = 300;
+
+/** Adds the data of a feed. If the feed has broken, its earlier data stays, with the reason. */
+export function factsWith(facts: Facts, want: string, data: Data): Facts {
+  const broken = (text: string): Facts => ({ ...facts, problems: { ...facts.problems, [want]: text } });
+  if (data.kind === 'broken') return broken(problemText(data.error));
+  if (data.kind === 'view' && data.message.type === 'refused') return broken(data.message.message);
+  const answer = answerAfter(facts.answers[want], data);
+  if (answer === undefined) return facts;
+  return {
+    answers: { ...facts.answers, [want]: answer },
+    problems: { ...facts.problems, [want]: '' },
+  };
+}
+
+/**
+ * The new answer of a feed; undefined when nothing changes.
+ * @param before what the feed has sent so far
+ */
+function answerAfter(before: unknown, data: Exclude<Data, { kind: 'broken' }>): unknown {
+  switch (data.kind) {
+    case 'answer':
+      return data.value;
+    case 'events':
+      return withEvents((before ?? []) as readonly ListedEvent[], data.events, eventsMax);
+    case 'logs': {
+      const lines = data.anew === true ? [] : ((before ?? []) as readonly LogLine[]);
+      return [...lines, ...data.lines].slice(-linesMax);
+    }
+    case 'stats':
+      return [...((before ?? []) as readonly StatsSample[]), data.sample].slice(-samplesMax);
+    case 'view':
+      return data.message.type === 'rows' ? data.message : undefined;
+    case 'consoles':
+      return data;
+    case 'storedLogs':
+      return data.answer;
+  }
+}
+
+/** Keeps the facts for which `idOf` has an id, under that id. */
+function picked({ answers, problems }: Facts, idOf: (id: string) => string | false): Facts {
+  const pick = <T>(all: Readonly<Record<string, T>>): Readonly<Record<string, T>> =>
+    Object.fromEntries(
+      Object.entries(all).flatMap(([id, value]) => {
+        const kept = idOf(id);
+        return kept === false ? [] : [[kept, value]];
+      }),
+    );
+  return { answers: pick(answers), problems: pick(problems) };
+}
+
+/** The facts whose ids begin with `scope`. In the result, `as` replaces `scope`. */
+export const factsUnder = (facts: Facts, scope: string, as = scope): Facts =>
+  picked(facts, (id) => id.startsWith(scope) && as + id.slice(scope.length));
+
+/** Forgets what nobody wants any more, because it would be old when somebody wants it again. */
+export const factsFor = (facts: Facts, wants: readonly Want[]): Facts =>
+  picked(facts, (id) => wants.some((want) => want.id === id) && id);
+
+/** The oldest comes first. */
+export const samplesOf = ({ answers }: Facts, want: string): readonly StatsSample[] =>
+  (answers[want] ?? []) as readonly StatsSample[];
+
+export const logLines = ({ answers }: Facts, want: string): readonly LogLine[] =>
+  (answers[want] ?? []) as readonly LogLine[];
+
+export const viewOf = ({ answers }: Facts, want: string) =>
+  answers[want] as Extract<ViewMessage, { type: 'rows' }> | undefined;
+
+export const rowsOf = (facts: Facts, want: string): readonly ViewRow[] =>
+  (viewOf(facts, want)?.rows ?? []).filter((row) => typeof row !== 'string');
+
+/**
+ * Why the data of these wants may be old; '' when it is current. Missing measurements do not count, because they are
+ * drawn as dashes.
+ */
+export function problemOf({ problems }: Facts, wants: readonly Want[]): string {
+  return (
+    wants
+      .filter(({ kind }) => kind !== 'stats')
+      .map(({ id }) => problems[id] ?? '')
+      .find((problem) => problem !== '') ?? ''
+  );
+}
