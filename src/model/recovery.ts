@@ -39,8 +39,12 @@ export const recoverySchema = z.object({
 });
 export type Recovery = Readonly<z.infer<typeof recoverySchema>>;
 
+const markZone = '.recovery.skep.internal';
+
 /** A name in each certificate of a restored cluster. An old cluster that still runs signs without it. */
-export const recoveryMark = (at: number): string => `${at}.recovery.skep.internal`;
+export const recoveryMark = (at: number): string => `${at}${markZone}`;
+
+export const hasRecoveryMark = (names: string | undefined): boolean => names?.includes(markZone) === true;
 
 /** @param names the alternative names of a certificate, as Node prints them */
 export const isSignedSince = ({ at }: Pick<Recovery, 'at'>, names: string | undefined): boolean =>

@@ -11,6 +11,8 @@ import { drill } from './drill.ts';
 import { checkShop, giveNames, loseLaptop, openShop, placeOrders, secret, visit } from './shop.ts';
 
 const passphrase = 'five words that nobody guesses';
+/** A backup at 03:00 would change the target while a row judges it. */
+const noNightly = '--schedule never';
 
 /** The names of the page, and the hosts that have them. */
 const named = {
@@ -102,7 +104,7 @@ async function backUpOverSftp(notes: Notes, nas: string): Promise<void> {
     "ssh nas 'cat >/srv/backups/.ssh/authorized_keys' <backup-key.pub; ssh-keyscan nas >nas.pub",
   );
   const login = '--ssh-key backup-key --host-key nas.pub --passphrase-file passphrase';
-  await type(notes, `skep backup to sftp:bak@nas:/srv/backups/skep ${login} --yes`);
+  await type(notes, `skep backup to sftp:bak@nas:/srv/backups/skep ${login} ${noNightly} --yes`);
 }
 
 /** The row's shop has a constraint, which that of the page lacks. */
@@ -163,7 +165,7 @@ export const lostWithS3: Playable = {
     await openShop(notes, 'h1');
     await placeOrders(100_000);
     await must(laptop, `echo ${passphrase} >passphrase`);
-    await type(notes, `${s3Login} skep backup to ${target} --passphrase-file passphrase --yes`);
+    await type(notes, `${s3Login} skep backup to ${target} ${noNightly} --passphrase-file passphrase --yes`);
     const before = await visit('h1');
     const { id } = JSON.parse(await must(laptop, 'skep volume show shop/queue -o json')) as { id: string };
     await loseLaptop(['passphrase']);

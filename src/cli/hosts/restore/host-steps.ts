@@ -70,7 +70,7 @@ export async function replaceStore(
   await awaitAgent(cli, remote);
 }
 
-async function awaitAgent(cli: Cli, remote: Remote): Promise<void> {
+export async function awaitAgent(cli: Cli, remote: Remote): Promise<void> {
   const { clock } = cli.io;
   const until = clock.monotonic() + agentDeadlineMs;
   while (((await viewOn(cli, remote))?.cells.length ?? 0) === 0) {

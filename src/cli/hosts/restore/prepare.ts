@@ -3,7 +3,8 @@ import { X509Certificate } from 'node:crypto';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
-import { isDrill as isDrillCluster, isSignedSince } from '../../../model/recovery.ts';
+import { identityOfNames } from '../../../model/identity.ts';
+import { hasRecoveryMark, isDrill as isDrillCluster, isSignedSince } from '../../../model/recovery.ts';
 import type { Cli } from '../../cli.ts';
 import type { Facts } from '../core/facts.ts';
 import type { AddPlan } from '../core/plan.ts';
@@ -15,7 +16,7 @@ import { missingOf, momentText, partsOf } from './core/prose.ts';
 import type { Moment, Saved, Source } from './core/saved.ts';
 import { roomScript, setsScript } from './core/scripts.ts';
 import { refuseLiving, refuseOtherPurpose } from './core/steps.ts';
-import { viewOn } from './host-steps.ts';
+import { awaitAgent, viewOn } from './host-steps.ts';
 import type { OpenedBackup } from './ports.ts';
 
 const purgeCommand = 'sh /opt/skep/current/install.sh --uninstall --purge';
@@ -94,6 +95,13 @@ async function progressOn(cli: Cli, hosts: readonly Visited[]): Promise<Recovery
   const members = hosts.filter(({ facts }) => facts.cluster !== '' && facts.release !== '');
   let view: RecoveryView | undefined;
   for (const { remote } of members) view ??= await viewOn(cli, remote);
+  // An earlier run may have started its agent a moment ago.
+  const starting = members.find(({ facts }) => view === undefined && isRestoredServer(facts));
+  if (starting !== undefined) {
+    cli.note(`${starting.destination}: waiting for its agent`);
+    await awaitAgent(cli, starting.remote);
+    view = await viewOn(cli, starting.remote);
+  }
   const others = members.filter(({ facts }) => view === undefined || !belongsTo(view, facts));
   stopAt(
     cli,
@@ -111,6 +119,11 @@ async function progressOn(cli: Cli, hosts: readonly Visited[]): Promise<Recovery
     })),
   );
   return view?.recovery === undefined ? undefined : view;
+}
+
+function isRestoredServer({ certificate }: Facts): boolean {
+  const names = certificate === '' ? undefined : new X509Certificate(certificate).subjectAltName;
+  return hasRecoveryMark(names) && identityOfNames(names)?.roles.includes('server') === true;
 }
 
 /** An old host has the id of the restored cluster too, and perhaps the name of a new host. */
