@@ -48,6 +48,8 @@ What this host does (the next run remembers it):
   --zone ZONE           the group of hosts that can fail together, for example a rack
   --labels K=V,...      labels of the cell
   --allow-reboot        let 'skep host reboot' restart this host
+  --firewall            keep rules in ufw or firewalld for the cluster's hosts and for
+                        routes. --no-firewall ends that, and the rules stay
   --init NAME           systemd, openrc or none (default: the one that runs here)
 
 Where Skep comes from (default: this file or checkout):
@@ -108,6 +110,7 @@ from_environment() {
   ZONE=${SKEP_INSTALL_ZONE:-}
   LABELS=${SKEP_INSTALL_LABELS:-}
   ALLOW_REBOOT=${SKEP_INSTALL_ALLOW_REBOOT:-}
+  FIREWALL=${SKEP_INSTALL_FIREWALL:+yes}
   INIT=${SKEP_INSTALL_INIT:-}
   FROM_FILE=${SKEP_INSTALL_FROM_FILE:-}
   OFFLINE=${SKEP_INSTALL_OFFLINE:-}
@@ -177,6 +180,8 @@ plain_flag() {
   case $1 in
     --allow-unsigned) ALLOW_UNSIGNED=1 ;;
     --allow-reboot) ALLOW_REBOOT=1 ;;
+    --firewall) FIREWALL=yes ;;
+    --no-firewall) FIREWALL=no ;;
     --allow-selinux) ALLOW_SELINUX=1 ;;
     --install-docker) INSTALL_DOCKER=1 ;;
     --rejoin) REJOIN=1 ;;
@@ -306,7 +311,7 @@ places() {
 
 load() {
   # parts: begin (a built install.sh has them here)
-  for part in say disk journal check confinement release packages engine choices join rejoin program agent service services shells mesh demo rollback volumes uninstall; do
+  for part in say disk journal check confinement release packages engine choices join rejoin program agent service services shells mesh firewall demo rollback volumes uninstall; do
     if [ ! -r "$HERE/packaging/install/$part.sh" ]; then
       echo "install.sh: $HERE/packaging/install/$part.sh is missing: run install.sh from a whole checkout" >&2
       exit 1

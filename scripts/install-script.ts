@@ -21,6 +21,7 @@ const templates = [
   'demo-serve.sh',
   'dns-steer.sh',
   'etc-hosts.sh',
+  'firewall.sh',
   'install/disk.sh',
   'mesh.sh',
   'network.sh',

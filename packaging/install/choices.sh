@@ -11,6 +11,7 @@ settle_choices() {
   ZONE=${ZONE:-$(chosen zone)}
   LABELS=${LABELS:-$(chosen labels)}
   ALLOW_REBOOT=${ALLOW_REBOOT:-$(chosen allow-reboot)}
+  FIREWALL=${FIREWALL:-$(chosen firewall)}
   if [ -z "$INIT_GIVEN" ] && [ -n "$(chosen init)" ]; then INIT=$(chosen init); fi
   if [ -z "$ROLE" ]; then
     if [ -n "$JOIN" ]; then ROLE=cell; else ROLE=both; fi
@@ -22,6 +23,7 @@ chosen() { if [ -f "$CHOICES" ]; then sed -n "s/^$1$TAB//p" "$CHOICES"; fi; }
 choices_text() {
   printf '%s\t%s\n' role "$ROLE" join "$JOIN" address "$ADDRESS" zone "$ZONE" labels "$LABELS" init "$INIT"
   if [ -n "$ALLOW_REBOOT" ]; then printf 'allow-reboot\t1\n'; fi
+  if [ "$FIREWALL" = yes ]; then printf 'firewall\tyes\n'; fi
   if [ -n "$MESH" ]; then printf '%s\t%s\n' mesh 1 endpoint "$ENDPOINT" mesh-range "$MESH_RANGE"; fi
 }
 
@@ -117,36 +119,4 @@ read_token() {
     problem "this is not a join token; a token begins with SKEP1-" \
       'on a server: skep token create --role cell --print-join'
   fi
-}
-
-# firewall_note: if a firewall is active, says what to open for other hosts.
-firewall_note() {
-  if ! has_mesh; then
-    case ${ADDRESS:-127.0.0.1} in 127.* | ::1) return 0 ;; esac
-    firewall_commands '' "$(port_setting api 0)-$(port_setting etcdPeer 2)/tcp"
-  elif [ -n "$ENDPOINT" ] || grep -qs '^[^#]*endpoint:' "$CONFIG"; then
-    firewall_commands skepwg "$(port_setting port 3)/udp" "$(port_setting api 0)/tcp"
-  else
-    firewall_commands skepwg
-  fi
-}
-
-# firewall_commands INTERFACE PORTS/PROTOCOL...: ufw needs no rule for the interface, because packaging/mesh.sh puts its
-# own before those of ufw.
-firewall_commands() {
-  trusted=$1 commands=
-  shift
-  if have ufw && ufw status 2>/dev/null | grep -q '^Status: active'; then
-    found='ufw is active'
-    for opened in "$@"; do commands="$commands && ufw allow $(echo "$opened" | tr - :)"; done
-  elif have firewall-cmd && firewall-cmd --state >/dev/null 2>&1; then
-    found='firewalld is active'
-    for opened in "$@"; do commands="$commands && firewall-cmd --permanent --add-port=$opened"; done
-    commands="$commands${trusted:+ && firewall-cmd --permanent --zone=trusted --add-interface=$trusted} && firewall-cmd --reload"
-  elif have nft && nft list ruleset 2>/dev/null | grep -qE 'hook input.*policy drop'; then
-    found='nftables drops what comes in'
-    for opened in "$@"; do commands="$commands && nft add rule inet filter input ${opened#*/} dport ${opened%/*} accept"; done
-    commands="$commands${trusted:+ && nft add rule inet filter input iifname $trusted accept}"
-  fi
-  if [ -n "$commands" ]; then note "$found. Other hosts need: ${commands# && }"; fi
 }

@@ -10,6 +10,8 @@ check_join() {
     problem "to join $JOIN this host needs a token" \
       "on a server: skep token create --role $(join_role) --print-join; then --token-file FILE"
   fi
+  # skep host add has tried the port, and a firewall opens it only after this check.
+  if [ -n "${SKEP_INSTALL_JOINS_LATER:-}" ]; then return 0; fi
   if ! have openssl; then
     note "this did not check whether $JOIN can be joined, because openssl is missing"
     return 0

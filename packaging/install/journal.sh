@@ -305,6 +305,7 @@ undo_first_agent() {
   stop_left_etcd
   remove_services
   remove_mesh
+  if keeps_firewall; then remove_firewall; fi
 }
 
 # Removes the journal and the folders that were made for it, the innermost first.

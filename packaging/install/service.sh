@@ -80,6 +80,7 @@ role_settings() {
     *:*) printf 'address: "%s"\n' "$ADDRESS" ;;
     ?*) printf 'address: %s\n' "$ADDRESS" ;;
   esac
+  if [ "$FIREWALL" = yes ]; then echo 'firewall: true'; fi
   mesh_settings
   if ! is_server; then echo 'server: auto'; fi
   if [ -n "$ZONE$LABELS$ALLOW_REBOOT" ] || ! runs_containers; then

@@ -67,6 +67,7 @@ announce_removal() {
   fi
   if [ -d "$(network_folder)" ]; then echo '  the names, addresses and networks of services'; fi
   if [ -s "$(mesh_folder)/interface" ]; then echo '  the interface of the mesh'; fi
+  if keeps_firewall; then echo "  Skep's rules in ufw or firewalld"; fi
   if [ -n "$PURGE" ]; then
     echo "  also all data: $(data_folder), $(dirname "$CONFIG"), $(dirname "$LOG")"
   fi
@@ -129,6 +130,7 @@ remove_service() {
   step 'Removing the command, the service and the group' 12
   remove_services
   remove_mesh
+  remove_firewall
   remove_busybox
   remove_shell_files
   if [ -e "$OPENRC_SCRIPT" ] && [ "$INIT" = openrc ] && change "disable and remove $OPENRC_SCRIPT"; then

@@ -27,6 +27,7 @@ import {
 } from './cells/cell-shapes.ts';
 import { usageQuerySchema, usageSchema } from './cells/usage-shapes.ts';
 import { followRoutes } from './follow/follow-routes.ts';
+import { peerRoutes } from './hosts/peer-routes.ts';
 import { upkeepRoutes } from './hosts/upkeep-routes.ts';
 import { imageListRoutes } from './images/image-list-routes.ts';
 import { registryRoutes } from './images/registry-routes.ts';
@@ -317,6 +318,7 @@ export const routes = {
   ...sinkRoutes,
   ...followRoutes,
   ...meshRoutes,
+  ...peerRoutes,
   ...upkeepRoutes,
   ...recoveryRoutes,
   ...registryRoutes,

@@ -153,6 +153,7 @@ export const paths = {
   getHostHealth: { method: 'GET', path: '/v1/hosts/:id/health', right: 'read' },
   planReboot: { method: 'GET', path: '/v1/hosts/:id/reboot', right: 'admin' },
   rebootHost: { method: 'POST', path: '/v1/hosts/:id/reboot', right: 'admin' },
+  listPeers: { method: 'GET', path: '/v1/peers', right: 'host' },
   planHostRemoval: { method: 'GET', path: '/v1/hosts/:id/removal', right: 'admin' },
   drainForRemoval: { method: 'POST', path: '/v1/hosts/:id/removal', right: 'admin' },
   showRecovery: { method: 'GET', path: '/v1/recovery', right: 'admin' },

@@ -26,6 +26,7 @@ import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { lockDataDirectory, openDataDirectory } from './data-directory.ts';
 import { explainSwitch } from './explain.ts';
+import { startFirewall } from './firewall.ts';
 import { inMesh, prepareMesh } from './mesh/enter.ts';
 import { startMesh } from './mesh/start.ts';
 import { addressProblems, untilOwnAddress } from './own-address.ts';
@@ -153,14 +154,16 @@ async function run(
   // If the server or the cell fails, the other one ends too: no agent may run with only a part.
   const ending = new AbortController();
   const until = AbortSignal.any([signal, ending.signal]);
-  const { context, done: meshing } = await startMesh({ ...base, certificates }, until);
+  const { context: meshed, done: meshing } = await startMesh({ ...base, certificates }, until);
+  const firewall = startFirewall(meshed, until);
+  const context = { ...meshed, gate: firewall };
   const listener = await openMetrics(context);
   const startServer: StartServer = async (started, ending) =>
     (await import('./server.ts')).startServer({ ...started, explain: base.explain }, ending);
   const server = hostRole(context, startServer, until);
   const cell = config.cell.enabled ? runCell(context, server, settings, restart, until) : waitFor(until);
   const stalls = watchStalls(context.clock, log, until);
-  const watching = base.lacks.run(until);
+  const watching = base.lacks.run(until, () => firewall?.troubles ?? []);
   try {
     const remounted = untilRemounted({ ...context, dataDir: config.dataDir, signal: until });
     await Promise.race([cell, server.failed, remounted.then(() => restart.announce())]);
@@ -168,7 +171,7 @@ async function run(
     // Also without a signal: systemd starts the next agent only when this one has ended.
     exitWithin(stopDeadlineMs, 1, log);
     ending.abort(new SkepError('Cancelled', 'the agent is ending'));
-    await Promise.allSettled([cell, stalls, watching, meshing, server.stop()]);
+    await Promise.allSettled([cell, stalls, watching, meshing, firewall?.done, server.stop()]);
     await listener?.close();
     lock.close();
   }

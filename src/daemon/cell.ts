@@ -41,6 +41,7 @@ import { tryPort } from '../base/node/try-port.ts';
 import { wsDial } from '../base/node/ws-socket.ts';
 import type { Dial } from '../base/socket.ts';
 import { withPort } from '../model/address.ts';
+import type { RouteGate } from '../router/edge.ts';
 import { startPlaces } from '../router/places.ts';
 import type { AgentContext } from './context.ts';
 import type { Reloadable } from './core/reload.ts';
@@ -68,7 +69,7 @@ const createEmulator: CreateEmulator = async (options) => {
 
 /** Runs until the signal aborts; containers run on. */
 export async function runCell(
-  context: AgentContext,
+  context: AgentContext & { readonly gate?: RouteGate | undefined },
   server: HostRole,
   settings: LiveSettings,
   restart: RestartNotice,

@@ -49,7 +49,7 @@ function hasOwnEngine(config: AgentConfig): boolean {
 
 /** Undefined when this agent shall leave the kernel of its host alone. */
 export function hostRouter(
-  { config, clock, rng, log }: BaseContext,
+  { config, clock, rng, log, gate }: BaseContext & Pick<HostProxyOptions, 'gate'>,
   places: RunningPlaces,
   certificate: HostProxyOptions['certificate'],
   signal: AbortSignal,
@@ -77,6 +77,7 @@ export function hostRouter(
     unit: isUnderSystemd() ? 'skep-proxy.service' : undefined,
     services: list,
     kernel,
+    gate,
     certificate,
     holdMs: 30_000,
   });

@@ -42,6 +42,8 @@ export const hostProblemCodes = [
   'network.address',
   /** The engine has bound the ports of an instance to an earlier address of this host. `reason`: its LRP. */
   'network.old-address',
+  /** The agent cannot change its rules in ufw or firewalld. `reason`: why. */
+  'network.firewall-rules',
 ] as const;
 export type HostProblemCode = (typeof hostProblemCodes)[number];
 

@@ -19,6 +19,9 @@ export const isIpv6 = (text: string): boolean =>
 export const isPublicIpv4 = (text: string): boolean =>
   isIpv4(text) && ipaddr.IPv4.parse(text).range() === 'unicast';
 
+export const isPublicIp = (text: string): boolean =>
+  isPublicIpv4(text) || (isIpv6(text) && ipaddr.IPv6.parse(text).range() === 'unicast');
+
 export const isIp = (text: string): boolean => isIpv4(text) || isIpv6(text);
 
 /** `07` can only mean 7, and records hold such numbers. `010` keeps its zero and is refused: some programs read it as 8. */

@@ -4,6 +4,14 @@ import type { EdgeGap, EdgeList, EdgeTraffic } from '../api/routes/edge-shapes.t
 import type { OpenRequests } from '../api/services/connection-shapes.ts';
 import type { RouteCount } from './routes/core/haproxy-counts.ts';
 
+/** The firewall of the host, if Skep keeps rules there. */
+export interface RouteGate {
+  /** Lets clients reach exactly these ports. */
+  open(ports: readonly number[]): void;
+  /** What is not open yet. */
+  gaps(): EdgeGap[];
+}
+
 export interface Edge {
   /** Only the newest list comes here. Until the first one, the host keeps what it has. */
   take(list: EdgeList): void;

@@ -12,6 +12,7 @@ import { meshUpkeepRow } from './mesh/host-add.ts';
 import { meshRow } from './mesh/rows.ts';
 import { drillRow } from './rehearsals/drill.ts';
 import { rehearsalRow } from './rehearsals/migration.ts';
+import { closedPortsRow, rentedHostsRow } from './rented/rows.ts';
 import { resticRow } from './restic/rows.ts';
 import { alerts } from './rows/alerts.ts';
 import { composeApplication } from './rows/application.ts';
@@ -121,6 +122,8 @@ export const rows: readonly ListedRow[] = [
   ...on(testbeds.ownBareHosts, [
     gettingStartedRow,
     hostAddRow,
+    rentedHostsRow,
+    closedPortsRow,
     hostReboot,
     hostRemoval,
     healthyDatabase,

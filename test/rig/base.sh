@@ -4,9 +4,26 @@
 
 base_packages=systemd,systemd-sysv,dbus,procps,ca-certificates,netbase,curl,sudo,openssh-server
 cached_packages='docker.io etcd-server iptables nftables dnsmasq-base conntrack iproute2 haproxy keepalived rsync restic
-  git busybox-static wireguard-tools wireguard-go'
+  git busybox-static wireguard-tools wireguard-go ufw firewalld'
 
-in_base() { env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive chroot "$RIG_BASE.new" "$@"; }
+in_base() { env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive chroot "$tree" "$@"; }
+
+# The file notes the list, so that a base of an older checkout gets what it lacks.
+cache_packages() {
+  # shellcheck disable=SC2086 # a list of names
+  in_base apt-get install -y --download-only --no-install-recommends $cached_packages &&
+    printf '%s\n' $cached_packages >>"$tree/var/cache/rig-packages"
+}
+
+complete_base() {
+  local tree=$RIG_BASE name
+  for name in $cached_packages; do
+    grep -qsxF "$name" "$tree/var/cache/rig-packages" && continue
+    note "fetching packages for $RIG_BASE"
+    { cache_packages || { in_base apt-get update && cache_packages; }; } >>"$RIG_BASE.log" 2>&1 ||
+      die "the packages could not be fetched: see $RIG_BASE.log"
+  done
+}
 
 # From the archive that this machine's apt uses, with its settings.
 fill_base() {
@@ -20,8 +37,7 @@ fill_base() {
   apt-config dump | grep '^Acquire::http' >"$tree/etc/apt/apt.conf.d/rig"
   cp /etc/ssl/certs/ca-certificates.crt "$tree/etc/ssl/certs/"
   in_base apt-get update || return 1
-  # shellcheck disable=SC2086 # a list of names
-  in_base apt-get install -y --download-only --no-install-recommends $cached_packages || return 1
+  cache_packages || return 1
   rm -f "$tree"/etc/ssh/ssh_host_* "$tree/var/lib/dbus/machine-id"
   mkdir -p "$tree/var/log/journal" "$tree/etc/systemd/system.conf.d"
   # Debian waits 90 s for a container that ignores SIGTERM.
@@ -34,7 +50,10 @@ fill_base() {
 make_base() {
   (
     flock 8
-    [ ! -d "$RIG_BASE" ] || exit 0
+    if [ -d "$RIG_BASE" ]; then
+      complete_base
+      exit 0
+    fi
     command -v debootstrap >/dev/null || die 'missing command: debootstrap'
     note "making $RIG_BASE, once"
     fill_base >"$RIG_BASE.log" 2>&1 || die "the base system could not be made: see $RIG_BASE.log"

@@ -3,7 +3,7 @@
 #
 #   eth0 of the host -- lan [ router, in $RIG-HOST-line ] wan -- delay.py -- p-HOST of the switch
 #
-# The file "line" in the host's folder says public, nat or random-nat. Behind NAT the router has the host's address,
+# The file "line" in the host's folder says its kind: see set_line. Behind NAT the router has the host's address,
 # and the host has 192.168.N.2. The router loses its power with the host, and so forgets its mappings.
 # shellcheck disable=SC2154 # rig.sh sets the variables
 
@@ -31,11 +31,32 @@ line_up() { # HOST MAC: makes eth0 in the host's namespace, and the host's port 
     ip -n "$router" addr add "$(office_of "$1").1/24" dev lan
     ip -n "$router" addr add "$(address_of "$1")/24" dev wan
     ip netns exec "$router" sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward'
-    translate "$1"
+    case $(line_of "$1") in cloud*) translate_all "$1" ;; *) translate "$1" ;; esac
   fi
   ip -n "$router" link set lan up
   ip -n "$router" link set wan up
   [ "$(line_of "$1")" = public ] || ip -n "$router" route add default via "$RIG_NET.1"
+  [ "$(line_of "$1")" != cloud-private ] || route_private "$1"
+}
+
+route_private() { # HOST
+  local name
+  for name in $(list_hosts); do
+    [ "$name" = "$1" ] || ip -n "$(router_of "$1")" route add "$(office_of "$name").0/24" via "$(address_of "$name")"
+  done
+}
+
+# 1:1 NAT, as in AWS: all ports lead to the host, which also reaches its own outer address.
+translate_all() { # HOST
+  ip netns exec "$(router_of "$1")" nft -f - <<END
+table ip nat {
+  chain in { type nat hook prerouting priority dstnat; ip daddr $(address_of "$1") dnat to $(office_of "$1").2; }
+  chain out {
+    type nat hook postrouting priority srcnat
+    ip saddr $(office_of "$1").2 ct original ip daddr != 192.168.0.0/16 snat to $(address_of "$1")
+  }
+}
+END
 }
 
 # Most routers keep the source port. Others take a new one for each peer, and two of those never meet.

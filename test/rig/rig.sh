@@ -26,10 +26,11 @@
 #   rig.sh heal [HOST [HOST]]        undo; without a name all of it
 #   rig.sh loss HOST PERCENT         of incoming packets; 0: none
 #   rig.sh rate HOST RATE            of outgoing bytes, such as 1mbit; none: no limit
-#   rig.sh line HOST KIND            public, nat (keeps ports) or random-nat, as a line of its own; reboots the host
+#   rig.sh line HOST KIND            a line of its own; reboots the host. KIND: public, nat (keeps ports), random-nat,
+#                                    cloud (1:1 NAT), or cloud-private (such hosts also reach each other's inner address)
 #   rig.sh delay HOST MS             what that line adds to a round trip
 #   rig.sh mtu HOST BYTES            that line drops larger packets, and tells nobody
-#   rig.sh block HOST PORT           a firewall drops UDP to that port of the host, until "heal" without a name
+#   rig.sh block HOST PORT[/tcp]     a firewall drops UDP or TCP to that port (or 20:30) of the host, until "heal" alone
 #   rig.sh capture [FILTER...]       everything that crosses the switch, as pcap on stdout, until it is killed
 #   rig.sh freeze|thaw HOST          every process hangs; the kernel still answers pings and TCP SYNs
 #   rig.sh stop-docker|kill-docker|start-docker|restart-docker HOST
@@ -235,6 +236,12 @@ loss() { # HOST PERCENT
   loss_rule -I "$1" "$probability"
 }
 
+block() { # HOST PORT[/PROTOCOL]
+  local protocol=udp
+  case $2 in */*) protocol=${2#*/} ;; esac
+  ip netns exec "$switch" ebtables -A FORWARD -o "$(port_of "$1")" -p IPv4 --ip-proto "$protocol" --ip-dport "${2%/*}" -j DROP
+}
+
 rate() { # HOST RATE
   ip netns exec "$RIG-$1" tc qdisc del dev eth0 root 2>/dev/null
   [ "$2" = none ] || ip netns exec "$RIG-$1" tc qdisc add dev eth0 root tbf rate "$2" burst 64kbit latency 200ms
@@ -242,7 +249,7 @@ rate() { # HOST RATE
 
 set_line() { # HOST KIND
   local command
-  case $2 in public | nat | random-nat) ;; *) die "a line is public, nat or random-nat, not $2" ;; esac
+  case $2 in public | nat | random-nat | cloud | cloud-private) ;; *) die "there is no line '$2': see rig.sh help" ;; esac
   for command in python3 nft; do command -v "$command" >/dev/null || die "a line needs $command"; done
   echo "$2" >"$(dir_of "$1")/line"
 }
@@ -289,7 +296,7 @@ case $command in
       rate) rate "$@" ;;
       line) lock && set_line "$1" "${2:-}" && shut_down "$1" && power_on "$1" ;;
       delay | mtu) tune_line "$command" "$@" ;;
-      block) ip netns exec "$switch" ebtables -A FORWARD -o "$(port_of "$1")" -p IPv4 --ip-proto udp --ip-dport "$2" -j DROP ;;
+      block) block "$@" ;;
       ip) address_of "$1" ;;
       pid) pid_of "$1" || die "$1 is down" ;;
       sock) socket_of "$1" ;;

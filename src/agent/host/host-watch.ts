@@ -30,8 +30,11 @@ export interface HostWatchOptions {
 }
 
 export interface HostWatch extends HostProblemSource {
-  /** Watches until the signal aborts. Never throws. */
-  run(signal: AbortSignal): Promise<void>;
+  /**
+   * Watches until the signal aborts. Never throws.
+   * @param others what other parts of the agent have found
+   */
+  run(signal: AbortSignal, others?: () => readonly HostProblem[]): Promise<void>;
 }
 
 const lookEveryMs = 6_000;
@@ -74,7 +77,7 @@ class Watch implements HostWatch {
     this.#containersPath = path;
   }
 
-  async run(signal: AbortSignal): Promise<void> {
+  async run(signal: AbortSignal, others = (): readonly HostProblem[] => []): Promise<void> {
     const { clock, dataDir } = this.#options;
     const patience = wakeableSleep(clock, signal);
     while (!signal.aborted) {
@@ -85,7 +88,7 @@ class Watch implements HostWatch {
       if (signal.aborted) break;
       const look = await looking;
       this.isFilling = isEngineDiskFilling(look);
-      this.#heed([...findHostProblems(look), ...(await this.#options.addressProblems())]);
+      this.#heed([...findHostProblems(look), ...(await this.#options.addressProblems()), ...others()]);
       const waitMs = this.#troubles.length === 0 ? toNextBeat(clock, lookEveryMs) : unhealthyLookMs;
       await pause(clock, waitMs, signal);
     }

@@ -164,6 +164,7 @@ const kinds = {
     means: 'an instance started before the host had service addresses',
   },
   'network.address': { ...network, means: 'the host does not have the address of its settings' },
+  'network.firewall-rules': { ...network, means: 'the agent cannot change its rules in ufw or firewalld' },
   'network.old-address': {
     ...network,
     subject: 'host:LRP',

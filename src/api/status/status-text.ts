@@ -156,6 +156,10 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
     remedy:
       'bring that address back, or correct "address" in /etc/skep/agent.yaml and type: systemctl restart skep',
   }),
+  'network.firewall-rules': ({ reason }) => ({
+    what: `its firewall may keep out new hosts and the clients of new routes: ${reason}`,
+    remedy: 'see on that host whether the firewall works: ufw status, or firewall-cmd --state',
+  }),
   'network.old-address': ({ reason }) => ({
     what: `the ports of ${reason} do not answer, because they are bound to an earlier address of this host`,
     remedy: `skep restart ${reason}`,

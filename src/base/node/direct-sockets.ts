@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo, Socket as Connection } from 'node:net';
 import { withPort } from '../../model/address.ts';
+import { copyPort } from '../../model/firewall.ts';
 import { errnoOf } from '../core/errno.ts';
 import type { DirectSockets, Socket } from '../socket.ts';
 import { dialWith, wsAccept } from './ws-socket.ts';
@@ -21,7 +22,7 @@ const trialBytes = 16 * 1024;
 const firstMessage = (socket: Socket) => socket.messages[Symbol.asyncIterator]().next();
 
 /** @param usualPort a second listener at the same time gets any free port */
-export const directSockets = (usualPort = 7404): DirectSockets => ({
+export const directSockets = (usualPort = copyPort): DirectSockets => ({
   async listen(address) {
     const key = randomBytes(32);
     const server = createServer({ ...tls, handshakeTimeout, pskCallback: () => key });

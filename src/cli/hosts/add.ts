@@ -2,7 +2,7 @@
 import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural, shellWord } from '../../base/core/text.ts';
-import { isIpv4 } from '../../model/ip.ts';
+import { ipAddress } from '../../model/ip.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { checkContextName } from '../core/context.ts';
 import { escapeText } from '../core/escape.ts';
@@ -10,8 +10,9 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
-import { type AddPlan, getsRelease, type HostPlan, isNew } from './core/plan.ts';
+import { type AddPlan, behindNat, getsRelease, type HostPlan, isNew } from './core/plan.ts';
 import { endText, planLines } from './core/plan-prose.ts';
+import { networkLines } from './core/ports-prose.ts';
 import { checkDestination } from './core/ssh-words.ts';
 import { patiently } from './install.ts';
 import { rememberLogins } from './logins.ts';
@@ -29,8 +30,9 @@ import { type AddOptions, printRefusals, type Survey, survey } from './survey.ts
 
 const manual = `
 Logs in to each host with your own ssh: your config, agent, jump hosts and known hosts. It
-uses sudo if you are not root there. It checks all hosts, shows the plan, and asks. Then it
-runs install.sh on them side by side, and saves a context.
+uses sudo if you are not root there. It checks all hosts, lets them try each other's ports,
+shows the plan, and asks. Then it runs install.sh on them side by side, and saves a context.
+Where ufw or firewalld is active, the plan lists the rules that Skep adds.
 
 Without a context, the hosts make a new cluster. The first three become its servers. With a
 context, they join that cluster and get its release; for that, the command also logs in to
@@ -64,6 +66,8 @@ interface Flags extends RestoreFlags {
   readonly via?: string;
   readonly etcd?: readonly string[];
   readonly allowSelinux?: boolean;
+  readonly firewall?: boolean;
+  readonly anyway?: boolean;
 }
 
 export function hostAddCommand(host: Host): Command {
@@ -76,10 +80,10 @@ export function hostAddCommand(host: Host): Command {
     .option('--name <name>', 'your name for the context (default: default)', checkContextName)
     .option(
       '--address <host=ip>',
-      'the address at which other hosts reach a host (default: that which ssh reaches)',
+      'where other hosts reach a host; none: it is behind NAT (default: where ssh does)',
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
-    .option('--mesh', 'connect a new cluster by WireGuard (default: if a host has a public address)')
+    .option('--mesh', 'connect a new cluster by WireGuard (default: if it has no private network)')
     .option('--no-mesh', 'use no WireGuard, even between public addresses')
     .addOption(
       new Option('--mesh-range <range>', 'the addresses of a new mesh (default: 198.18.0.0/16)').implies({
@@ -93,6 +97,8 @@ export function hostAddCommand(host: Host): Command {
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
     .option('--allow-selinux', 'install also where SELinux is in enforcing mode')
+    .addOption(new Option('--no-firewall', 'add no rules to ufw or firewalld on the new hosts').default(true))
+    .option('--anyway', 'add the hosts although ports between them are closed')
     .addHelpText('after', manual)
     .action((hosts: string[], flags: Flags) =>
       runCli(host, command, (cli) =>
@@ -107,10 +113,11 @@ function optionsOf(hosts: readonly string[], flags: Flags): AddOptions {
   const addresses = (flags.address ?? []).map((text): [string, string] => {
     const [name = '', address = ''] = text.split('=');
     const destination = destinations.find((one) => one === name || one.endsWith(`@${name}`));
-    if (destination !== undefined && isIpv4(address)) return [destination, address];
+    const known = address === behindNat ? address : ipAddress(address);
+    if (destination !== undefined && known !== undefined) return [destination, known];
     throw new SkepError(
       'InvalidRequest',
-      `--address: ${JSON.stringify(text)} is not one of these hosts with an IPv4 address`,
+      `--address: ${JSON.stringify(text)} is not one of these hosts with an IP address`,
       {
         hint: `for example --address ${destinations[0]}=10.0.0.11`,
       },
@@ -125,6 +132,8 @@ function optionsOf(hosts: readonly string[], flags: Flags): AddOptions {
     via: flags.via,
     etcdFiles: flags.etcd,
     allowsSelinux: flags.allowSelinux,
+    leavesFirewalls: flags.firewall === false,
+    ignoresClosedPorts: flags.anyway,
   };
 }
 
@@ -184,7 +193,7 @@ async function printHosts(cli: Cli, { hosts }: AddPlan, isIn: (host: HostPlan) =
 }
 
 /** @param title in place of the name of the cluster */
-export function showPlan(cli: Cli, { plan, cluster, program, etcds }: Survey, title?: string): void {
+export function showPlan(cli: Cli, { plan, cluster, network, program, etcds }: Survey, title?: string): void {
   const lines = planLines(plan, {
     cluster:
       cluster === undefined
@@ -199,7 +208,7 @@ export function showPlan(cli: Cli, { plan, cluster, program, etcds }: Survey, ti
     isKeyKept: cluster === undefined || cluster.key !== undefined,
     allowsReboot: plan.hosts.some(isNew) && allowsReboot(program),
   });
-  for (const line of title === undefined ? lines : lines.with(0, title))
+  for (const line of [...(title === undefined ? lines : lines.with(0, title)), ...networkLines(network)])
     (isData(cli) ? cli.note : cli.print)(line);
 }
 
@@ -221,7 +230,7 @@ export async function finish(
       ? await cli.client.call('status', {}, { signal: cli.signal }).catch(() => undefined)
       : undefined;
   if (local?.clusterId === status.clusterId) return true;
-  const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, contextName));
+  const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, contextName, done));
   const why = await whyUnusable(cli, saved, server, status);
   if (why === undefined) return true;
   cli.warn(

@@ -61,6 +61,8 @@ function textOf(files: Files, name: string): string {
 
 export const installerOf = ({ files }: Program): string => textOf(files, 'install.sh');
 
+export const firewallScriptOf = ({ files }: Program): string => textOf(files, 'packaging/firewall.sh');
+
 /** A checkout builds it. */
 export async function ownProgram(cli: Cli): Promise<Program> {
   if (isBuilt) return programOf(await filesIn(import.meta.dirname));

@@ -2,6 +2,7 @@
 import { hostname, userInfo } from 'node:os';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { createClient } from '../../client/client.ts';
+import { splitPort } from '../../model/address.ts';
 import { isDrill } from '../../model/recovery.ts';
 import type { Cli } from '../cli.ts';
 import { tlsOf } from '../contexts.ts';
@@ -9,8 +10,10 @@ import { type Context, contextText, type NamedContext, parseContext } from '../c
 import { mayAsk } from '../flags.ts';
 import { loadContext } from '../load-context.ts';
 import { type ClusterStatus, doorsOf } from './core/facts.ts';
+import { type HostPlan, outerDoorsOf } from './core/plan.ts';
 import { userScript } from './core/scripts.ts';
 import { loginsOf } from './logins.ts';
+import { answers } from './network.ts';
 import type { Remote } from './ssh.ts';
 import { tunnelOf } from './ssh-tunnel.ts';
 
@@ -38,19 +41,29 @@ export function refuseTakenName(cli: Cli, name: string | undefined, clusterId: s
   });
 }
 
+export interface Saved extends NamedContext {
+  /** It is new, and this machine misses a server. So it would not survive the loss of the others. */
+  readonly missesServer?: boolean;
+}
+
 /** A context that exists learns the new servers. If the cluster refuses its certificate, it gets a new one. */
 export async function saveContext(
   cli: Cli,
   server: Remote,
   status: ClusterStatus,
   requested: string | undefined,
-): Promise<NamedContext> {
+  hosts: readonly HostPlan[] = [],
+): Promise<Saved> {
   const { contexts } = cli.io;
   const known = contextOf(cli, status.clusterId);
   const usual = isDrill(status.clusterId) ? 'drill' : 'default';
   const name = known?.name ?? requested ?? (contexts.read(usual) === undefined ? usual : status.clusterId);
   const doors = doorsOf(status.servers);
-  let context = withMoreServers(known?.context ?? (await newContext(cli, server)), doors);
+  const inner = withMoreServers(known?.context ?? (await newContext(cli, server)), doors);
+  const outer = outerDoorsOf(status, hosts);
+  // No server names these, so they must not count as learned.
+  const translated = outer.filter((door) => !doors.includes(door));
+  let context: Context = { ...inner, servers: [...new Set([...translated, ...inner.servers])] };
   if (known !== undefined && (await isLockedOut(cli, context))) {
     const { servers, learned } = context;
     const { trust: _trust, renewAt: _renewAt, ...kept } = context;
@@ -64,7 +77,9 @@ export async function saveContext(
     contexts.use(name);
     cli.note(`Commands now use the context ${name}, as the user ${context.user}.`);
   }
-  return { name, context };
+  const tried = known === undefined ? outer.flatMap((door) => splitPort(door) ?? []) : [];
+  const isOpen = await Promise.all(tried.map(({ host, port }) => answers(host, port)));
+  return { name, context, missesServer: isOpen.includes(false) };
 }
 
 function withMoreServers(context: Context, doors: readonly string[]): Context {
@@ -99,7 +114,7 @@ async function addUser({ io }: Cli, server: Remote): Promise<string> {
 /** Where the servers cannot be reached directly, it makes the context go through ssh. Undefined: the context works. */
 export async function whyUnusable(
   cli: Cli,
-  { name, context }: NamedContext,
+  { name, context, missesServer }: Saved,
   server: Remote,
   status: ClusterStatus,
 ): Promise<string | undefined> {
@@ -107,8 +122,8 @@ export async function whyUnusable(
   const ofServers = status.servers.flatMap((one) => known.get(one.server) ?? []);
   const logins = ofServers.length > 0 ? ofServers : [server.destination];
   const store = (next: Context): void => cli.io.contexts.write(name, contextText(next));
-  const first = await failureOf(cli, context);
-  if (first === undefined) {
+  const early = missesServer ? undefined : await failureOf(cli, context);
+  if (!missesServer && early === undefined) {
     if (context.ssh !== undefined) store({ ...context, ssh: [...new Set([...context.ssh, ...ofServers])] });
     return undefined;
   }
@@ -116,9 +131,14 @@ export async function whyUnusable(
   const inner = status.servers.flatMap(({ apiAddress }) => apiAddress || []);
   const overSsh = { ...context, servers: [...new Set([...inner, ...context.servers])], ssh: logins };
   const second = await failureOf(cli, overSsh);
-  if (second !== undefined) return `${messageOf(first)}. Over ssh: ${messageOf(second)}`;
+  if (second !== undefined) {
+    const first = early ?? (await failureOf(cli, context));
+    return first === undefined ? undefined : `${messageOf(first)}. Over ssh: ${messageOf(second)}`;
+  }
   store(overSsh);
-  cli.note(`This machine does not reach port 7400, so the context ${name} goes through your ssh.`);
+  cli.note(
+    `This machine does not reach port 7400 of each server, so the context ${name} goes through your ssh.`,
+  );
   return undefined;
 }
 

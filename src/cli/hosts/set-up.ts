@@ -5,6 +5,9 @@ import type { Cli } from '../cli.ts';
 import { freeName } from './absent.ts';
 import { type Arch, doorOf, votes } from './core/facts.ts';
 import { getsRelease, type HostPlan, installWords, isNew, type Refusal } from './core/plan.ts';
+import type { Peer } from './core/ports.ts';
+import { SshError } from './core/ssh-words.ts';
+import { closeFirewalls, openFirewalls } from './firewalls.ts';
 import { install, patiently, upload } from './install.ts';
 import { cellsOf, readKey, statusOf, type Visited, type Visits, withToken, writeKey } from './members.ts';
 import { hostProgress, type Tell } from './progress.ts';
@@ -39,6 +42,7 @@ export async function setUp(
   onFounded?: (founder: Remote, tell: Tell) => Promise<void>,
 ): Promise<Outcome> {
   const { plan, cluster, program } = survey;
+  await openFirewalls(cli, visits, survey);
   const founder = plan.hosts.find(({ action }) => action === 'found');
   const key =
     founder === undefined ? cluster?.key : await foundersKey(await visits.visit(founder.destination));
@@ -103,8 +107,17 @@ export async function setUp(
       ended.resolve();
     }
   });
+  await closeFirewalls(cli, visits, survey, undoneOf(survey, failures));
   return { server: (await door.promise)?.server, failures, notes };
 }
+
+/** The new hosts whose installation has failed. After a broken line, it may still be at work. */
+const undoneOf = ({ network }: Survey, failures: readonly Refusal[]): Peer[] =>
+  network.peers.filter(
+    ({ destination, facts }) =>
+      facts.cluster === '' &&
+      failures.some((one) => one.destination === destination && !(one.error instanceof SshError)),
+  );
 
 function notFounded(): never {
   throw new SkepError('Unavailable', 'it was not installed, because the first server failed');

@@ -11,12 +11,14 @@ import {
   type AddPlan,
   type ClusterNow,
   getsRelease,
+  type HostPlan,
   type HostPlanOptions,
   installWords,
   planHosts,
   type Refusal,
   refusalsOf,
 } from './core/plan.ts';
+import type { Network } from './core/ports-prose.ts';
 import { checkScript } from './core/scripts.ts';
 import { findEtcds, readEtcdRelease } from './find-etcd.ts';
 import { awaitInstaller } from './install.ts';
@@ -29,7 +31,10 @@ import {
   type Visited,
   type Visits,
 } from './members.ts';
+import { closedPortsError, lookAtNetwork, obstaclesIn, shareNetwork } from './network.ts';
+import { type Members, visitPresent } from './present.ts';
 import { type Etcd, installerOf, ownProgram, type Program, programOfHost } from './release.ts';
+import { withOuterAddress } from './ssh-target.ts';
 
 /** sshd drops logins when more than ten wait, and a jump host sees them all. */
 const hostsAtOnce = 8;
@@ -42,8 +47,7 @@ export interface AddOptions extends HostPlanOptions {
   readonly etcdFiles?: readonly string[] | undefined;
 }
 
-export interface Existing extends ClusterNow {
-  readonly server: Visited;
+export interface Existing extends ClusterNow, Members {
   /** What new hosts join: `HOST:PORT`. */
   readonly join: string;
   /** Undefined: its releases are signed by somebody's own key, or by none. */
@@ -53,6 +57,7 @@ export interface Existing extends ClusterNow {
 export interface Survey {
   readonly plan: AddPlan;
   readonly cluster: Existing | undefined;
+  readonly network: Network;
   /** Undefined: no host needs it. */
   readonly program: Program | undefined;
   /** One for each CPU of the new hosts. */
@@ -116,36 +121,24 @@ export async function survey(cli: Cli, visits: Visits, options: AddOptions): Pro
   stopAt(cli, [...closed, ...refusalsOf(hosts, clusterId, options)]);
   const cluster =
     clusterId === undefined ? undefined : await existing(cli, visits, clusterId, hosts, options);
-  const plan = await withAbsentHosts(cli, planHosts(hosts, cluster, options), cluster?.server.remote);
+  const draft = await planOf(cli, visits, hosts, cluster, options);
+  const plan = await withAbsentHosts(cli, draft, cluster?.server.remote);
   const fresh = plan.hosts.filter(getsRelease);
-  if (fresh.length === 0) return { plan, cluster, program: undefined, etcds: [] };
-  if (cluster !== undefined && isLoopback(cluster.door)) {
-    throw new SkepError(
-      'InvalidStateTransition',
-      `the cluster listens only on ${cluster.door}, so no host can join it`,
-      {
-        hint: 'make a new cluster with --new',
-      },
-    );
-  }
+  if (fresh.length > 0) refuseLoopback(cluster);
+  const isChanging = plan.hosts.some(({ action }) => action !== 'keep');
+  const present = await visitPresent(cli, visits, isChanging ? cluster : undefined, hosts);
+  const network = await lookAtNetwork(cli, visits, plan, present);
+  const obstacles = obstaclesIn(network.tried, false);
+  if (obstacles.length > 0 && !plan.ignoresClosedPorts) throw closedPortsError(cli, network, obstacles);
+  if (fresh.length === 0) return { plan, cluster, network, program: undefined, etcds: [] };
   const program = await (cluster === undefined
     ? ownProgram(cli)
     : programOfHost(cluster.server.remote, cluster.server.facts.release));
   refuseOlderInstaller(plan, program);
-  const unfit = await forHosts(cli, fresh, async (host) => {
-    const { remote } = await visits.visit(host.destination);
-    const script = checkScript(installWords(host, plan, cluster?.join));
-    const { code, stderr } = await remote.run(script, { input: installerOf(program) });
-    if (code !== 0)
-      throw new SkepError(
-        'InvalidStateTransition',
-        stderr
-          .trim()
-          .replace(/^install\.sh: /, '')
-          .replace('--advertise-addr', '--address HOST=IP'),
-      );
-  });
-  stopAt(cli, unfit);
+  const joinsLater = network.peers.some((host) => host.getsRules && host.facts.cluster !== '');
+  const scriptOf = (host: HostPlan): string =>
+    checkScript(installWords(host, plan, cluster?.join), joinsLater);
+  stopAt(cli, await forHosts(cli, fresh, (host) => checkHost(visits, host, scriptOf(host), program)));
   const etcds = await findEtcds(cli, {
     arches: [...new Set(fresh.flatMap(({ facts }) => facts.arch ?? []))],
     hosts: [...new Set([...(cluster === undefined ? [] : [cluster.server]), ...hosts])],
@@ -153,7 +146,36 @@ export async function survey(cli: Cli, visits: Visits, options: AddOptions): Pro
     named: namedEtcds,
     running: cluster?.server.facts.etcd ?? '',
   });
-  return { plan, cluster, program, etcds };
+  return { plan, cluster, network, program, etcds };
+}
+
+async function planOf(
+  cli: Cli,
+  visits: Visits,
+  hosts: readonly Visited[],
+  cluster: Existing | undefined,
+  options: AddOptions,
+): Promise<AddPlan> {
+  const seen = await Promise.all(hosts.map((host) => withOuterAddress(cli, host)));
+  // New hosts get the release of the cluster.
+  const leavesFirewalls = options.leavesFirewalls === true || cluster?.server.facts.knowsFirewall === false;
+  const apart = planHosts(seen, cluster, { ...options, leavesFirewalls });
+  const together = planHosts(seen, cluster, { ...options, leavesFirewalls, shareNetwork: true });
+  return apart.hasMesh === together.hasMesh || (await shareNetwork(cli, visits, seen)) ? together : apart;
+}
+
+function refuseLoopback(cluster: Existing | undefined): void {
+  if (cluster === undefined || !isLoopback(cluster.door)) return;
+  const message = `the cluster listens only on ${cluster.door}, so no host can join it`;
+  throw new SkepError('InvalidStateTransition', message, { hint: 'make a new cluster with --new' });
+}
+
+async function checkHost(visits: Visits, host: HostPlan, script: string, program: Program): Promise<void> {
+  const { remote } = await visits.visit(host.destination);
+  const { code, stderr } = await remote.run(script, { input: installerOf(program) });
+  if (code === 0) return;
+  const said = stderr.trim().replace(/^install\.sh: /, '');
+  throw new SkepError('InvalidStateTransition', said.replace('--advertise-addr', '--address HOST=IP'));
 }
 
 /** The current cluster. Without one, that which a named host is in: so a run that was cut continues. */
@@ -193,6 +215,7 @@ async function existing(
       id: clusterId,
       servers: names,
       hosts: [...new Set([...names, ...cells.present, ...cells.away])],
+      running: [...voters.map((one) => one.server), ...cells.present],
       hasMesh: server.facts.hasMesh,
       door: splitPort(join)?.host ?? '',
       join,

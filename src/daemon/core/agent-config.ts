@@ -251,6 +251,8 @@ export const agentConfigSchema = z.strictObject({
     .string()
     .regex(/^(unix:\/\/\/|tcp:\/\/)/, 'must begin with unix:/// or tcp://')
     .optional(),
+  /** `true`: the agent keeps its [rules in ufw or firewalld](../firewalls.md#ufw-and-firewalld), for the other hosts and for routes. */
+  firewall: z.boolean().default(false),
   mesh: meshSettingsSchema.optional(),
   cell: cellSchema.prefault({}),
   backups: backupsSchema.prefault({}),

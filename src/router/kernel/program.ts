@@ -5,16 +5,20 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 
 /** Thousands of services take half a second. */
-const deadlineMs = 20_000;
+const usualDeadlineMs = 20_000;
 const mostOutput = 64 * 1024 * 1024;
 
 export interface RunOptions {
   readonly signal: AbortSignal;
   readonly input?: string;
+  readonly deadlineMs?: number;
+  /** Its name in an error, where `program` only starts it. */
+  readonly title?: string;
 }
 
 /** Returns what the program prints. Throws `Unavailable` with the first line of its complaint when it fails. */
 export function runProgram(program: string, args: readonly string[], options: RunOptions): Promise<string> {
+  const { deadlineMs = usualDeadlineMs, title = program } = options;
   return new Promise((resolve, reject) => {
     const limits = { timeout: deadlineMs, killSignal: 'SIGKILL', maxBuffer: mostOutput } as const;
     const child = execFile(
@@ -24,7 +28,7 @@ export function runProgram(program: string, args: readonly string[], options: Ru
       (error, output, complaint) => {
         if (error === null) return resolve(output);
         if (options.signal.aborted) return reject(options.signal.reason as Error);
-        reject(new SkepError('Unavailable', `${program} ${reasonOf(error, complaint)}`));
+        reject(new SkepError('Unavailable', `${title} ${reasonOf(error, complaint, deadlineMs)}`));
       },
     );
     // A program that ends early closes its input. Its exit status says why.
@@ -33,7 +37,7 @@ export function runProgram(program: string, args: readonly string[], options: Ru
   });
 }
 
-function reasonOf(error: ExecFileException, complaint: string): string {
+function reasonOf(error: ExecFileException, complaint: string, deadlineMs: number): string {
   if (error.code === 'ENOENT') return 'is not installed';
   if (error.killed === true) return `did not end within ${deadlineMs / 1_000} s`;
   const [line = ''] = complaint.trim().split('\n');

@@ -18,6 +18,7 @@ import { drainHandlers } from '../cells/drain.ts';
 import { usageHandlers } from '../cells/usage.ts';
 import type { Handler } from '../context.ts';
 import { followHandlers } from '../follow/handlers.ts';
+import { peerHandlers } from '../hosts/peers.ts';
 import { rebootHandlers } from '../hosts/reboot.ts';
 import { removalHandlers } from '../hosts/removal.ts';
 import { imageHandlers } from '../images/handlers.ts';
@@ -85,6 +86,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...drainHandlers,
   ...rebootHandlers,
   ...removalHandlers,
+  ...peerHandlers,
   ...recoveryHandlers,
   ...usageHandlers,
   ...metricHandlers,

@@ -87,13 +87,13 @@ test.each([
 ] as const)('%s, with %j and the settings %j, needs: %s', (firewall, choices, settings, commands) => {
   writeFileSync(join(root, 'agent.yaml'), settings);
   writeFileSync(join(root, 'firewall-cmd'), '#!/bin/sh\n', { mode: 0o755 });
-  const script = `PATH=$PWD:$PATH CONFIG=agent.yaml PORT_BASE=7400 ROLE=both ADDRESS= MESH= ENDPOINT= UNIT= STATE= ${choices}
-    for part in check choices mesh; do . "$0/$part.sh"; done
-    ${firewalls[firewall]}; note() { printf %s "$1"; }; firewall_note`;
+  const script = `PATH=$PWD:$PATH CONFIG=agent.yaml PORT_BASE=7400 ROLE=both ADDRESS= MESH= ENDPOINT= UNIT= STATE= RUN= FIREWALL= DRY_RUN= ${choices}
+    for part in agent check choices firewall mesh; do . "$0/$part.sh"; done
+    ${firewalls[firewall]}; note() { echo "$1"; }; firewall_note`;
   const parts = join(installer, '../packaging/install');
   const { status, stdout, stderr } = spawnSync('sh', ['-euc', script, parts], {
     cwd: root,
     encoding: 'utf8',
   });
-  expect([status, stderr, stdout.split('Other hosts need: ')[1]]).toEqual([0, '', commands]);
+  expect([status, stderr, /Other hosts need: (.*)/.exec(stdout)?.[1]]).toEqual([0, '', commands]);
 });

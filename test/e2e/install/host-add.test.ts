@@ -66,7 +66,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
   it('refuses too little disk, and no Docker where it cannot install one', async () => {
     hosts.add('full', { before: `mount -t tmpfs -o size=50m tmpfs $root\n${without(...noDocker)}` });
     hosts.add('alien', { before: without(...noDocker, 'apt-get') });
-    const { code, stderr } = await add('--yes', 'full', 'alien');
+    const { code, stderr } = await add('--yes', '--anyway', 'full', 'alien');
     expect(stderr).toMatch(/^full: .*\n.* has 50 MB free/m);
     expect(stderr).toMatch(/^alien: .*\n.*neither Docker nor Podman answers, and there is no apt-get/m);
     expect(code).toBe(4);
@@ -77,9 +77,33 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
       hosts.add('rented', { address: '10.8.1.1' }),
       hosts.add('office', { address: '10.7.1.1' }),
     ];
-    const { code, stdout, stderr } = await add('--mesh', '--plan', '--yes', 'rented', 'office');
+    const { code, stdout, stderr } = await add('--mesh', '--plan', '--anyway', '--yes', 'rented', 'office');
     expect(stdout, stderr).toMatch(/^ {2}office +office +cell +behind NAT /m);
     expect([code, roots.flatMap((root) => readdirSync(root))]).toEqual([0, []]);
+  });
+
+  it('tries the ports, and tells a firewall in front of a host from its own', async () => {
+    const drop = (table: string, hook: string, port: number): string =>
+      `nft 'table ${table} t { chain c { type filter hook ${hook} priority 0; tcp dport ${port} drop; }; }'`;
+    hosts.add('near', { address: '10.6.0.1', isOnSwitch: true });
+    hosts.add('open', { address: '10.6.0.2', isOnSwitch: true });
+    const fine = await add('--plan', 'near', 'open');
+    expect(fine.stdout, fine.stderr).toMatch(/^Ports between 2 hosts: ok, .*7400\/tcp.*20000-32767\/udp/m);
+    const front = drop('netdev', 'ingress device eth0', 7454);
+    hosts.add('fenced', { address: '10.6.0.3', isOnSwitch: true, before: front });
+    const root = hosts.add('shut', {
+      address: '10.6.0.4',
+      isOnSwitch: true,
+      before: drop('inet', 'input', 7402),
+    });
+    hosts.add('far', { address: '10.6.0.5', isOnSwitch: true });
+    const { code, stderr } = await add('--yes', 'far', 'fenced', 'shut');
+    expect(stderr.split('\n').filter((line) => line.includes('cannot reach'))).toEqual([
+      'far, shut cannot reach 7454/tcp of fenced (10.6.0.3): nothing arrives',
+      'far, fenced cannot reach 7402/tcp of shut (10.6.0.4): packets arrive, but a firewall on shut does not let them in',
+    ]);
+    expect(stderr).toMatch(/^ {2}7454\/tcp +far, fenced, shut +the hosts/m);
+    expect([code, readdirSync(root)]).toEqual([4, []]);
   });
 
   it('plans Docker for a host without it, and waits for a yes', async () => {
@@ -100,7 +124,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     });
     hosts.add('rocky', { sshd: sshd('/run/bin'), before: `${docker}\n${without('etcd', 'apt-get')}` });
     hosts.add('debian');
-    const { code, stdout, stderr } = await add('--plan', 'jammy', 'rocky', 'debian');
+    const { code, stdout, stderr } = await add('--plan', '--anyway', 'jammy', 'rocky', 'debian');
     expect(stdout, stderr).toMatch(/^The release has etcd 3\.[4-9]\.\d+, from debian\.$/m);
     expect(code).toBe(0);
   });

@@ -2,7 +2,7 @@
  * Hosts behind a real sshd, without a port: for each connection, ssh starts sshd as its proxy, in a network and mounts
  * of its own. install.sh works below a directory for each host there.
  */
-import { execFileSync } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import {
   appendFileSync,
   chmodSync,
@@ -19,6 +19,8 @@ export interface SshHostOptions {
   readonly address?: string;
   /** It reaches this machine's loopback, and has no network of its own. */
   readonly hasOurNetwork?: boolean;
+  /** It reaches the other hosts that have this too. */
+  readonly isOnSwitch?: boolean;
   /** Lines for sshd's config. They win over the usual ones. */
   readonly sshd?: readonly string[];
   /** Lines for this host in the user's config. They win too. */
@@ -50,6 +52,14 @@ export function sshHosts(): SshHosts {
   mkdirSync(at('bin'));
   writeFileSync(at('bin/ssh'), `#!/bin/sh\nexec /usr/bin/ssh -F ${at('config')} "$@"\n`, { mode: 0o755 });
   let count = 0;
+  let hub: ChildProcess | undefined;
+  /** Its network lasts as long as its input. The cable of a host goes with its connection. */
+  function plug(): string {
+    const bridge = `ip link add br0 up type bridge && touch ${at('switch')} && exec cat`;
+    hub ??= spawn('unshare', ['--net', 'sh', '-c', bridge], { stdio: ['pipe', 'ignore', 'ignore'] });
+    return `timeout 20 sh -c 'until [ -e ${at('switch')} ]; do sleep 0.05; done'
+      ip link set far netns ${hub.pid} name p$$; nsenter -t ${hub.pid} --net ip link set p$$ master br0 up`;
+  }
   return {
     folder,
     env: { PATH: `${at('bin')}:${process.env['PATH']}`, HOME: folder, XDG_CONFIG_HOME: at('.config') },
@@ -62,6 +72,7 @@ export function sshHosts(): SshHosts {
         knownKey = 'right',
         before = '',
         hasOurNetwork = false,
+        isOnSwitch = false,
       } = {},
     ) {
       const root = at(`${name}.root`);
@@ -77,7 +88,7 @@ export function sshHosts(): SshHosts {
       writeFileSync(at(`${name}.sshd`), `${server.join('\n')}\n`);
       const network = [
         `ip link add eth0 type veth peer name far; ip addr add ${address}/24 dev eth0; ip link set eth0 up`,
-        'ip link set lo up; ip link set far up',
+        `ip link set lo up; ${isOnSwitch ? plug() : 'ip link set far up'}`,
       ];
       const start = [
         `set -e; root=${root}; hostname ${name}; mount -t tmpfs -o mode=755 tmpfs /run; mkdir /run/sshd`,
@@ -99,6 +110,9 @@ export function sshHosts(): SshHosts {
       return root;
     },
     connections: (name) => readFileSync(at(`${name}.connections`)).length,
-    remove: () => rmSync(folder, { recursive: true, force: true }),
+    remove() {
+      hub?.kill();
+      rmSync(folder, { recursive: true, force: true });
+    },
   };
 }

@@ -195,5 +195,6 @@ export const hostScenarios = {
   'network.docker': reports({ code: 'network.docker' }),
   'network.address': reports({ code: 'network.address' }),
   'network.old-address': reports({ code: 'network.old-address', reason: 'web' }, 'restart web'),
+  'network.firewall-rules': reports({ code: 'network.firewall-rules' }),
   'host.other': reports({ code: 'fan.off' }),
 } satisfies Scenarios;

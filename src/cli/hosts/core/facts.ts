@@ -2,7 +2,8 @@
 import { z } from 'zod';
 import { addressFrom } from '../../../api/mesh/server-addresses.ts';
 import { etcdVersionIn } from '../../../model/etcd-version.ts';
-import { isIpv4 } from '../../../model/ip.ts';
+import { type HostPorts, usualPorts } from '../../../model/firewall.ts';
+import { ipAddress, isIpv4 } from '../../../model/ip.ts';
 
 export type Arch = 'x64' | 'arm64';
 
@@ -16,8 +17,17 @@ export interface Facts {
   readonly boot: string;
   /** The minor version of glibc. */
   readonly libc: number;
-  /** Its IPv4 addresses. First that which ssh reached, then that of the default route. */
+  /** Its addresses, those of IPv4 first. Of each kind first that which ssh reached, then that of the default route. */
   readonly addresses: readonly string[];
+  /** Where its sshd listens. */
+  readonly sshPort: number;
+  /** The one that is active. */
+  readonly firewall: 'ufw' | 'firewalld' | undefined;
+  /** Its release can keep rules there. */
+  readonly knowsFirewall: boolean;
+  /** Its agent does so. */
+  readonly keepsFirewall: boolean;
+  readonly ports: HostPorts;
   readonly hasEngine: boolean;
   /** The version of the etcd that it runs, or has on its PATH; '': none. */
   readonly etcd: string;
@@ -33,6 +43,9 @@ export interface Facts {
   /** Its settings turn the cell off. */
   readonly isOnlyServer: boolean;
   readonly hasMesh: boolean;
+  /** As its settings have it; '': none. */
+  readonly endpoint: string;
+  readonly meshRange: string;
   /** It keeps the private key that signs upgrades. */
   readonly hasKey: boolean;
   /** An install.sh of an earlier `skep host add` is still at work. */
@@ -44,15 +57,30 @@ const arches: Readonly<Record<string, Arch>> = { 'Linux x86_64': 'x64', 'Linux a
 
 export function parseFacts(text: string): Facts {
   const of = (name: string): string => new RegExp(`^${name}=(.*)$`, 'm').exec(text)?.[1]?.trim() ?? '';
-  const own = of('addresses').split(' ').filter(isIpv4);
+  const own = `${of('addresses')} ${of('addresses6')}`.split(' ').flatMap((one) => ipAddress(one) ?? []);
   const first = [of('reached'), of('routed').replace(/\/.*/, '')].filter((one) => own.includes(one));
+  // A host with only IPv6 still has an IPv4 address for its containers.
+  const bridged = of('bridged').split(' ');
+  const all = [...new Set([...first, ...own.filter((one) => !bridged.includes(one))])];
+  const base = Number(of('portBase')) || usualPorts.api;
+  const port = (name: string, offset: number): number => Number(of(`port.${name}`)) || base + offset;
   return {
     hostname: of('hostname'),
     machine: of('machine'),
     arch: arches[of('machine')],
     boot: of('boot'),
     libc: Number(/ 2\.(\d+)/.exec(of('libc'))?.[1] ?? 0),
-    addresses: [...new Set([...first, ...own])],
+    addresses: [...all.filter(isIpv4), ...all.filter((one) => !isIpv4(one))],
+    sshPort: Number(of('sshPort')) || 22,
+    firewall: (['ufw', 'firewalld'] as const).find((one) => one === of('firewall')),
+    knowsFirewall: of('knowsFirewall') === 'yes',
+    keepsFirewall: of('keepsFirewall') === 'true',
+    ports: {
+      api: port('api', 0),
+      etcdClient: port('etcdClient', 1),
+      etcdPeer: port('etcdPeer', 2),
+      mesh: port('port', 3),
+    },
     hasEngine: of('engine') !== '',
     etcd: etcdVersionIn(of('etcd')) ?? '',
     cluster: of('cluster'),
@@ -63,6 +91,8 @@ export function parseFacts(text: string): Facts {
     certificate: of('certificate').replaceAll('\\n', '\n'),
     isOnlyServer: of('cell') === 'no',
     hasMesh: of('mesh') === 'yes',
+    endpoint: of('endpoint'),
+    meshRange: of('range'),
     hasKey: of('key') === 'yes',
     isRunning: of('running') === 'yes',
     isFinished: of('unfinished') === '',

@@ -1,6 +1,6 @@
 /** The plan of `skep host add`, for people. */
 import { plural, someOf } from '../../../base/core/text.ts';
-import { isPublicIpv4 } from '../../../model/ip.ts';
+import { isIpv6, isPublicIp } from '../../../model/ip.ts';
 import { escapeText } from '../../core/escape.ts';
 import { type Column, renderTable } from '../../core/table.ts';
 import { type AddPlan, type HostPlan, isNew } from './plan.ts';
@@ -18,15 +18,15 @@ export interface PlanFacts {
   readonly etcds?: readonly { readonly version: string; readonly from: string }[];
 }
 
-export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: PlanFacts): string[] {
+function columnsOf({ hosts, hasMesh }: AddPlan, version: string): Column<HostPlan>[] {
   const installs = (host: HostPlan): string => {
-    if (host.action === 'rejoin') return `Skep ${facts.version}, new certificates`;
+    if (host.action === 'rejoin') return `Skep ${version}, new certificates`;
     if (host.action === 'reconnect') return 'the address of a server';
     if (!isNew(host))
       return host.action === 'keep' ? 'nothing: it is in the cluster' : 'the rest of its installation';
-    return `Skep ${facts.version}${host.facts.hasEngine ? '' : ', Docker'}`;
+    return `Skep ${version}${host.facts.hasEngine ? '' : ', Docker'}`;
   };
-  const columns: Column<HostPlan>[] = [
+  return [
     { title: 'HOST', cell: (host) => host.destination },
     { title: 'NAME', cell: (host) => host.name },
     { title: 'ROLE', cell: (host) => (host.role === 'both' ? 'server and cell' : 'cell') },
@@ -34,8 +34,13 @@ export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: Plan
       title: hasMesh ? 'ENDPOINT' : 'ADDRESS',
       cell: (host) => (hasMesh && !isNew(host) ? '-' : (host.address ?? 'behind NAT')),
     },
+    ...(hosts.some((host) => isNew(host) && host.outer !== undefined) ? [otherAddress(hasMesh)] : []),
     { title: 'INSTALLS', cell: installs },
   ];
+}
+
+export function planLines(plan: AddPlan, facts: PlanFacts): string[] {
+  const { hosts, hasMesh, lacksServers } = plan;
   const fresh = hosts.filter(isNew);
   const names = (some: readonly HostPlan[]): string =>
     someOf(
@@ -46,9 +51,12 @@ export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: Plan
     ? hosts.filter((host) => host.keepsKey && (isNew(host) || !host.facts.hasKey))
     : [];
   const repinned = fresh.filter(({ facts: { pinned } }) => pinned !== '' && pinned !== facts.pinned);
-  const open = fresh.filter(({ address = '' }) => isPublicIpv4(address));
+  const open = fresh.filter(({ address = '' }) => isPublicIp(address));
   const behindNat = fresh.filter(({ address }) => address === undefined);
-  const inside = fresh.filter(({ address }) => address !== undefined && !isPublicIpv4(address));
+  const inside = fresh.filter(
+    ({ address = '', outer }) => ![outer, ''].includes(address) && !isPublicIp(address),
+  );
+  const withoutIpv4 = fresh.filter(({ address = '' }) => isIpv6(address));
   const outerHint = 'If a host has an outer address, as in a cloud, name it: --address HOST=IP.';
   const total = facts.hostCount + fresh.length;
   const notes = [
@@ -61,9 +69,10 @@ export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: Plan
       `The key that signs upgrades goes to ${names(keepers)}, where only root can read it.`,
     repinned.length > 0 &&
       `Warning: ${names(repinned)} had pinned another key for upgrades. The cluster's key replaces it.`,
-    hasMesh &&
-      fresh.length > 0 &&
-      'All traffic between the hosts goes through a WireGuard mesh. Open 7403/udp, and 7400/tcp on servers.',
+    hasMesh && fresh.length > 0 && 'All traffic between the hosts goes through a WireGuard mesh.',
+    !hasMesh &&
+      withoutIpv4.length > 0 &&
+      `Warning: without the mesh, services and routes need IPv4, so they do not work on ${names(withoutIpv4)}.`,
     behindNat.length > 0 && `Skep found no public address on ${names(behindNat)}. ${outerHint}`,
     hasMesh &&
       inside.length > 0 &&
@@ -82,10 +91,18 @@ export function planLines({ hosts, hasMesh, lacksServers }: AddPlan, facts: Plan
   ];
   return [
     facts.cluster === undefined ? 'A new cluster:' : `Cluster ${escapeText(facts.cluster)}:`,
-    ...renderTable(columns, hosts, { headers: true, wide: false }).map((line) => `  ${line}`),
+    ...renderTable(columnsOf(plan, facts.version), hosts, { headers: true, wide: false }).map(
+      (line) => `  ${line}`,
+    ),
     ...notes.filter((note) => note !== false).map(escapeText),
   ];
 }
+
+/** Behind 1:1 NAT a host has two addresses. */
+const otherAddress = (hasMesh: boolean): Column<HostPlan> =>
+  hasMesh
+    ? { title: 'INNER ADDRESS', cell: ({ outer, facts }) => (outer && facts.addresses[0]) ?? '' }
+    : { title: 'OUTER ADDRESS', cell: ({ outer }) => outer ?? '' };
 
 function rejoinText({ name, revokes }: HostPlan): string {
   const first = {

@@ -5,6 +5,7 @@ import {
   type ClusterNow,
   type HostPlanOptions,
   installWords,
+  outerDoorsOf,
   planHosts,
   refusalsOf,
   type Seen,
@@ -127,12 +128,65 @@ test('a public host founds a mesh', () => {
     'both --name other --install-docker --mesh --endpoint 94.130.0.1 --join rented:7400 --token -',
     'both --name office --install-docker --mesh --join rented:7400 --token -',
   ]);
-  expect(planLines(plan, told).join('\n')).toContain('Open 7403/udp');
+  expect(planLines(plan, told).join('\n')).toContain('goes through a WireGuard mesh');
   expect(planLines(plan, told).join('\n')).toContain('use no mesh');
 });
 
 test('before the cluster exists, each host is checked as a founder, which needs an endpoint', () =>
   expect(wordsOf(planHosts(spread, undefined, usual), undefined)[2]).toContain('--endpoint 192.168.1.5'));
+
+const inCloud = some(3).map((host, at) => ({ ...host, outer: `93.184.216.${at + 1}` }));
+
+test.each([
+  [usual, '--mesh --endpoint 93.184.216.2'],
+  [{ ...usual, shareNetwork: true }, '--advertise-addr 10.0.0.2'],
+  [{ ...usual, shareNetwork: true, mesh: true }, '--mesh --endpoint 93.184.216.2'],
+  [{ ...usual, mesh: false }, '--advertise-addr 10.0.0.2'],
+])('hosts behind 1:1 NAT with %j get %s', (options, words) =>
+  expect(wordsOf(planHosts(inCloud, undefined, options), 'door')[1]).toContain(`docker ${words} --join`),
+);
+
+test('the user can say that a host is behind NAT, but only in a mesh', () => {
+  const options = { ...usual, addresses: new Map([['root@n0', 'none']]) };
+  const { hosts } = planHosts(inCloud, undefined, options);
+  expect(hosts.map(({ name, address }) => `${name} ${address}`)).toEqual([
+    'n1 93.184.216.2',
+    'n2 93.184.216.3',
+    'n0 undefined',
+  ]);
+  expect(() => planHosts(inCloud, undefined, { ...options, mesh: false })).toThrow('must reach each host');
+});
+
+test('a context gets the outer address of a server that knows only its inner one', () => {
+  const { hosts } = planHosts(inCloud, undefined, { ...usual, shareNetwork: true });
+  const server = (name: string, apiAddress: string) => ({ server: name, apiAddress, health: 'follower' });
+  const servers = [server('n0', '10.0.0.1:7400'), server('old', '10.0.0.9:7400')];
+  expect(outerDoorsOf({ clusterId: 'c1', servers }, hosts)).toEqual(['93.184.216.1:7400', '10.0.0.9:7400']);
+});
+
+test('a host with only IPv6 gets a mesh, whose endpoints it reaches', () => {
+  const six = (name: string, text: string): Seen => ({
+    destination: name,
+    facts: parseFacts(`hostname=${name}\nmachine=Linux x86_64\n${text}`),
+  });
+  const hosts = [
+    six('both', 'addresses=10.0.0.1\naddresses6=fd00:0000:0000:0000:0000:0000:0000:0011'),
+    six('only', 'reached=fd00::13\naddresses=172.17.0.1\nbridged=172.17.0.1\naddresses6=fd00::12 fd00::13'),
+  ];
+  expect(wordsOf(planHosts(hosts, undefined, usual), 'door')).toEqual([
+    expect.stringContaining('--mesh --endpoint fd00::11'),
+    expect.stringContaining('--mesh --endpoint fd00::13'),
+  ]);
+});
+
+test.each([
+  [usual, true],
+  [{ ...usual, leavesFirewalls: true }, false],
+])('with %j the agent keeps rules in a firewall that is active: %s', (options, keeps) => {
+  const hosts = [bare('a', '10.0.0.1', { firewall: 'ufw' }), bare('b', '10.0.0.2')];
+  const words = wordsOf(planHosts(hosts, undefined, options), 'door');
+  expect(words.map((one) => one.includes('--firewall'))).toEqual([keeps, false]);
+});
 
 const offices = [bare('home', '192.168.2.5'), bare('shop', '192.168.3.5')];
 const meshOf = (servers: string[], cells: string[]): ClusterNow => ({
@@ -194,7 +248,7 @@ test.each([
   [{ arch: undefined, machine: 'FreeBSD amd64' }, 'it is FreeBSD amd64'],
   [{ cluster: 'c1' }, 'its data of cluster c1 stayed'],
   [{ cluster: 'c2', release: 'r' }, 'another cluster, c2'],
-  [{ addresses: [] }, 'no IPv4 address'],
+  [{ addresses: [] }, 'no IP address'],
 ])('refuses %j', (facts, reason) => {
   const refusals = refusalsOf([...some(1), bare('x', '10.0.0.9', facts)], 'c1', usual);
   expect(refusals.map(({ error }) => error.message)).toEqual([expect.stringContaining(reason)]);

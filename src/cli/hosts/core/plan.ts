@@ -1,15 +1,21 @@
 /** Decides what each host of `skep host add` becomes: its name, role and address. */
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
-import { isLoopback } from '../../../model/address.ts';
-import { isPublicIpv4 } from '../../../model/ip.ts';
-import type { Facts } from './facts.ts';
+import { isLoopback, splitPort, withPort } from '../../../model/address.ts';
+import { isIpv4, isIpv6, isPublicIp } from '../../../model/ip.ts';
+import { type ClusterStatus, doorsOf, type Facts } from './facts.ts';
 
 const wantedServers = 3;
+
+export const behindNat = 'none';
 
 export interface Seen {
   readonly destination: string;
   readonly facts: Facts;
+  /** The address that a provider translates to that of the host (1:1 NAT). */
+  readonly outer?: string | undefined;
+  /** Where this machine reaches it without a jump host. */
+  readonly dialled?: string | undefined;
 }
 
 export interface ClusterNow {
@@ -23,11 +29,15 @@ export interface ClusterNow {
 }
 
 export interface HostPlanOptions {
-  /** Undefined: as the cluster has it. A new one gets it if a host has a public address. */
+  /** Undefined: as the cluster has it. A new one gets it if its hosts have no private network. */
   readonly mesh: boolean | undefined;
   readonly meshRange?: string | undefined;
   readonly allowsSelinux?: boolean | undefined;
-  /** By destination. */
+  readonly leavesFirewalls?: boolean | undefined;
+  readonly ignoresClosedPorts?: boolean | undefined;
+  /** The hosts have outer addresses, but also reach each other at their own. */
+  readonly shareNetwork?: boolean | undefined;
+  /** By destination. `behindNat`: the others cannot reach it. */
   readonly addresses: ReadonlyMap<string, string>;
 }
 
@@ -51,6 +61,9 @@ export interface AddPlan {
   /** Undefined: the usual one. */
   readonly meshRange: string | undefined;
   readonly allowsSelinux: boolean;
+  /** Skep may add rules to ufw and firewalld. */
+  readonly opensFirewalls: boolean;
+  readonly ignoresClosedPorts: boolean;
   /** The cluster will lack servers, and chooses them among its cells. */
   readonly lacksServers: boolean;
 }
@@ -102,9 +115,9 @@ function refusalOf(
     const hint = `leave it out, or choose that cluster with --context or --new. To move the host, ${purge('/opt/skep/current')}`;
     return refuse(`it is in another cluster, ${facts.cluster}`, hint);
   }
-  if (facts.cluster === '' && addressOf(host, options) === undefined)
-    return refuse('it has no IPv4 address', 'give it one, or set it up with install.sh');
   const requested = options.addresses.get(destination);
+  if (facts.cluster === '' && (requested ?? facts.addresses[0]) === undefined)
+    return refuse('it has no IP address', 'give it one, or set it up with install.sh');
   if (requested !== undefined && isLoopback(requested) && (all.length > 1 || clusterId !== undefined))
     return refuse(
       `other hosts cannot reach it at ${requested}`,
@@ -113,8 +126,45 @@ function refusalOf(
   return undefined;
 }
 
-const addressOf = ({ destination, facts }: Seen, { addresses }: HostPlanOptions): string | undefined =>
-  addresses.get(destination) ?? facts.addresses[0];
+/** Whether a new cluster gets the mesh, unless the user says so. Without it, services need IPv4. */
+function needsMesh(hosts: readonly Seen[], { addresses, shareNetwork }: HostPlanOptions): boolean {
+  return hosts.some(({ destination, facts, outer }) => {
+    const address = addresses.get(destination) ?? facts.addresses[0] ?? '';
+    const isApart = outer !== undefined && !addresses.has(destination) && shareNetwork !== true;
+    return isApart || !isIpv4(address) || isPublicIp(address) || address === outer;
+  });
+}
+
+/** Where the others reach each new host. Undefined: the user says that they do not. */
+function addressesOf(
+  fresh: readonly Seen[],
+  { addresses }: HostPlanOptions,
+  hasMesh: boolean,
+  door = '',
+): (host: Seen) => string | undefined {
+  // A host with only IPv6 reaches only such addresses.
+  const wantsIpv6 = isIpv6(door) || (door === '' && fresh.some(({ facts }) => !facts.addresses.some(isIpv4)));
+  return ({ destination, facts, outer }) => {
+    const given = addresses.get(destination);
+    if (given !== undefined) return given === behindNat ? undefined : given;
+    const ofIpv6 = wantsIpv6 ? facts.addresses.find(isIpv6) : undefined;
+    return ofIpv6 ?? (hasMesh ? outer : undefined) ?? facts.addresses[0];
+  };
+}
+
+function refuseMisfits({ mesh, addresses }: HostPlanOptions, hasMesh: boolean): void {
+  if (mesh === !hasMesh) {
+    const [has, flag] = hasMesh ? ['a', '--no-mesh'] : ['no', '--mesh'];
+    throw new SkepError('InvalidRequest', `this cluster has ${has} mesh, and a host cannot differ`, {
+      hint: `leave out ${flag}, or make another cluster with --new`,
+    });
+  }
+  if (!hasMesh && [...addresses.values()].includes(behindNat)) {
+    throw new SkepError('InvalidRequest', 'without a mesh, the others must reach each host', {
+      hint: 'name its address with --address HOST=IP',
+    });
+  }
+}
 
 /** @throws SkepError when the requests do not fit the cluster, or a host can get no name */
 export function planHosts(
@@ -123,14 +173,13 @@ export function planHosts(
   options: HostPlanOptions,
 ): AddPlan {
   const fresh = all.filter(({ facts }) => facts.cluster === '');
-  const isPublic = (host: Seen): boolean => isPublicIpv4(addressOf(host, options) ?? '');
-  const hasMesh = cluster?.hasMesh ?? options.mesh ?? fresh.some(isPublic);
-  if (options.mesh === !hasMesh) {
-    const [has, flag] = hasMesh ? ['a', '--no-mesh'] : ['no', '--mesh'];
-    throw new SkepError('InvalidRequest', `this cluster has ${has} mesh, and a host cannot differ`, {
-      hint: `leave out ${flag}, or make another cluster with --new`,
-    });
-  }
+  const hasMesh = cluster?.hasMesh ?? options.mesh ?? needsMesh(fresh, options);
+  refuseMisfits(options, hasMesh);
+  const addressOf = addressesOf(fresh, options, hasMesh, cluster?.door);
+  const isPublic = (host: Seen): boolean => {
+    const address = addressOf(host) ?? '';
+    return isPublicIp(address) || isIpv6(address) || address === host.outer;
+  };
   const { meshRange } = options;
   // A run that was cut names the range again, and with it the founder.
   if (meshRange !== undefined && cluster !== undefined && fresh.length === all.length) {
@@ -138,14 +187,15 @@ export function planHosts(
       hint: 'leave out --mesh-range, or make another cluster with --new',
     });
   }
-  const first = fresh.find(isPublic) ?? fresh[0];
-  const door = cluster?.door ?? (first && addressOf(first, options)) ?? '';
+  const first = fresh.find(isPublic) ?? fresh.find(addressOf);
+  const door = cluster?.door ?? (first && addressOf(first)) ?? '';
   // A private address helps the others only if it is in the network of the server that they join.
   const isReached = (host: Seen): boolean =>
-    !hasMesh ||
-    isPublic(host) ||
-    options.addresses.has(host.destination) ||
-    networkOf(addressOf(host, options) ?? '') === networkOf(door);
+    addressOf(host) !== undefined &&
+    (!hasMesh ||
+      isPublic(host) ||
+      options.addresses.has(host.destination) ||
+      networkOf(addressOf(host) ?? '') === networkOf(door));
   const reached = fresh.filter(isReached);
   const ordered = [...reached, ...fresh.filter((host) => !isReached(host))];
   const hosts = cluster?.hosts.length ?? 0;
@@ -164,7 +214,7 @@ export function planHosts(
       action: cluster === undefined && at === 0 ? 'found' : 'join',
       name,
       role: at < seats ? 'both' : 'cell',
-      address: isReached(host) ? addressOf(host, options) : undefined,
+      address: isReached(host) ? addressOf(host) : undefined,
       keepsKey: hosts + at < wantedServers,
     };
   });
@@ -174,6 +224,8 @@ export function planHosts(
     hasMesh,
     meshRange,
     allowsSelinux: options.allowsSelinux === true,
+    opensFirewalls: options.leavesFirewalls !== true,
+    ignoresClosedPorts: options.ignoresClosedPorts === true,
     lacksServers: seats < Math.min(room, fresh.length),
   };
 }
@@ -206,6 +258,15 @@ const plainName = (text: string): string =>
     .replace(/^[^a-z\d]*/i, '')
     .slice(0, 60) || 'host';
 
+/** Where this machine should reach the servers. Without a mesh, one behind 1:1 NAT does not know that itself. */
+export function outerDoorsOf({ servers }: ClusterStatus, hosts: readonly HostPlan[]): string[] {
+  return doorsOf(servers).map((door) => {
+    const name = servers.find(({ apiAddress }) => apiAddress === door)?.server;
+    const outer = hosts.find((host) => host.name === name)?.outer;
+    return outer === undefined ? door : withPort(outer, splitPort(door)?.port ?? '');
+  });
+}
+
 /**
  * The arguments of install.sh for a new host, without its source and its token.
  * @param door undefined: as a founder. Before the cluster exists, every host is checked so.
@@ -222,6 +283,7 @@ export function installWords(host: HostPlan, plan: AddPlan, door: string | undef
     host.name,
     '--install-docker',
     ...(plan.allowsSelinux ? ['--allow-selinux'] : []),
+    ...(plan.opensFirewalls && host.facts.firewall !== undefined ? ['--firewall'] : []),
     ...(hasMesh ? ['--mesh'] : []),
     ...(address === undefined ? [] : [hasMesh ? '--endpoint' : '--advertise-addr', address]),
     ...(door === undefined ? range : ['--join', door, '--token', '-']),

@@ -17,7 +17,7 @@ const quoted = (words: readonly string[]): string => words.map(shellWord).join('
 /** Prints the address at which ssh reached the host. sudo drops that variable, so this asks the parent processes. */
 const reachedScript = `pid=$$
 while [ "\${pid:-0}" -gt 1 ]; do
-  tr '\\0' '\\n' <"/proc/$pid/environ" | awk '/^SSH_CONNECTION=/ { print "reached=" $3; found = 1 } END { exit !found }' && break
+  tr '\\0' '\\n' <"/proc/$pid/environ" | awk '/^SSH_CONNECTION=/ { print "reached=" $3; print "sshPort=" $4; found = 1 } END { exit !found }' && break
   pid=$(awk '/^PPid:/ { print $2 }' "/proc/$pid/status")
 done`;
 
@@ -36,6 +36,8 @@ echo "machine=$(uname -sm)"
 echo "boot=$(cat /proc/sys/kernel/random/boot_id)"
 echo "libc=$(getconf GNU_LIBC_VERSION)"
 echo "addresses=$(awk '/\\|-- / { a = $NF } /\\/32 host LOCAL/ && a !~ /^127\\./ { print a }' /proc/net/fib_trie | sort -u | xargs)"
+echo "addresses6=$(awk '$4 == "00" && $5 !~ /[13579bdf]$/ { gsub(/..../, "&:", $1); print substr($1, 1, 39) }' /proc/net/if_inet6 | xargs)"
+echo "bridged=$(ip -4 -o addr show | awk '$2 ~ /^(docker|br-|podman|cni-)/ { sub("/.*", "", $4); print $4 }' | xargs)"
 echo "routed=$(ip -4 route show default | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p;q' | xargs -r ip -4 -o addr show | awk '{ print $4; exit }')"
 echo "engine=$(command -v dockerd || command -v podman)"
 echo "etcd=$("$etcd" --version | grep 'etcd Version')"
@@ -48,13 +50,26 @@ echo "address=$(setting address)"
 echo "release=$(basename "$(readlink "$current")")"
 echo "pinned=$(sed -n "s/^PINNED_KEY='\\(.*\\)'$/\\1/p" "$current/install.sh")"
 if grep -q '^mesh:' "$config"; then echo mesh=yes; fi
+echo "endpoint=$(sed -n 's/^[^#]*endpoint:[[:space:]]*["'\\'']*\\([][0-9a-fA-F.:]*\\).*/\\1/p' "$config")"
+echo "range=$(grep -os '"range": *"[^"]*' "$pki/mesh.json" | cut -d '"' -f 4)"
+echo "portBase=\${SKEP_INSTALL_PORT_BASE:-}"
+sed 's/#.*//' "$config" | grep -oE '\\<(api|etcdClient|etcdPeer|port): *[0-9]+' | sed 's/^/port./; s/: */=/'
+if LC_ALL=C ufw status | grep -q '^Status: active'; then echo firewall=ufw; fi
+if firewall-cmd --state >/dev/null; then echo firewall=firewalld; fi
+if [ -e "$current/packaging/firewall.sh" ]; then echo knowsFirewall=yes; fi
+echo "keepsFirewall=$(setting firewall)"
 if [ -s "$key" ]; then echo key=yes; fi
 if is_running; then echo running=yes; fi
 if [ -e "$root/var/lib/skep-install/undo" ] || [ ! -e "$root/var/lib/skep-install/started" ]; then echo unfinished=yes; fi`);
 
-/** The input is install.sh. */
-export const checkScript = (words: readonly string[]): string =>
-  `file=$(mktemp -p /run) && cat >"$file" && SKEP_INSTALL_BRINGS_ETCD=1 sh "$file" --check ${quoted(words)}; status=$?; rm -f "$file"; exit $status`;
+/** The input is install.sh. @param joinsLater the server does not let this host in yet */
+export const checkScript = (words: readonly string[], joinsLater: boolean): string =>
+  `file=$(mktemp -p /run) && cat >"$file" && SKEP_INSTALL_BRINGS_ETCD=1 ${joinsLater ? 'SKEP_INSTALL_JOINS_LATER=1 ' : ''}sh "$file" --check ${quoted(words)}; status=$?; rm -f "$file"; exit $status`;
+
+/** The input is packaging/firewall.sh; empty: that of the installed release. */
+export const firewallScript = (words: readonly string[]): string =>
+  script(`text=$(cat); umask 022
+exec sh -c "\${text:-$(cat "$current/packaging/firewall.sh")}" firewall.sh ${quoted(words)}`);
 
 /** The command `skep` of a server, on its local socket. */
 export const skepScript = (...words: string[]): string => script(`skep ${quoted(words)}`);

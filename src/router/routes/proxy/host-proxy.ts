@@ -5,6 +5,7 @@ import {
   type EdgeGap,
   type EdgeList,
   type EdgeTraffic,
+  edgeGapsMax,
   needsProxy,
 } from '../../../api/routes/edge-shapes.ts';
 import type { OpenRequests } from '../../../api/services/connection-shapes.ts';
@@ -17,7 +18,7 @@ import type { HostProblem } from '../../../model/host-problem.ts';
 import { edgePortsOf, frontPorts, isWebPort, routeName } from '../../../model/route.ts';
 import type { KnownServices, ListChange } from '../../core/list.ts';
 import { nameServers } from '../../core/names.ts';
-import type { Edge } from '../../edge.ts';
+import type { Edge, RouteGate } from '../../edge.ts';
 import type { Kernel } from '../../kernel-port.ts';
 import type { ServiceList } from '../../list.ts';
 import type { ProxyState } from '../../parts.ts';
@@ -37,6 +38,7 @@ import { TrafficMeter } from './traffic-meter.ts';
 export interface HostProxyOptions extends ProcessOptions {
   readonly services: Pick<ServiceList, 'current' | 'onChange'>;
   readonly kernel: Pick<Kernel, 'listeners' | 'load'>;
+  readonly gate?: RouteGate | undefined;
   /** Fetches chain and key as PEM. */
   readonly certificate: (name: string, options: { readonly signal: AbortSignal }) => Promise<string>;
   /** How long a request waits for an instance. */
@@ -105,6 +107,7 @@ export class HostProxy implements Edge, ProxyState {
     for (const { guid } of list.routes.flatMap(({ forwardAuth }) => forwardAuth ?? []))
       if (!this.#guids.has(guid)) this.#guids.set(guid, false);
     if (needsProxy(list) || this.#loops !== undefined) this.#wake();
+    if (!needsProxy(list)) this.#options.gate?.open([]);
     this.#loops?.certificates.wake();
   }
 
@@ -112,7 +115,8 @@ export class HostProxy implements Edge, ProxyState {
     if (this.#loops !== undefined && this.#tried !== this.#list)
       return [{ reason: stillLoading, isUnderWay: true }];
     const missing = this.#list?.certificates.filter(({ name, serial }) => this.#shown.get(name) !== serial);
-    return gapsOf(this.#faults(), missing?.map(({ name }) => name) ?? []);
+    const own = gapsOf(this.#faults(), missing?.map(({ name }) => name) ?? []);
+    return [...(this.#options.gate?.gaps() ?? []), ...own].slice(0, edgeGapsMax);
   }
 
   #faults(): ProxyFaults {
@@ -308,6 +312,9 @@ export class HostProxy implements Edge, ProxyState {
       await this.#folder.sweep(config, [...list.certificates, ...(this.#list?.certificates ?? [])]);
     }
     this.#shown = shown;
+    // A port that another program has stays closed: it may be that of sshd or of a database.
+    const needed = list.routes.flatMap(edgePortsOf);
+    this.#options.gate?.open(ports.filter((port) => needed.includes(port)));
     return true;
   }
 

@@ -29,6 +29,7 @@ const shortWords: Readonly<Record<HostProblemCode | 'host.other', string>> = {
   'network.docker': 'cannot start containers',
   'network.address': 'has lost its address',
   'network.old-address': network,
+  'network.firewall-rules': network,
   'host.other': 'needs a look',
 };
 

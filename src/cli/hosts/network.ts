@@ -1,0 +1,126 @@
+/** Finds out, before the plan of `skep host add`, whether the hosts reach each other. It changes nothing. */
+import { connect } from 'node:net';
+import { SkepError } from '../../base/core/errors.ts';
+import { defaultMeshRange } from '../../model/mesh.ts';
+import type { Cli } from '../cli.ts';
+import type { AddPlan, Seen } from './core/plan.ts';
+import {
+  type Heard,
+  hasArrived,
+  innerTriesOf,
+  isClosed,
+  memberPeer,
+  type Peer,
+  plannedPeer,
+  resultOf,
+  type Tried,
+  triesOf,
+} from './core/ports.ts';
+import { closedLines, type Network, providerLines } from './core/ports-prose.ts';
+import type { Visits } from './members.ts';
+import { type Round, tryPorts } from './try-ports.ts';
+
+const dialDeadlineMs = 3_000;
+
+/** Whether all hosts reach each other at their own addresses. */
+export async function shareNetwork(cli: Cli, visits: Visits, hosts: readonly Seen[]): Promise<boolean> {
+  const peers = hosts.map((host) => ({
+    ...memberPeer(host, false),
+    address: host.facts.addresses[0],
+  }));
+  if (new Set(peers.map(({ address }) => address)).size < Math.max(2, peers.length)) return false;
+  const tries = innerTriesOf(peers);
+  const pairsOf = (some: typeof tries): number =>
+    new Set(some.map(({ from, to }) => `${from.destination} ${to.destination}`)).size;
+  const isSettled = (heard: Heard): boolean =>
+    pairsOf(tries.filter((one, id) => hasArrived(one, id, heard))) === pairsOf(tries);
+  return isSettled(await tryPorts(cli, visits, peers, { tries, isSettled }));
+}
+
+/** The hosts of the cluster that the command line does not name. */
+export interface Present {
+  readonly reached: readonly { readonly host: Seen; readonly isServer: boolean }[];
+  readonly absent: readonly string[];
+}
+
+export async function lookAtNetwork(
+  cli: Cli,
+  visits: Visits,
+  plan: AddPlan,
+  { reached, absent }: Present,
+): Promise<Network> {
+  const peers = [
+    ...reached.map(({ host, isServer }) => memberPeer(host, isServer)),
+    ...plan.hosts.map((host) => plannedPeer(host, plan.opensFirewalls)),
+  ];
+  const ranges = [...peers.map(({ facts }) => facts.meshRange), plan.meshRange, defaultMeshRange];
+  const range = plan.hasMesh ? ranges.find(Boolean) : undefined;
+  const closedHere: Network['closedHere'][number][] = [];
+  if (!peers.some(({ isArriving }) => isArriving)) return { peers, range, tried: [], absent, closedHere };
+  const more = ({ isArriving, isServer, dialled, address, outer, facts }: Peer): number[] =>
+    isArriving && isServer && dialled !== undefined
+      ? [...(dialled === address || dialled === outer ? [facts.ports.api] : []), 80, 443]
+      : [];
+  const meanwhile = async (heard: Heard): Promise<void> => {
+    const listening = peers.filter((host) => heard.get(host)?.has('ready'));
+    const all = listening.flatMap((host) => more(host).map((port) => ({ host, port })));
+    const isOpen = await Promise.all(all.map(({ host, port }) => answers(host.dialled ?? '', port)));
+    // Its own firewall opens the ports of routes later, so they only have to arrive.
+    const willOpen = ({ host, port }: (typeof all)[number]): boolean =>
+      host.getsRules &&
+      port !== host.facts.ports.api &&
+      [...(heard.get(host) ?? [])].some((line) => line.startsWith(`syn ${port} `));
+    closedHere.splice(0, Infinity, ...all.filter((one, at) => !isOpen[at] && !willOpen(one)));
+  };
+  const tried = await tryAll(cli, visits, { peers, range }, false, { more, meanwhile });
+  return { peers, range, tried, absent, closedHere };
+}
+
+/** @param hasRules see `isClosed` */
+export async function tryAll(
+  cli: Cli,
+  visits: Visits,
+  { peers, range }: Pick<Network, 'peers' | 'range'>,
+  hasRules: boolean,
+  fromHere: Pick<Round, 'more' | 'meanwhile'> = {},
+): Promise<Tried[]> {
+  const tries = triesOf(peers, range !== undefined);
+  const judged = (heard: Heard): Tried[] =>
+    tries.map((one, id) => ({ ...one, result: resultOf(one, id, heard) }));
+  const isSettled = (heard: Heard): boolean => !judged(heard).some((one) => isClosed(one, hasRules));
+  return judged(await tryPorts(cli, visits, peers, { ...fromHere, tries, isSettled }));
+}
+
+export function answers(host: string, port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, timeout: dialDeadlineMs });
+    const end = (isOpen: boolean) => (): void => {
+      socket.destroy();
+      resolve(isOpen);
+    };
+    socket.once('connect', end(true)).once('timeout', end(false)).once('error', end(false));
+  });
+}
+
+export const obstaclesIn = (tried: readonly Tried[], hasRules: boolean): Tried[] =>
+  tried.filter((one) => one.loss === undefined && isClosed(one, hasRules));
+
+/** Prints the closed ports, and returns the error that ends the command. */
+export function closedPortsError(cli: Cli, network: Network, obstacles: readonly Tried[]): SkepError {
+  const isOnlyOwn = obstacles.every(({ result, to }) => result === 'filtered' && to.getsRules);
+  for (const line of [...closedLines(obstacles), ...(isOnlyOwn ? [] : providerLines(network))])
+    cli.warn(line);
+  const isGuessed = obstacles.some(({ to }) => to.outer !== undefined && to.address === to.outer);
+  const ways = [
+    'open them, and type the same command',
+    `name another address with --address HOST=IP${isGuessed ? ', or HOST=none for a host behind NAT' : ''}`,
+    'or add --anyway',
+  ];
+  return new SkepError(
+    'InvalidStateTransition',
+    'ports between the hosts are closed, so nothing was changed',
+    {
+      hint: ways.join('; '),
+    },
+  );
+}

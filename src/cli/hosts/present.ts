@@ -1,0 +1,47 @@
+/** Logs in to hosts of the cluster, so that they try ports with the new ones and let them in. */
+import type { Cli } from '../cli.ts';
+import { loginsOf } from './logins.ts';
+import type { Visited, Visits } from './members.ts';
+import type { Present } from './network.ts';
+
+/** Each login may ask for a password. The others let a new host in when it has joined. */
+const loginsMax = 8;
+
+export interface Members {
+  readonly id: string;
+  readonly server: Visited;
+  readonly servers: readonly string[];
+  readonly hosts: readonly string[];
+  /** Those that answer, the servers first. */
+  readonly running: readonly string[];
+}
+
+/** It uses only logins that `skep host add` has used before. */
+export async function visitPresent(
+  cli: Cli,
+  visits: Visits,
+  cluster: Members | undefined,
+  named: readonly Visited[],
+): Promise<Present> {
+  if (cluster === undefined) return { reached: [], absent: [] };
+  const { id, server, servers, hosts, running } = cluster;
+  const logins = new Map(loginsOf(cli.io, id)).set(server.facts.name, server.destination);
+  const isOther = (name: string): boolean =>
+    !named.some(({ facts }) => facts.cluster === id && facts.name === name);
+  const wanted = [...new Set([server.facts.name, ...running])].filter(
+    (name) => isOther(name) && logins.has(name),
+  );
+  const visited = await Promise.all(
+    wanted.slice(0, loginsMax).map(async (name) => {
+      const host = await visits.visit(logins.get(name) ?? '').catch(() => undefined);
+      const isRight = host?.facts.cluster === id && host.facts.name === name;
+      return isRight ? [{ host, isServer: servers.includes(name) }] : [];
+    }),
+  );
+  cli.signal.throwIfAborted();
+  const reached = visited.flat();
+  const absent = hosts.filter(
+    (name) => isOther(name) && !reached.some(({ host }) => host.facts.name === name),
+  );
+  return { reached, absent };
+}

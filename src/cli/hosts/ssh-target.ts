@@ -1,0 +1,37 @@
+/** Asks the user's `ssh` which address it dials for a host. A host behind 1:1 NAT does not know that one. */
+import { spawn } from 'node:child_process';
+import { lookup } from 'node:dns/promises';
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { isLoopback } from '../../model/address.ts';
+import { ipAddress } from '../../model/ip.ts';
+import type { Cli } from '../cli.ts';
+import type { Seen } from './core/plan.ts';
+import { outerAddressOf } from './core/ports.ts';
+import { exitOf, textOf } from './ssh-process.ts';
+
+const deadlineMs = 15_000;
+
+export function withOuterAddress({ io, signal }: Cli, { destination, facts }: Seen): Promise<Seen> {
+  const late = (): Error => new SkepError('Timeout', `the address of ${destination} cannot be looked up`);
+  return withDeadline(io.clock, deadlineMs, signal, late, async (until) => {
+    const child = spawn('ssh', ['-G', '--', destination], { env: io.env, signal: until });
+    const printed = textOf(child.stdout);
+    await exitOf(child);
+    const setting = (name: string): string => new RegExp(`^${name} (.*)$`, 'm').exec(printed())?.[1] ?? '';
+    const isDirect = setting('proxyjump') === '' && setting('proxycommand') === '';
+    const literal = ipAddress(setting('hostname'));
+    // A jump host may know a name by another address.
+    const addresses =
+      literal === undefined && isDirect ? await resolve(setting('hostname')) : [literal ?? []].flat();
+    const outer = outerAddressOf(facts, { addresses, port: Number(setting('port')) });
+    const own = addresses.find((one) => facts.addresses.includes(one) && !isLoopback(one));
+    return { destination, facts, outer, dialled: isDirect ? (outer ?? own) : undefined };
+  });
+}
+
+const resolve = (name: string): Promise<string[]> =>
+  lookup(name, { all: true }).then(
+    (found) => found.flatMap(({ address }) => ipAddress(address) ?? []),
+    () => [],
+  );

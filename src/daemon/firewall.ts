@@ -1,0 +1,56 @@
+/** Builds the keeper of the firewall on packaging/firewall.sh and the servers' API. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { writeDurably } from '../base/durable.ts';
+import { readJson } from '../base/image-wire.ts';
+import { wsDial } from '../base/node/ws-socket.ts';
+import { createClient } from '../client/client.ts';
+import { splitPort, withPort } from '../model/address.ts';
+import { defaultMeshPort } from '../model/mesh.ts';
+import { isUnderSystemd } from '../router/dns/name-server.ts';
+import { memorySchema } from '../router/firewall/core/memory.ts';
+import { FirewallKeeper } from '../router/firewall/keeper.ts';
+import { runProgram } from '../router/kernel/program.ts';
+import type { AgentContext } from './context.ts';
+import { ownEndpoint } from './mesh/enter.ts';
+import { scriptPath } from './script-path.ts';
+import { readServers } from './serving-file.ts';
+
+/** ufw takes a third of a second for each rule. */
+const changeDeadlineMs = 10 * 60_000;
+
+/** Undefined: the settings leave the firewall alone. */
+export function startFirewall(context: AgentContext, signal: AbortSignal): FirewallKeeper | undefined {
+  const { config, clock, certificates: tls, mesh } = context;
+  if (!config.firewall) return undefined;
+  const file = join(config.dataDir, 'firewall.json');
+  const kept = existsSync(file) ? readJson(memorySchema, readFileSync(file, 'utf8')) : undefined;
+  const own = config.server ? [withPort(config.address, config.ports.api)] : [];
+  // The service of the agent may not write to /etc.
+  const shell = isUnderSystemd() ? ['systemd-run', '--quiet', '--collect', '--pipe', '/bin/sh'] : ['sh'];
+  let turn = 0;
+  return new FirewallKeeper({
+    ...context,
+    name: config.name,
+    ports: { ...config.ports, mesh: config.mesh?.port ?? defaultMeshPort },
+    mesh: mesh && { range: mesh.range, endpoint: splitPort(ownEndpoint(config) ?? '')?.host },
+    memory: kept ?? { routePorts: [] },
+    remember: (memory) => writeDurably(file, `${JSON.stringify(memory)}\n`),
+    async peers() {
+      const all = [...new Set([...own, ...readServers(config.dataDir), ...config.join])];
+      const servers = [all[turn % all.length] ?? ''];
+      try {
+        const client = createClient({ servers, tls, dial: wsDial, clock });
+        return await client.call('listPeers', {}, { signal });
+      } catch (error) {
+        turn += 1;
+        throw error;
+      }
+    },
+    async change(words) {
+      const [program = '', ...args] = [...shell, scriptPath('firewall.sh'), ...words];
+      await runProgram(program, args, { signal, deadlineMs: changeDeadlineMs, title: 'firewall.sh' });
+    },
+    signal,
+  });
+}

@@ -1,0 +1,77 @@
+/** What a host's ufw or firewalld must let in. `skep host add` plans it, and the agent keeps it so. */
+import { defaultPorts } from './defaults.ts';
+import { isPublicIp } from './ip.ts';
+import { defaultMeshPort, meshInterface } from './mesh.ts';
+import { alivePort } from './reserved-ports.ts';
+
+/** Copies of volumes go straight to this port of a cell. */
+export const copyPort = 7404;
+
+export const usualPorts = { ...defaultPorts, mesh: defaultMeshPort } as const;
+export type HostPorts = Readonly<Record<keyof typeof usualPorts, number>>;
+
+export const anywhere = 'any';
+
+export interface FirewallRule {
+  readonly protocol: 'tcp' | 'udp';
+  /** `80`, or `7400-7402`. */
+  readonly ports: string;
+  /** An address, a range, or `anywhere`. */
+  readonly from: string;
+}
+
+export interface FirewallNeeds {
+  readonly ports: HostPorts;
+  /** The addresses of the other hosts; with a mesh, those of their endpoints. Undefined: it is behind NAT. */
+  readonly peers: readonly (string | undefined)[];
+  readonly mesh?: { readonly range: string; readonly endpoint: string | undefined } | undefined;
+  /** Those at which the proxy of this host listens. */
+  readonly routePorts: readonly number[];
+}
+
+/** The ports of containers need no rule: the kernel forwards them before these firewalls look. */
+export function firewallRules({ ports, peers, mesh, routePorts }: FirewallNeeds): FirewallRule[] {
+  // Each cell may become a server.
+  const own = portRanges([ports.api, ports.etcdClient, ports.etcdPeer, copyPort]);
+  const inside = (from: string): FirewallRule[] => own.map((range) => rule('tcp', range, from));
+  const routes = routePorts.map((port) => rule('tcp', port, anywhere));
+  if (mesh === undefined) return [...known(peers).flatMap(inside), ...routes];
+  const outside = sourcesOf(peers, mesh.endpoint).flatMap((from) => [
+    rule('udp', ports.mesh, from),
+    rule('tcp', ports.api, from),
+  ]);
+  return [...outside, ...inside(mesh.range), rule('udp', alivePort, mesh.range), ...routes];
+}
+
+const rule = (protocol: FirewallRule['protocol'], ports: string | number, from: string): FirewallRule => ({
+  protocol,
+  ports: String(ports),
+  from,
+});
+
+const known = (peers: FirewallNeeds['peers']): string[] => [...new Set(peers.flatMap((one) => one ?? []))];
+
+/**
+ * Who dials an endpoint. A host behind NAT comes from an address that nobody knows, and that may change. So does one
+ * with a private endpoint, when it dials a public one.
+ */
+export function sourcesOf(peers: FirewallNeeds['peers'], endpoint: string | undefined): string[] {
+  if (endpoint === undefined) return [];
+  const isHidden = (peer: string | undefined): boolean =>
+    peer === undefined || (isPublicIp(endpoint) && !isPublicIp(peer));
+  return peers.some(isHidden) ? [anywhere] : known(peers);
+}
+
+/** `7400-7402` and `7404`. */
+export function portRanges(ports: readonly number[]): string[] {
+  const sorted = [...new Set(ports)].sort((a, b) => a - b);
+  const firsts = sorted.filter((port) => !sorted.includes(port - 1));
+  const lasts = sorted.filter((port) => !sorted.includes(port + 1));
+  return firsts.map((first, at) => (first === lasts[at] ? `${first}` : `${first}-${lasts[at]}`));
+}
+
+/** The arguments of packaging/firewall.sh. A relay forwards only on an interface that firewalld knows. */
+export const firewallWords = (needs: FirewallNeeds): string[] => [
+  ...firewallRules(needs).map(({ protocol, ports, from }) => `${protocol},${ports},${from}`),
+  ...(needs.mesh === undefined ? [] : [`interface,${meshInterface}`]),
+];

@@ -1,0 +1,96 @@
+/** Keeps Skep's rules in the host's ufw or firewalld as the hosts of the cluster and the routes need them. */
+import type { PeerList } from '../../api/hosts/peer-routes.ts';
+import type { EdgeGap } from '../../api/routes/edge-shapes.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import { type Loop, type LoopOptions, startLoop } from '../../base/loop.ts';
+import { type FirewallNeeds, firewallWords } from '../../model/firewall.ts';
+import type { HostProblem } from '../../model/host-problem.ts';
+import type { RouteGate } from '../edge.ts';
+import { type FirewallMemory, nextPeers } from './core/memory.ts';
+
+export interface FirewallOptions
+  extends Pick<LoopOptions, 'clock' | 'rng' | 'log' | 'signal'>,
+    Pick<FirewallNeeds, 'ports' | 'mesh'> {
+  readonly name: string;
+  readonly memory: FirewallMemory;
+  remember(memory: FirewallMemory): Promise<void>;
+  /** Asks the servers. */
+  peers(): Promise<PeerList>;
+  /** Runs packaging/firewall.sh. */
+  change(words: readonly string[]): Promise<void>;
+}
+
+const askEveryMs = 10_000;
+/** Brings back what somebody has deleted, and ends the rules for a host that never joined. */
+const checkEveryMs = 5 * 60_000;
+
+export class FirewallKeeper implements RouteGate {
+  readonly #options: FirewallOptions;
+  readonly #rules: Loop;
+  #memory: FirewallMemory;
+  #saved: string;
+  #openPorts: readonly number[] = [];
+  #failure: string | undefined;
+  /** Resolves when the signal has aborted. The rules stay. */
+  readonly done: Promise<unknown>;
+
+  constructor(options: FirewallOptions) {
+    this.#options = options;
+    this.#memory = options.memory;
+    this.#saved = JSON.stringify(options.memory);
+    const loop = (name: string, everyMs: number, pass: () => Promise<void>): Loop =>
+      startLoop({ ...options, name, everyMs, pass, isOnBeat: true, debounceMs: 0, maxDelayMs: 0 });
+    // Two loops, so that a silent server does not hold up a new route.
+    this.#rules = loop('firewall', checkEveryMs, () => this.#apply());
+    this.done = Promise.all([this.#rules.done, loop('firewall-peers', askEveryMs, () => this.#ask()).done]);
+  }
+
+  get troubles(): readonly HostProblem[] {
+    return this.#failure === undefined ? [] : [{ code: 'network.firewall-rules', reason: this.#failure }];
+  }
+
+  open(routePorts: readonly number[]): void {
+    this.#learn({ ...this.#memory, routePorts: [...routePorts] });
+  }
+
+  gaps(): EdgeGap[] {
+    const closed = this.#memory.routePorts.filter((port) => !this.#openPorts.includes(port));
+    if (this.#failure !== undefined)
+      return closed.map((port) => ({ port, reason: `port ${port} may be closed: ${this.#failure}` }));
+    return closed.length === 0 ? [] : [{ reason: 'it is opening its firewall', isUnderWay: true }];
+  }
+
+  #learn(memory: FirewallMemory): void {
+    if (JSON.stringify(memory) === JSON.stringify(this.#memory)) return;
+    this.#memory = memory;
+    this.#rules.hurry();
+  }
+
+  /** Without an answer the rules stay as they are. Other parts of the agent say why the servers are silent. */
+  async #ask(): Promise<void> {
+    const { name, mesh } = this.#options;
+    const listed = await this.#options.peers().catch(() => undefined);
+    if (listed === undefined) return;
+    const others = { ...listed, rows: listed.rows.filter((peer) => peer.name !== name) };
+    this.#learn({ ...this.#memory, peers: nextPeers(this.#memory.peers ?? [], others, mesh !== undefined) });
+  }
+
+  async #apply(): Promise<void> {
+    const { ports, mesh } = this.#options;
+    const memory = this.#memory;
+    const { peers, routePorts } = memory;
+    const words = firewallWords({ ports, mesh, routePorts, peers: peers?.map((one) => one.address) ?? [] });
+    try {
+      // A host that does not know the others yet removes nothing.
+      await this.#options.change([peers === undefined ? 'admit' : 'keep', ...words]);
+    } catch (error) {
+      this.#failure = messageOf(error).slice(0, 256);
+      throw error;
+    }
+    this.#failure = undefined;
+    this.#openPorts = routePorts;
+    if (JSON.stringify(memory) === this.#saved) return;
+    await this.#options.remember(memory);
+    this.#saved = JSON.stringify(memory);
+  }
+}
