@@ -36,6 +36,8 @@ export interface CallLimits {
 export interface Client {
   /** The address of the server, for messages. */
   readonly address: string;
+  /** It connects from a host of the cluster, by the local socket or through ssh. So it uses the inner addresses. */
+  readonly isOnHost?: boolean;
   /**
    * Calls one route. Throws the error of the server, `Unauthorized` when the user may not open the socket, and
    * `Unavailable` when nobody answers in time. After `Unavailable` the change may have been made.
@@ -118,6 +120,7 @@ export function createClient(options: ClientOptions): Client {
   };
 
   return {
+    isOnHost: options.socketPath !== undefined || options.tunnel !== undefined,
     get address() {
       return endpoints.current.address;
     },

@@ -215,3 +215,36 @@ test('nothing is left when it ends', async () => {
   await clock.settle();
   expect(clock.pendingTimers).toBe(0);
 });
+
+test.each([
+  [true, addressOf(1)],
+  [false, '203.0.113.2:7400'],
+])('in a mesh, a client that is on a host (%s) changes to %s', async (isOnHost, expected) => {
+  const clock = virtualClock();
+  const stop = new AbortController();
+  const first = Object.assign(fakeClient({ clock, address: addressOf(0) }), { isOnHost });
+  const servers = clusterStatus.servers.map((each, at) => ({
+    ...each,
+    apiAddress: addressOf(at),
+    outerAddress: `203.0.113.${at + 1}:7400`,
+  }));
+  first.status = { ...clusterStatus, server: names[0], servers };
+  const asked: string[] = [];
+  startConnection({
+    first,
+    connect(address) {
+      asked.push(address);
+      return first;
+    },
+    clock,
+    rng: seededRng(1),
+    signal: stop.signal,
+    onStatus: () => undefined,
+    onConnection: () => undefined,
+  });
+  await clock.advance(100);
+  first.status = refused;
+  await clock.advance(2_500);
+  stop.abort();
+  expect(asked[0]).toBe(expected);
+});

@@ -138,7 +138,7 @@ class Servers {
     const [was, lost] = [this.#name, this.#firstFailure];
     const isMove = isBack && this.#everHeard && was !== status.server;
     this.#name = status.server;
-    this.#ring = ringOf(status, this.#options.first.address.startsWith('/'));
+    this.#ring = ringOf(status, this.#options.first.isOnHost === true);
     this.#next = 0;
     this.#everHeard = true;
     this.#failures = 0;

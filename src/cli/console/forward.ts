@@ -136,7 +136,7 @@ async function allServers(cli: Cli): Promise<ForwardOptions['clients']> {
   const { client, io, signal } = cli;
   const servers = (await client.call('status', {}, { signal }).catch(() => undefined))?.servers ?? [];
   const addresses = servers
-    .flatMap((one) => addressFrom(one, servers, 'socketPath' in cli.address) ?? [])
+    .flatMap((one) => addressFrom(one, servers, client.isOnHost) ?? [])
     .filter((one) => one !== client.address);
   if (servers.length < 2) return () => [client];
   const pass = serverPass(cli, client);

@@ -191,7 +191,7 @@ async function serverGroup(
   const { server } = record;
   const name = `server ${server}`;
   if (record.apiAddress === '') return { name, checks: [unjoinedCheck(server)], offset: undefined };
-  const apiAddress = addressFrom(record, all, 'socketPath' in cli.address);
+  const apiAddress = addressFrom(record, all, cli.client.isOnHost);
   if (apiAddress === undefined) {
     const value = 'it is behind NAT, so only a host of the cluster can ask about its etcd';
     return {

@@ -43,6 +43,8 @@ const traceRoute: Handler<'traceRoute'> = async (context, { query }, call) => {
   return { route, steps: [...steps.flat(), ...errors] };
 };
 
+const onlyDns = 'The server asks the DNS, as a CA does. A line in your /etc/hosts works only for you';
+
 async function nameSteps(
   { addressesOf, replica: { state } }: ApiContext,
   host: string | undefined,
@@ -57,9 +59,10 @@ async function nameSteps(
   try {
     found = ipAddress(host) === undefined ? await addressesOf(host) : [host];
   } catch (error) {
-    return [{ ok: false, text: messageOf(error) }];
+    return [{ ok: false, text: messageOf(error), hint: onlyDns }];
   }
-  if (found.length === 0) return [{ ok: false, text: `the DNS has no address for ${host}`, hint }];
+  if (found.length === 0)
+    return [{ ok: false, text: `the DNS has no address for ${host}`, hint: `${hint}. ${onlyDns}` }];
   const known = [...moving, ...own, ...httpsSettingsOf(state).natAddresses];
   const other = found.find((address) => !known.includes(address));
   if (other === undefined) return [{ ok: true, text: `${host} points to ${found.join(', ')}` }];
