@@ -1,7 +1,8 @@
 /**
  * Bundles the program into dist/: skep.mjs (what starts, ESM for Node 24), the parts
  * that it loads when they are wanted, their source maps, blessed/ (descriptions of terminals), pty-linux-*.node (pseudo-terminals), install.sh with
- * packaging/ (which the release installs itself with) and package.json. Nothing in dist needs node_modules.
+ * packaging/ (which the release installs itself with), reference/ (OpenAPI and JSON schemas) and package.json.
+ * Nothing in dist needs node_modules.
  *
  *     node scripts/build.ts [--entry FILE] [--out DIR]
  */
@@ -125,6 +126,8 @@ async function main(): Promise<void> {
   });
   copyBlessedFiles(modules, out);
   copyInstaller(root, out);
+  for (const file of ['openapi.json', 'compose.schema.json', 'agent.schema.json'])
+    cpSync(join(root, 'docs/reference', file), join(out, 'reference', file));
   if (values.entry === program)
     writeShare(
       out,

@@ -1,27 +1,42 @@
 /**
  * Writes or checks docs/reference/: commands, settings, fields of LRPs and tasks, routes of the API, metrics, keys,
- * timers and caps. All of it comes from the code: help texts, tables, constants, schemas and the comments in those.
+ * timers and caps, and the schemas for programs and editors. All of it comes from the code: help texts, tables,
+ * constants, schemas and the comments in those.
  *
  *     node scripts/reference.ts            says whether the pages are current
  *     node scripts/reference.ts --write    writes them
  */
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { root } from '../test/repo/sources.ts';
 import { commandPages } from './reference/commands.ts';
-import { httpPage } from './reference/http.ts';
 import { limitsPage } from './reference/limits.ts';
 import { metricsPage } from './reference/metrics.ts';
-import { settingsPage, workloadPage } from './reference/pages.ts';
 import { problemsPage } from './reference/problems.ts';
+import type { SchemaPages } from './reference/schema-pages.ts';
 import { terminalUiPage } from './reference/terminal-ui.ts';
+
+let schemaPages: SchemaPages | undefined;
+
+function schemaPage(path: keyof SchemaPages): Record<string, () => string> {
+  const make = (): SchemaPages => {
+    const program = join(root, 'scripts/reference/schema-pages.ts');
+    const options = { encoding: 'utf8', maxBuffer: 2 ** 26, timeout: 120_000 } as const;
+    return JSON.parse(execFileSync(process.execPath, [program], options)) as SchemaPages;
+  };
+  return { [path]: () => (schemaPages ??= make())[path] };
+}
 
 /** Every generated page: its path, and how it is made. */
 export const pages: Readonly<Record<string, () => string | Promise<string>>> = {
   ...commandPages,
-  'docs/reference/settings.md': settingsPage,
-  'docs/reference/lrps-and-tasks.md': workloadPage,
-  'docs/reference/http.md': httpPage,
+  ...schemaPage('docs/reference/settings.md'),
+  ...schemaPage('docs/reference/lrps-and-tasks.md'),
+  ...schemaPage('docs/reference/http.md'),
+  ...schemaPage('docs/reference/openapi.json'),
+  ...schemaPage('docs/reference/compose.schema.json'),
+  ...schemaPage('docs/reference/agent.schema.json'),
   'docs/reference/limits.md': limitsPage,
   'docs/reference/metrics.md': metricsPage,
   'docs/reference/problems.md': problemsPage,

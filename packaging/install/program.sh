@@ -40,7 +40,7 @@ sum_of_sources() {
     {
       uname -m
       find src scripts/build.ts scripts/install-script.ts package.json package-lock.json packaging install.sh \
-        -type f ! -name '*.test.ts' | LC_ALL=C sort | tr '\n' '\0' | xargs -0 sha256sum
+        docs/reference/*.json -type f ! -name '*.test.ts' | LC_ALL=C sort | tr '\n' '\0' | xargs -0 sha256sum
     } | sha256sum | cut -c 1-12
   )
 }
@@ -136,7 +136,8 @@ fetch_modules() {
   if ! have npm; then install_npm; fi
   BUILD=$STAGE.build
   undo_by remove "$BUILD"
-  mkdir "$BUILD"
+  mkdir -p "$BUILD/docs/reference"
+  cp "$HERE"/docs/reference/*.json "$BUILD/docs/reference/"
   (cd "$HERE" && cp -R package.json package-lock.json src scripts packaging install.sh "$BUILD/")
   if [ -f "$HERE/.npmrc" ]; then cp "$HERE/.npmrc" "$BUILD/"; fi
   npm_ci || npm_ci ||

@@ -2,29 +2,8 @@
  * Tables of fields: name, type, default and limits from a zod schema, the meaning from the comment above the field in
  * the source. So a comment is written once, and whoever changes a field changes its documentation.
  */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { z } from 'zod';
-import { root } from '../../test/repo/sources.ts';
-
-interface Shape {
-  readonly type?: string | readonly string[];
-  readonly const?: string | number | boolean;
-  readonly enum?: readonly (string | number)[];
-  readonly default?: unknown;
-  /** From `describe`, for a field whose name other fields have too. */
-  readonly description?: string;
-  readonly minimum?: number;
-  readonly maximum?: number;
-  readonly maxItems?: number;
-  readonly maxLength?: number;
-  readonly properties?: Readonly<Record<string, Shape>>;
-  readonly additionalProperties?: Shape | boolean;
-  readonly required?: readonly string[];
-  readonly items?: Shape;
-  readonly oneOf?: readonly Shape[];
-  readonly anyOf?: readonly Shape[];
-}
+import type { z } from 'zod';
+import { type Shape, shapeOf } from './shape.ts';
 
 /** One row: `cell.hostPorts.from`. */
 export interface Field {
@@ -34,11 +13,15 @@ export interface Field {
   readonly meaning: string;
 }
 
-/** The fields of a schema in its own order; those of an object inside follow it. */
-export function fieldsOf(schema: z.ZodType, files: readonly string[]): Field[] {
-  const shape = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' }) as Shape;
-  return fieldsIn(shape, '', commentsIn(files));
-}
+/** The fields of a schema in its own order; those of an object inside follow it. Only schema-pages.ts gets meanings. */
+export const fieldsOf = (schema: z.ZodType): Field[] => fieldsIn(shapeOf(schema, 'input'), '');
+
+export const fieldOf = (path: string, shape: Shape, isRequired: boolean): Field => ({
+  path,
+  type: typeOf(shape),
+  byDefault: isRequired ? 'required' : defaultOf(shape),
+  meaning: shape.description ?? '',
+});
 
 export function fieldTable(fields: readonly Field[]): string {
   const rows = fields.map(({ path, type, byDefault, meaning }) => [`\`${path}\``, type, byDefault, meaning]);
@@ -58,21 +41,13 @@ export const table = (titles: readonly string[], rows: readonly (readonly string
     .map((row) => `| ${row.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`)
     .join('\n');
 
-function fieldsIn(shape: Shape, prefix: string, comments: readonly Comment[], parent?: Comment): Field[] {
+function fieldsIn(shape: Shape, prefix: string): Field[] {
   return Object.entries(shape.properties ?? {}).flatMap(([name, field]) => {
     const path = prefix + name;
-    const inner = field.items ?? field;
-    const isRequired = shape.required?.includes(name) === true;
-    const comment = commentOf(name, comments, parent);
-    const row: Field = {
-      path,
-      type: typeOf(field),
-      byDefault: isRequired ? 'required' : defaultOf(field),
-      meaning: field.description ?? comment?.text ?? '',
-    };
+    const row = fieldOf(path, field, shape.required?.includes(name) === true);
     // docs/sidecars.md has the few fields that the main container does not have.
     if (path === 'sidecars') return [row];
-    const within = fieldsIn(inner, field.items === undefined ? `${path}.` : `${path}[].`, comments, comment);
+    const within = field.items ? fieldsIn(field.items, `${path}[].`) : fieldsIn(field, `${path}.`);
     // An object that says nothing itself is told by its fields.
     return within.length > 0 && row.meaning === '' ? within : [row, ...within];
   });
@@ -86,6 +61,8 @@ function defaultOf({ default: value }: Shape): string {
 
 /** `1 to 65535`, `text`, `list of text`, `tcp | http`. */
 export function typeOf(shape: Shape): string {
+  if (shape.$ref !== undefined) return shape.$ref.replace(/.*\//, '');
+  if (typeof shape.type === 'object') return eitherType(shape.type.map((type) => ({ type })));
   const either = shape.oneOf ?? shape.anyOf;
   if (either !== undefined) return eitherType(either);
   if (shape.const !== undefined) return `\`${String(shape.const)}\``;
@@ -95,6 +72,7 @@ export function typeOf(shape: Shape): string {
   if (shape.type === 'object') return objectType(shape);
   if (shape.type === 'integer' || shape.type === 'number') return numberType(shape);
   if (shape.type === 'boolean') return 'true, false';
+  if (shape.type === 'null') return 'null';
   return shape.type === 'string' ? 'text' : 'any';
 }
 
@@ -117,49 +95,6 @@ function objectType({ properties, additionalProperties }: Shape): string {
 }
 
 function numberType({ type, minimum, maximum }: Shape): string {
-  const from = minimum === undefined || minimum < -Number.MAX_SAFE_INTEGER + 1 ? undefined : minimum;
-  const to = maximum === undefined || maximum > Number.MAX_SAFE_INTEGER - 1 ? undefined : maximum;
-  if (from !== undefined && to !== undefined) return `${from} to ${to}`;
-  if (from !== undefined) return `${from} or more`;
+  if (minimum !== undefined) return maximum === undefined ? `${minimum} or more` : `${minimum} to ${maximum}`;
   return type === 'integer' ? 'whole number' : 'number';
 }
-
-interface Comment {
-  readonly file: string;
-  readonly name: string;
-  readonly indent: number;
-  readonly text: string;
-}
-
-/** The comment right above each property `name:` of these files. */
-const commentsIn = (files: readonly string[]): Comment[] =>
-  files.flatMap((file) =>
-    [...readFileSync(join(root, file), 'utf8').matchAll(/\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n( *)(\w+):/g)].map(
-      ([, comment = '', indent = '', name = '']) => ({
-        file,
-        name,
-        indent: indent.length,
-        text: plain(comment),
-      }),
-    ),
-  );
-
-/** Many objects have a field such as `name`. The one inside its parent counts, then the last one above it, then the first. */
-function commentOf(name: string, all: readonly Comment[], parent?: Comment): Comment | undefined {
-  const fits = (one: Comment): boolean => one.name === name;
-  if (parent === undefined) return all.find(fits);
-  const own = all.filter(({ file }) => file === parent.file);
-  const at = own.indexOf(parent);
-  const end = own.findIndex(({ indent }, place) => place > at && indent <= parent.indent);
-  return (
-    own.slice(at + 1, end < 0 ? undefined : end).find(fits) ??
-    own.slice(0, at).findLast(fits) ??
-    all.find(fits)
-  );
-}
-
-export const plain = (comment: string): string =>
-  comment
-    .replace(/\n\s*\*\s?/g, ' ')
-    .replace(/\s+/g, ' ')
-    .trim();

@@ -35,6 +35,20 @@ cell:
 
 After a host has joined, it remembers all servers, and finds the cluster when those in \`join\` are gone. \`skep server add\` and \`remove\` decide whether it is a server, whatever \`server\` says; only \`server: false\` always counts.
 
+## In an editor
+
+Two JSON schemas let an editor complete and check what you type: [agent.schema.json](agent.schema.json) for this file, and [compose.schema.json](compose.schema.json) for \`x-skep\` in a Compose file. A host has both in \`/opt/skep/current/reference\`, and the npm package in \`dist/reference\`.
+
+Copy the schema beside your file, and name it in the first line. This works in editors that use the YAML language server:
+
+\`\`\`yaml
+# yaml-language-server: $schema=./agent.schema.json
+\`\`\`
+
+That line replaces the schema that the editor would choose. So for a Compose file, list \`compose.schema.json\` and the schema of Compose itself in the editor's setting \`yaml.schemas\`.
+
+The schemas check names, types and ranges. Skep checks more, such as addresses, and settings that contradict each other.
+
 ## Data directory
 
 | in \`dataDir\` | is |
@@ -53,10 +67,7 @@ Only one agent can use a data directory at a time.
 ## All settings`;
 
 export function settingsPage(): string {
-  const fields = fieldsOf(agentConfigSchema, [
-    'src/daemon/core/agent-config.ts',
-    'src/daemon/mesh/core/settings.ts',
-  ]);
+  const fields = fieldsOf(agentConfigSchema);
   // The command fills it in before the file is checked.
   const shown = fields.map((field) =>
     field.path === 'name' ? { ...field, byDefault: "the host's name" } : field,
@@ -71,31 +82,15 @@ ${fieldTable(shown)}
 `;
 }
 
-const workloadFiles = [
-  'src/model/workload.ts',
-  'src/model/placement.ts',
-  'src/model/check.ts',
-  'src/model/service.ts',
-  'src/model/autoscale.ts',
-  'src/model/image-watch.ts',
-  'src/model/container-options.ts',
-  'src/model/container-network.ts',
-  'src/model/mount.ts',
-];
-
 export function workloadPage(): string {
-  const lrp = fieldsOf(desiredLrpSpecSchema, [
-    'src/model/desired-lrp.ts',
-    'src/model/definition.ts',
-    ...workloadFiles,
-  ]);
-  const task = fieldsOf(taskSpecSchema, ['src/model/task.ts', ...workloadFiles]);
+  const lrp = fieldsOf(desiredLrpSpecSchema);
+  const task = fieldsOf(taskSpecSchema);
   const known = new Set(lrp.map(({ path }) => path));
-  const instance = fieldsOf(actualLrpSchema, ['src/model/actual-lrp.ts']);
+  const instance = fieldsOf(actualLrpSchema);
   const told = new Set(task.map(({ path }) => path));
-  const taskState = fieldsOf(taskSchema, ['src/model/task.ts']).filter(({ path }) => !told.has(path));
+  const taskState = fieldsOf(taskSchema).filter(({ path }) => !told.has(path));
   const checks = checkSchema.options.map((option) => {
-    const fields = fieldsOf(option, ['src/model/check.ts']);
+    const fields = fieldsOf(option);
     const kind = fields.find(({ path }) => path === 'kind')?.type ?? '';
     return `### ${kind.replaceAll('`', '')}\n\n${fieldTable(fields.filter(({ path }) => path !== 'kind'))}`;
   });
@@ -109,7 +104,7 @@ ${fieldTable(lrp.filter(({ path }) => !/^(secret|file)s\[/.test(path)))}
 
 ### Entries of secrets and files
 
-${fieldTable(fieldsOf(secretUsesSchema.element, ['src/model/secret.ts']))}
+${fieldTable(fieldsOf(secretUsesSchema.element))}
 
 ## Task
 

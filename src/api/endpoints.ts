@@ -61,9 +61,11 @@ import { volumeRoutes } from './volumes/volume-routes.ts';
 
 export type { CellView, InstanceView, LrpView } from './lrps/row-shapes.ts';
 
-/** Lists come in pages. `after`: the `next` of the page before. */
+/** Lists come in pages. */
 const page = {
+  /** How many rows the answer may have. */
   limit: z.coerce.number().int().min(1).max(1_000).default(1_000),
+  /** The `next` of the page before. */
   after: z.string().optional(),
 };
 const paged = <T extends z.ZodType>(row: T) =>
@@ -88,7 +90,11 @@ export const routes = {
   /** LRPs with their counts of instances, by name. */
   listLrps: {
     ...paths.listLrps,
-    query: z.object({ domain: z.string().optional(), ...page }),
+    query: z.object({
+      /** Only those of this application. */
+      domain: z.string().optional(),
+      ...page,
+    }),
     response: paged(lrpViewSchema),
   },
   /** Creates an LRP. Its fields: [LRPs and tasks](lrps-and-tasks.md). */
@@ -125,9 +131,13 @@ export const routes = {
   listInstances: {
     ...paths.listInstances,
     query: z.object({
+      /** Only those of this LRP. */
       guid: z.string().optional(),
+      /** Only those on this cell. */
       cell: z.string().optional(),
+      /** Only those of this application. */
       domain: z.string().optional(),
+      /** Only those with this index. */
       index: z.coerce.number().int().optional(),
       ...page,
     }),
@@ -143,7 +153,10 @@ export const routes = {
   why: {
     ...paths.why,
     params: z.object({ guid: z.string() }),
-    query: z.object({ index: indexParam.optional() }),
+    query: z.object({
+      /** Only this instance of an LRP. */
+      index: indexParam.optional(),
+    }),
     response: whySchema,
   },
   /** What happened to an LRP, a task, a schedule or a cell at a time: the page of `skep why --at`. */
@@ -154,14 +167,20 @@ export const routes = {
     response: storySchema,
   },
   /**
-   * What a change or a loss would do. It changes nothing. `kind` is `scale`, `drain`, `loseCells`, `loseZone` or
-   * `rebalance`.
+   * What a change or a loss would do. It changes nothing. `kind` is `scale`, `drain`, `loseCells`, `loseZone`,
+   * `rebalance` or `update`.
    */
   plan: { ...paths.plan, body: planRequestSchema, response: planSchema },
   /** Tasks that wait, that run, and that ended a short while ago. */
   listTasks: {
     ...paths.listTasks,
-    query: z.object({ domain: z.string().optional(), cell: z.string().optional(), ...page }),
+    query: z.object({
+      /** Only those of this application. */
+      domain: z.string().optional(),
+      /** Only those on this cell. */
+      cell: z.string().optional(),
+      ...page,
+    }),
     response: paged(taskViewSchema),
   },
   ...taskRoutes,
@@ -211,7 +230,10 @@ export const routes = {
   upsertDomain: {
     ...paths.upsertDomain,
     params: z.object({ name: domainNameSchema }),
-    body: z.strictObject({ ttlSeconds: z.number().int().min(0).max(31_536_000).default(0) }),
+    body: z.strictObject({
+      /** For how long that holds. 0: for ever. */
+      ttlSeconds: z.number().int().min(0).max(31_536_000).default(0),
+    }),
     response: written,
   },
   /** Domains that are up to date now. */
@@ -231,17 +253,25 @@ export const routes = {
    */
   traceConnection: {
     ...paths.traceConnection,
-    query: z.object({ to: z.string().max(300), from: domainNameSchema.default(defaultDomain) }),
+    query: z.object({
+      /** A name and a port. */
+      to: z.string().max(300),
+      /** The application of the program that connects. */
+      from: domainNameSchema.default(defaultDomain),
+    }),
     response: serviceTraceSchema,
   },
   /** What happened, oldest first. If there is more than `limit`, the newest are kept. */
   listEvents: {
     ...paths.listEvents,
     query: z.object({
+      /** Only the events about this name. */
       subject: z.string().optional(),
       /** In ms since 1970. Both ends belong to the period. */
       since: z.coerce.number().optional(),
+      /** The end of that period. */
       until: z.coerce.number().optional(),
+      /** How many events the answer may have. */
       limit: z.coerce.number().int().min(1).max(10_000).default(200),
     }),
     response: z.object({
@@ -257,7 +287,10 @@ export const routes = {
    */
   view: {
     ...paths.view,
-    query: z.object({ q: z.string().max(16_384) }),
+    query: z.object({
+      /** The query, as JSON. */
+      q: z.string().max(16_384),
+    }),
     response: viewRowsSchema,
   },
   /**
@@ -271,7 +304,9 @@ export const routes = {
   debugState: {
     ...paths.debugState,
     query: z.object({
+      /** How many records the answer may have. */
       limit: z.coerce.number().int().min(1).max(100_000).default(10_000),
+      /** The `next` of the page before. */
       after: z.string().optional(),
     }),
     response: z.object({
@@ -303,6 +338,7 @@ export const routes = {
   setBackupPassphrase: {
     ...paths.setBackupPassphrase,
     body: z.strictObject({
+      /** What the client has made of the passphrase. Null: none. */
       lock: passphraseLockSchema.nullable(),
       /** Needed while the cluster has a target, which it opens too. No server stores it. */
       passphrase: passphraseSchema.optional(),

@@ -4,12 +4,14 @@
  */
 import type { Right } from '../model/identity.ts';
 
-interface Path {
+export interface Path {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly path: string;
   readonly right: Right;
   /** Absent: the route is closed to users for one application. */
   readonly limit?: Limit;
+  /** Only Skep's own hosts and commands should call it. Absent: it is public, and a release promises to keep it. */
+  readonly isInternal?: true;
 }
 
 /**
@@ -113,9 +115,9 @@ export const paths = {
   resumeSchedule: { method: 'POST', path: '/v1/schedules/:name/resume', right: 'change' },
   runSchedule: { method: 'POST', path: '/v1/schedules/:name/runs', right: 'change' },
   removeSchedule: { method: 'DELETE', path: '/v1/schedules/:name', right: 'change' },
-  surveyEngines: { method: 'POST', path: '/v1/engine-survey', right: 'change' },
+  surveyEngines: { method: 'POST', path: '/v1/engine-survey', right: 'change', isInternal: true },
   // It reaches into a container. The handler asks for `change` too.
-  importSecret: { method: 'POST', path: '/v1/secrets/:name/import', right: 'console' },
+  importSecret: { method: 'POST', path: '/v1/secrets/:name/import', right: 'console', isInternal: true },
   listSecrets: { method: 'GET', path: '/v1/secrets', right: 'read', limit: 'narrowed' },
   getSecret: { method: 'GET', path: '/v1/secrets/:name', right: 'read' },
   setSecret: { method: 'PUT', path: '/v1/secrets/:name', right: 'change' },
@@ -150,21 +152,21 @@ export const paths = {
   undrainCell: { method: 'POST', path: '/v1/cells/:id/undrain', right: 'change' },
   listPaths: { method: 'GET', path: '/v1/mesh/paths', right: 'read' },
   getDrain: { method: 'GET', path: '/v1/cells/:id/drain', right: 'read' },
-  getHostHealth: { method: 'GET', path: '/v1/hosts/:id/health', right: 'read' },
+  getHostHealth: { method: 'GET', path: '/v1/hosts/:id/health', right: 'read', isInternal: true },
   planReboot: { method: 'GET', path: '/v1/hosts/:id/reboot', right: 'admin' },
-  rebootHost: { method: 'POST', path: '/v1/hosts/:id/reboot', right: 'admin' },
-  listPeers: { method: 'GET', path: '/v1/peers', right: 'host' },
+  rebootHost: { method: 'POST', path: '/v1/hosts/:id/reboot', right: 'admin', isInternal: true },
+  listPeers: { method: 'GET', path: '/v1/peers', right: 'host', isInternal: true },
   planHostRemoval: { method: 'GET', path: '/v1/hosts/:id/removal', right: 'admin' },
-  drainForRemoval: { method: 'POST', path: '/v1/hosts/:id/removal', right: 'admin' },
-  showRecovery: { method: 'GET', path: '/v1/recovery', right: 'admin' },
-  continueRecovery: { method: 'POST', path: '/v1/recovery', right: 'admin' },
+  drainForRemoval: { method: 'POST', path: '/v1/hosts/:id/removal', right: 'admin', isInternal: true },
+  showRecovery: { method: 'GET', path: '/v1/recovery', right: 'admin', isInternal: true },
+  continueRecovery: { method: 'POST', path: '/v1/recovery', right: 'admin', isInternal: true },
   getSettings: { method: 'GET', path: '/v1/brain/settings', right: 'read' },
   updateSettings: { method: 'PATCH', path: '/v1/brain/settings', right: 'change' },
   listRoutes: { method: 'GET', path: '/v1/routes', right: 'read', limit: 'narrowed' },
   addRoute: { method: 'POST', path: '/v1/routes', right: 'change' },
   changeRoute: { method: 'PATCH', path: '/v1/routes', right: 'change' },
   removeRoute: { method: 'DELETE', path: '/v1/routes', right: 'change' },
-  checkRoute: { method: 'GET', path: '/v1/routes/check', right: 'change' },
+  checkRoute: { method: 'GET', path: '/v1/routes/check', right: 'change', isInternal: true },
   traceRoute: { method: 'GET', path: '/v1/routes/trace', right: 'read' },
   // Edge hosts get the keys of all routes.
   setEdge: { method: 'PATCH', path: '/v1/edge', right: 'admin' },
@@ -222,8 +224,8 @@ export const paths = {
   removeSink: { method: 'DELETE', path: '/v1/sinks/:name', right: 'admin' },
   listMeshHosts: { method: 'GET', path: '/v1/mesh/hosts', right: 'read' },
   rekeyMeshHost: { method: 'POST', path: '/v1/mesh/hosts/:name/rekey', right: 'admin' },
-  setMeshHost: { method: 'PUT', path: '/v1/mesh/self', right: 'host' },
-  syncMesh: { method: 'POST', path: '/v1/mesh/sync', right: 'host' },
+  setMeshHost: { method: 'PUT', path: '/v1/mesh/self', right: 'host', isInternal: true },
+  syncMesh: { method: 'POST', path: '/v1/mesh/sync', right: 'host', isInternal: true },
   listRegistries: { method: 'GET', path: '/v1/registries', right: 'read' },
   setRegistry: { method: 'PATCH', path: '/v1/registries/:host', right: 'change' },
   logoutRegistry: { method: 'DELETE', path: '/v1/registries/:host/login', right: 'change' },
@@ -233,13 +235,13 @@ export const paths = {
   view: { method: 'GET', path: '/v1/view', right: 'read' },
   getUsage: { method: 'GET', path: '/v1/usage', right: 'read' },
   getMetricHistory: { method: 'GET', path: '/v1/metric-history', right: 'read' },
-  debugState: { method: 'GET', path: '/v1/debug/state', right: 'read' },
+  debugState: { method: 'GET', path: '/v1/debug/state', right: 'read', isInternal: true },
   doctor: { method: 'GET', path: '/v1/doctor', right: 'read' },
   tryPorts: { method: 'GET', path: '/v1/doctor/ports', right: 'read' },
-  storeFigures: { method: 'GET', path: '/v1/store', right: 'read' },
+  storeFigures: { method: 'GET', path: '/v1/store', right: 'read', isInternal: true },
   listBackups: { method: 'GET', path: '/v1/backups', right: 'admin' },
   saveBackup: { method: 'POST', path: '/v1/backups', right: 'admin' },
-  setBackupPassphrase: { method: 'PUT', path: '/v1/backup-passphrase', right: 'admin' },
+  setBackupPassphrase: { method: 'PUT', path: '/v1/backup-passphrase', right: 'admin', isInternal: true },
   getClusterBackup: { method: 'GET', path: '/v1/backup-target', right: 'read' },
   planClusterBackup: { method: 'POST', path: '/v1/backup-target/plan', right: 'admin' },
   setClusterBackup: { method: 'PUT', path: '/v1/backup-target', right: 'admin' },
@@ -247,24 +249,24 @@ export const paths = {
   startClusterBackup: { method: 'POST', path: '/v1/backup-target/backups', right: 'admin' },
   listClusterBackups: { method: 'GET', path: '/v1/backup-target/backups', right: 'admin' },
   removeBackup: { method: 'DELETE', path: '/v1/backups/:name', right: 'admin' },
-  joinServer: { method: 'POST', path: '/v1/servers', right: 'server' },
-  listNewerRecords: { method: 'GET', path: '/v1/debug/newer', right: 'read' },
-  listRecordsAfter: { method: 'GET', path: '/v1/debug/newer-than', right: 'read' },
+  joinServer: { method: 'POST', path: '/v1/servers', right: 'server', isInternal: true },
+  listNewerRecords: { method: 'GET', path: '/v1/debug/newer', right: 'read', isInternal: true },
+  listRecordsAfter: { method: 'GET', path: '/v1/debug/newer-than', right: 'read', isInternal: true },
   listServers: { method: 'GET', path: '/v1/servers', right: 'read' },
   addServer: { method: 'POST', path: '/v1/servers/:server/add', right: 'admin' },
   removeServer: { method: 'POST', path: '/v1/servers/:server/remove', right: 'admin' },
   defragServer: { method: 'POST', path: '/v1/servers/:server/defrag', right: 'admin' },
   setAutoServers: { method: 'PATCH', path: '/v1/servers', right: 'admin' },
-  promoteServer: { method: 'POST', path: '/v1/servers/:server/promote', right: 'server' },
+  promoteServer: { method: 'POST', path: '/v1/servers/:server/promote', right: 'server', isInternal: true },
   challenge: { method: 'POST', path: '/v1/auth/challenge', right: 'none' },
   whoAmI: { method: 'GET', path: '/v1/auth/me', right: 'read', limit: 'caller' },
-  join: { method: 'POST', path: '/v1/auth/join', right: 'none' },
-  renewCertificate: { method: 'POST', path: '/v1/auth/renew', right: 'host' },
-  returnHost: { method: 'POST', path: '/v1/auth/return', right: 'none' },
+  join: { method: 'POST', path: '/v1/auth/join', right: 'none', isInternal: true },
+  renewCertificate: { method: 'POST', path: '/v1/auth/renew', right: 'host', isInternal: true },
+  returnHost: { method: 'POST', path: '/v1/auth/return', right: 'none', isInternal: true },
   createToken: { method: 'POST', path: '/v1/auth/tokens', right: 'admin' },
   listTokens: { method: 'GET', path: '/v1/auth/tokens', right: 'admin' },
   revokeToken: { method: 'DELETE', path: '/v1/auth/tokens/:id', right: 'admin' },
-  enter: { method: 'POST', path: '/v1/auth/enter', right: 'read' },
+  enter: { method: 'POST', path: '/v1/auth/enter', right: 'read', isInternal: true },
   addUser: { method: 'POST', path: '/v1/auth/users', right: 'admin' },
   listUsers: { method: 'GET', path: '/v1/auth/users', right: 'admin' },
   revokeUser: { method: 'DELETE', path: '/v1/auth/users/:name', right: 'admin' },
@@ -272,7 +274,7 @@ export const paths = {
   changeGrants: { method: 'PATCH', path: '/v1/applications/:name/grants', right: 'admin' },
   listCertificates: { method: 'GET', path: '/v1/auth/certificates', right: 'admin' },
   renewUser: { method: 'POST', path: '/v1/auth/users/renew', right: 'read', limit: 'caller' },
-  confirmTrust: { method: 'POST', path: '/v1/auth/trust', right: 'host' },
+  confirmTrust: { method: 'POST', path: '/v1/auth/trust', right: 'host', isInternal: true },
   getRotation: { method: 'GET', path: '/v1/auth/rotation', right: 'admin' },
   startRotation: { method: 'POST', path: '/v1/auth/rotation', right: 'admin' },
   finishRotation: { method: 'POST', path: '/v1/auth/rotation/finish', right: 'admin' },
@@ -320,3 +322,7 @@ export const metricsPath = '/metrics';
 
 /** Sends a new backup as bytes. If it fails, the last line is missing or says why. */
 export const backupPath = '/v1/backup';
+export const backupMime = 'application/x-skep-backup';
+
+/** The OpenAPI document of this API. */
+export const openApiPath = '/v1/openapi.json';

@@ -21,6 +21,7 @@ export const checkSchema = z.discriminatedUnion('kind', [
   }),
   z.object({
     kind: z.literal('http'),
+    /** Port of the container. */
     port: portSchema,
     /** Path of the request. Only status 200 is a success. */
     path: z.string().startsWith('/', 'must start with "/"').max(2_048).default('/'),
@@ -47,10 +48,10 @@ export const healthcheckSchema = z.strictObject({
       'must be CMD or CMD-SHELL, followed by a command',
     )
     .optional(),
-  intervalMs: spanMs
-    .optional()
-    .describe('Time between two checks, in ms. Default: 30 s. Until the first pass it is at most 5 s.'),
-  timeoutMs: spanMs.optional().describe('How long an answer may take, in ms. Default: 30 s.'),
+  /** Time between two checks, in ms. Default: 30 s. Until the first pass it is at most 5 s. */
+  intervalMs: spanMs.optional(),
+  /** How long an answer may take, in ms. Default: 30 s. */
+  timeoutMs: spanMs.optional(),
   /** How many failures in a row count. Default: 3. */
   retries: z.number().int().min(1).max(1_000_000).optional(),
   /** Failures do not count for so long after the start, in ms. Default: 0. */

@@ -51,9 +51,8 @@ export const deviceNameSchema = text(
 const limit = z.number().int().min(-1, 'must be -1 (unlimited) or more');
 const ulimitSchema = z
   .strictObject({
-    name: text((name) => ulimits.includes(name), `one of ${ulimits.join(', ')}`).describe(
-      'Name of a limit, such as `nofile`. `memlock`, `nice` and `rtprio` need the setting `cell.allowUlimits`.',
-    ),
+    /** Name of a limit, such as `nofile`. `memlock`, `nice` and `rtprio` need the setting `cell.allowUlimits`. */
+    name: text((name) => ulimits.includes(name), `one of ${ulimits.join(', ')}`),
     /** The limit that a process starts with. -1: none. */
     soft: limit,
     /** How far a process may raise it. -1: without end. */
@@ -69,19 +68,18 @@ const ulimitSchema = z
   );
 
 const sysctlSchema = z.strictObject({
+  /** Name of a kernel parameter, such as `net.core.somaxconn`. Most need the setting `cell.allowSysctls`. */
   name: text(
     (name) => ownSysctl.test(name),
     'a parameter of one container (net.*, fs.mqueue.*, kernel.msg*, kernel.sem, kernel.shm*). Set it on the host',
-  ).describe(
-    'Name of a kernel parameter, such as `net.core.somaxconn`. Most need the setting `cell.allowSysctls`.',
   ),
-  value: text((value) => /^[ -~]+$/.test(value), 'a value such as 1024').describe('Its value.'),
+  /** Its value. */
+  value: text((value) => /^[ -~]+$/.test(value), 'a value such as 1024'),
 });
 
 const tmpfsSchema = z.strictObject({
-  path: text((path) => folder.test(path), 'a directory for files, such as /tmp').describe(
-    'Directory of the container that is kept in memory. Its files count for the memory limit.',
-  ),
+  /** Directory of the container that is kept in memory. Its files count for the memory limit. */
+  path: text((path) => folder.test(path), 'a directory for files, such as /tmp'),
   /** Options of the mount, such as `size=64m,exec`. */
   options: text(
     (options) => options.split(',').every((option) => tmpfsOption.test(option)),
@@ -126,11 +124,13 @@ export const containerOptionsShape = {
   tty: z.boolean().optional(),
   /** Signal that asks it to stop, such as `SIGQUIT`. Absent: that of the image, or SIGTERM. */
   stopSignal: text((name) => signal.test(name), 'a signal such as SIGQUIT').optional(),
+  /** Limits of its processes. */
   ulimits: z
     .array(ulimitSchema)
     .max(16)
     .refine((all) => areDistinct(all.map(({ name }) => name)), 'must name each limit once')
     .optional(),
+  /** Kernel parameters of the container. */
   sysctls: z
     .array(sysctlSchema)
     .max(64)
@@ -148,6 +148,7 @@ export const containerOptionsShape = {
     (name) => withoutTemplates(name).length <= 64 && hostNamePattern.test(withoutTemplates(name)),
     'a host name of at most 64 characters, such as mail.example.org',
   ).optional(),
+  /** Directories that are kept in memory. */
   tmpfs: z
     .array(tmpfsSchema)
     .max(64)

@@ -38,7 +38,7 @@ export const definitionShape = {
   ports: z
     .array(z.number().int().min(1).max(65_535))
     .max(64)
-    .transform((ports) => [...new Set(ports)])
+    .overwrite((ports) => [...new Set(ports)])
     .default([]),
   /** More ports of the container, which only the containers and hosts of the cluster reach. */
   expose: exposedPortsSchema.optional(),

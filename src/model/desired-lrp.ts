@@ -100,7 +100,9 @@ export type UpdatedFields = z.infer<typeof updatedFieldsSchema>;
 
 /** What may change without replacing an instance. */
 export const desiredLrpUpdateSchema = z.strictObject({
+  /** How many instances are to run. */
   instances: instancesSchema.optional(),
+  /** Replaces the data for your router. */
   routes: routesSchema.optional(),
   annotation: workloadShape.annotation.unwrap().optional(),
   /** Replaces all of it. Null: none. */

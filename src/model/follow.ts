@@ -28,6 +28,7 @@ export const hostKeySchema = z
   .regex(/^[a-z][\w@.-]+ [A-Za-z\d+/]+=*$/, 'must be the type and the text of a public key');
 
 export const followSettingsShape = {
+  /** The address of the repository, for SSH or HTTPS. */
   url: z.string().max(2_048),
   /** A branch, or a tag if there is no such branch. */
   branch: branchSchema.default('main'),
@@ -35,6 +36,7 @@ export const followSettingsShape = {
   paths: z.array(pathSchema).min(1).max(16).default(['.']),
   /** Files of the repository that count in place of `.env`. */
   envFiles: z.array(pathSchema).max(16).default([]),
+  /** Also run the services of these Compose profiles. */
   profiles: z
     .array(z.string().regex(/^[\w.*-]{1,63}$/, 'must be the name of a profile'))
     .max(64)

@@ -61,7 +61,7 @@ function mended(image: string): string {
   return lower + (tag === undefined ? '' : `:${tag}`) + (digest === undefined ? '' : `@${digest}`);
 }
 
-/** The image of a new LRP or task. */
+/** Image, such as `nginx:1.27`. */
 export const imageReferenceSchema = z
   .string()
   .min(1, 'must not be empty')

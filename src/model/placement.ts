@@ -9,6 +9,7 @@ export const labelNameSchema = word.regex(
   'may only hold letters, digits, ".", "_", "/" and "-", and must begin with a letter or digit',
 );
 
+/** On which cells it may run. */
 export const placementSchema = z
   .strictObject({
     /** Operating system, such as `linux`. */

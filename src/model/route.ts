@@ -115,7 +115,9 @@ export const routeShape = {
     .optional(),
   /** Only clients from these addresses get in. */
   allowFrom: z.array(networkRangeSchema).max(256).optional(),
+  /** Headers to set in requests. An empty value removes one. */
   requestHeaders: headersSchema.optional(),
+  /** The same for answers. */
   responseHeaders: headersSchema.optional(),
   /** Instances learn the address of the client by this version of the PROXY protocol. */
   proxyProtocol: z.enum(['v1', 'v2']).optional(),

@@ -26,6 +26,7 @@ export const scheduleNameSchema = guidSchema.max(100, 'must be at most 100 chara
 
 export const commandSchema = z.array(z.string().max(131_072)).min(1, 'must name a command').max(1_024);
 
+/** What each run does. */
 const jobSchema = z.discriminatedUnion('kind', [
   /** A new container with what the service has at that time. */
   z.strictObject({

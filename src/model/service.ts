@@ -17,7 +17,8 @@ const portNumber = z.number().int().min(1).max(65_535);
 export const exposedPortSchema = z.strictObject({
   /** Port of the container. */
   port: portNumber,
-  protocol: protocolSchema.default('tcp').describe('`tcp` or `udp`.'),
+  /** `tcp` or `udp`. */
+  protocol: protocolSchema.default('tcp'),
 });
 export type ExposedPort = Readonly<z.infer<typeof exposedPortSchema>>;
 export const exposedPortsSchema = z.array(exposedPortSchema).max(256);
@@ -36,7 +37,8 @@ export const publishedPortSchema = z.strictObject({
   hostPort: portNumber,
   /** The port of the container that it routes to. */
   containerPort: portNumber,
-  protocol: protocolSchema.default('tcp').describe('`tcp` or `udp`.'),
+  /** `tcp` or `udp`. */
+  protocol: protocolSchema.default('tcp'),
   /** `true`: only programs on the hosts themselves may connect, to 127.0.0.1. */
   hostOnly: z.boolean().optional(),
   /** Who may connect. Absent: everybody. */

@@ -32,10 +32,14 @@ const variable = z.strictObject({
 const run = z
   .strictObject({
     kind: z.literal('run'),
+    /** The program. Absent: the entrypoint and the command of the container. */
     path: withoutNul(1_024).min(1).optional(),
+    /** Its arguments. No shell reads them. */
     args: z.array(withoutNul(stepLimits.bytes)).max(1_024).optional(),
+    /** Where it runs. Absent: the directory of the container. */
     dir: path.optional(),
     user,
+    /** More variables. They win over those of the container. */
     env: z.array(variable).max(1_024).optional(),
     resourceLimits: z
       .strictObject({
@@ -57,42 +61,49 @@ const notAList = 'must be one step: put a list into {kind: serial, actions: […
 const notAStep = 'must be a step, such as {kind: run, path: make}';
 const kinds = 'must be run, download, upload, serial, parallel, codependent, timeout, try or emitProgress';
 
-const tree: z.ZodType<Step> = z.lazy(() =>
+/** A step, or a tree of steps. */
+export const stepTreeSchema: z.ZodType<Step> = z.lazy(() =>
   z.discriminatedUnion(
     'kind',
     [
       run,
       z.strictObject({
         kind: z.literal('download'),
+        /** The URL of a tar, tgz or zip. */
         from: url,
+        /** The directory into which it is unpacked. */
         to: path,
+        /** Such as `sha256:SUM`. */
         checksum: checksum.optional(),
         ...transfer,
       }),
       z.strictObject({
         kind: z.literal('upload'),
+        /** The file in the container. */
         from: path,
+        /** The URL that gets it. */
         to: url,
         method: z.enum(['POST', 'PUT']).optional(),
         ...transfer,
       }),
       z.strictObject({
         kind: z.enum(['serial', 'parallel', 'codependent']),
-        actions: z.array(tree).min(1, 'must have at least one step'),
+        actions: z.array(stepTreeSchema).min(1, 'must have at least one step'),
       }),
       z.strictObject({
         kind: z.literal('timeout'),
-        action: tree,
+        action: stepTreeSchema,
+        /** After this time the step is cancelled, in ms. */
         timeoutMs: z
           .number()
           .int()
           .min(1)
           .max(2 ** 31 - 1),
       }),
-      z.strictObject({ kind: z.literal('try'), action: tree }),
+      z.strictObject({ kind: z.literal('try'), action: stepTreeSchema }),
       z.strictObject({
         kind: z.literal('emitProgress'),
-        action: tree,
+        action: stepTreeSchema,
         startMessage: message,
         successMessage: message,
         failureMessagePrefix: message,
@@ -140,7 +151,7 @@ const checked = z.unknown().transform((value, context): Step => {
   };
   const excess = excessOf(value);
   if (excess !== undefined) return refuse(excess);
-  const { data, error } = tree.safeParse(value, { error: phrase });
+  const { data, error } = stepTreeSchema.safeParse(value, { error: phrase });
   for (const issue of error?.issues ?? []) refuse(issue.message, issue.path);
   if (data === undefined) return z.NEVER;
   return JSON.stringify(data).length > stepLimits.bytes
@@ -148,5 +159,5 @@ const checked = z.unknown().transform((value, context): Step => {
     : data;
 });
 
-/** Programs that walk the schemas see one value here, and no endless tree. */
+// Programs that walk the schemas see one value here, and no endless tree.
 export const stepSchema = checked as z.ZodType<Step, Step>;

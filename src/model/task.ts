@@ -27,6 +27,7 @@ const specShape = {
   ...workloadShape,
   /** Name of the task: letters, digits, `_` and `-`, at most 128. */
   guid: taskGuidSchema,
+  /** The application whose volumes and services it uses. */
   domain: domainNameSchema.default(defaultDomain),
   placement: placementSchema,
   /** File in the container whose content is the result of the task, at most 51,200 bytes. */

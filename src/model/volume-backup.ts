@@ -104,8 +104,11 @@ const line = (max: number) =>
 
 /** What opens a repository. The vault keeps it. */
 export const backupKeysSchema = z.strictObject({
+  /** The password of the repository. */
   password: line(1_024),
+  /** The login for a target in S3. */
   s3: z.strictObject({ keyId: line(256), secret: line(1_024), region: line(64).optional() }).optional(),
+  /** The login for a target over SFTP. */
   ssh: z
     .strictObject({
       /** A private key without a passphrase. */

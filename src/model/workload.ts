@@ -55,6 +55,7 @@ export const workloadShape = {
   main: stepSchema.optional(),
   /** Replaces the image's ENTRYPOINT. Then the image's CMD does not count either. Empty: it has none. */
   entrypoint: z.array(z.string().max(131_072)).max(1_024).optional(),
+  /** Environment variables. */
   env: z.array(envVarSchema).max(1_024).default([]),
   /** The secrets that it gets, by name and version. */
   secrets: secretUsesSchema.optional(),

@@ -8,7 +8,7 @@ import { cellLinkPath, cellLinkQuerySchema, cellStreamPath } from '../../src/api
 import { type RouteName, routes, streamQuerySchema, watchQuerySchema } from '../../src/api/endpoints.ts';
 import { cellImagePath, copyQuerySchema, pushQuerySchema } from '../../src/api/images/image-copies.ts';
 import { logQuerySchema } from '../../src/api/logs/log-search.ts';
-import { backupPath, metricsPath, socketPaths } from '../../src/api/paths.ts';
+import { backupPath, metricsPath, openApiPath, socketPaths } from '../../src/api/paths.ts';
 import { exportQuerySchema, importQuerySchema } from '../../src/api/volumes/backup-routes.ts';
 import type { Right } from '../../src/model/identity.ts';
 import { eventStreamQuerySchema } from '../../src/server/http/watch.ts';
@@ -78,6 +78,7 @@ export function allTargets(): readonly Target[] {
     socket('socket:stream', `${cellStreamPath}:id`, 'cell', z.object({}), z.object({ id: z.string() })),
     socket('socket:image', cellImagePath, 'cell', copyQuerySchema),
     plain('backup', backupPath, 'admin'),
+    plain('openapi', openApiPath, 'read'),
     plain('metrics', metricsPath, 'read'),
   ];
 }

@@ -1,5 +1,6 @@
 /** All rows, in the order in which they are played. */
 
+import { openApiRow } from './api/rows.ts';
 import type { ListedRow, Playable, Testbed } from './definition.ts';
 import { containerdStore, podman4, podman5 } from './engines/rows.ts';
 import { followRow } from './follow/rows.ts';
@@ -135,7 +136,7 @@ export const rows: readonly ListedRow[] = [
     lostWithS3,
     upgradeFromRelease,
   ]),
-  ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow]),
+  ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow, openApiRow]),
   ...on(testbeds.insideOneHost, [watchedImagesRow, sinksRow]),
   ...on(
     testbeds.sharedVm,

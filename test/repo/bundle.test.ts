@@ -66,6 +66,12 @@ test('a server loads nodemailer only for a mail', () => {
   expect(['src/daemon/server.ts', 'node/send-mail.ts'].map(hasMailer)).toEqual([false, true]);
 });
 
+test('the OpenAPI document is a file beside the program, and in no part of it', () => {
+  const read = (file: string): string => readFileSync(join(folder, file), 'utf8');
+  expect(read('reference/openapi.json')).toContain('"operationId"');
+  expect(parts().filter((part) => read(part).includes('operationId'))).toEqual([]);
+});
+
 test('a cell loads the code that sends only for a sink', () => {
   const ofSinks = (source: string): string[] =>
     loadedWith([partOf(source)]).flatMap((each) => /src\/agent\/sinks\/(.*)/.exec(each)?.[1] ?? []);

@@ -48,13 +48,19 @@ export const alertRoutes = {
   addAlertChannel: {
     ...paths.addAlertChannel,
     body: z.strictObject({
+      /** Name of the channel. */
       name: guidSchema.optional(),
+      /** Where the messages go, with the login if there is one. */
       url: z.string().max(4_096),
+      /** What kind of service is there. */
       kind: z.enum(channelKinds).optional(),
+      /** Recipients of mail. Absent: the login. */
       to: z.array(z.string().max(254)).max(100).optional(),
+      /** Sender of mail. */
       from: z.string().max(254).optional(),
       /** A private CA, as PEM. */
       ca: z.string().max(65_536).optional(),
+      /** Only alerts about these applications. Empty: all. */
       applications: z.array(domainNameSchema).max(100).default([]),
       /** The lowest severity that the channel gets. */
       severity: z.enum(['error', 'warning']).default('warning'),
@@ -85,8 +91,11 @@ export const alertRoutes = {
   muteAlerts: {
     ...paths.muteAlerts,
     body: z.strictObject({
+      /** What to mute. Absent: everything. */
       target: target.optional(),
+      /** For how long, in ms. */
       forMs: z.number().int().min(1_000, 'must be 1 s or more').max(muteMaxMs, 'must be at most 30 days'),
+      /** A note for your colleagues. */
       reason: z.string().max(200).optional(),
     }),
     response: written.extend({ mute: muteSchema, notes }),
@@ -94,7 +103,10 @@ export const alertRoutes = {
   /** Ends the mute of `target`. Without one, it ends all mutes. */
   unmuteAlerts: {
     ...paths.unmuteAlerts,
-    query: z.object({ target: target.optional() }),
+    query: z.object({
+      /** As in the mute. Absent: all mutes. */
+      target: target.optional(),
+    }),
     response: written.extend({ ended: z.array(muteSchema) }),
   },
 } as const;

@@ -49,7 +49,10 @@ export const applicationRoutes = {
   getApplicationSpec: {
     ...paths.getApplicationSpec,
     params,
-    query: z.strictObject({ revision: z.coerce.number().int().min(1).optional() }),
+    query: z.strictObject({
+      /** Absent: as it runs now. */
+      revision: z.coerce.number().int().min(1).optional(),
+    }),
     response: z.object({ revision: revisionNumberSchema, spec: applicationSpecSchema }),
   },
   /** What `applyApplication` would change. What that would refuse is refused here too. */
@@ -79,7 +82,10 @@ export const applicationRoutes = {
   removeApplication: {
     ...paths.removeApplication,
     params,
-    query: z.strictObject({ forget: z.stringbool().default(false) }),
+    query: z.strictObject({
+      /** `true`: also delete its history and its secrets. */
+      forget: z.stringbool().default(false),
+    }),
     response: begun,
   },
   /** Asks every cell for its Swarm node, for these Docker volumes, and for the containers that run on them. */
@@ -88,7 +94,11 @@ export const applicationRoutes = {
   importSecret: {
     ...paths.importSecret,
     params: z.object({ name: secretNameSchema }),
-    body: z.strictObject({ cellId: cellIdSchema, ...swarmSecretShape }),
+    body: z.strictObject({
+      /** The cell of the container. */
+      cellId: cellIdSchema,
+      ...swarmSecretShape,
+    }),
     response: z.object({ revision: z.number(), version: z.number() }),
   },
 } as const;

@@ -80,7 +80,12 @@ export const authRoutes = {
   changeGrants: {
     ...paths.changeGrants,
     params: z.object({ name: applicationNameSchema }),
-    body: z.strictObject({ add: grantListsSchema.prefault({}), remove: grantListsSchema.prefault({}) }),
+    body: z.strictObject({
+      /** The grants to give. */
+      add: grantListsSchema.prefault({}),
+      /** The grants to take back. */
+      remove: grantListsSchema.prefault({}),
+    }),
     response: z.object({ grants: grantListsSchema }),
   },
   /** Certificates that the cluster has signed. */
@@ -97,7 +102,10 @@ export const authRoutes = {
   /** A host confirms that it uses the new CAs. */
   confirmTrust: {
     ...paths.confirmTrust,
-    body: z.strictObject({ epoch: z.number().int().min(0) }),
+    body: z.strictObject({
+      /** The trust epoch of those CAs. */
+      epoch: z.number().int().min(0),
+    }),
     response: written,
   },
   /** How far a change of the CAs is, and which hosts have not confirmed it. */
@@ -110,7 +118,10 @@ export const authRoutes = {
    */
   finishRotation: {
     ...paths.finishRotation,
-    body: z.strictObject({ force: z.boolean() }),
+    body: z.strictObject({
+      /** `true`: also while a host still uses the old CAs. */
+      force: z.boolean(),
+    }),
     response: written.extend({ tokens: z.array(z.string()) }),
   },
   /** Rolls back to the old CAs. */
@@ -120,7 +131,10 @@ export const authRoutes = {
     ...paths.revokeCertificates,
     params: z.object({ which: z.string() }),
     /** A server is also removed from the store. `force` as in `removeServer`. */
-    query: z.strictObject({ force: z.stringbool().default(false) }),
+    query: z.strictObject({
+      /** As in `removeServer`. */
+      force: z.stringbool().default(false),
+    }),
     response: z.object({ revision: z.number(), serials: z.array(z.string()), wasServer: z.boolean() }),
   },
 } as const;

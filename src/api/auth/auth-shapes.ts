@@ -17,9 +17,13 @@ const addresses = z
   .max(64);
 
 export const joinRequestSchema = z.strictObject({
+  /** The id in the join token. */
   tokenId: z.string().max(64),
+  /** The secret in the join token. */
   secret: z.string().max(128),
+  /** What the host wants to be. */
   role: z.enum(tokenRoles),
+  /** Name of the host. */
   name: cellIdSchema,
   addresses,
   /** Certificate requests, PEM. */
@@ -46,37 +50,54 @@ export const hostCertificatesSchema = z.object({
 });
 export type IssuedHost = z.infer<typeof hostCertificatesSchema>;
 
-export const renewRequestSchema = z.strictObject({ addresses, request: pem, storeRequest: pem.optional() });
+export const renewRequestSchema = z.strictObject({
+  addresses,
+  /** A certificate request, as PEM. */
+  request: pem,
+  /** The request for etcd. Only servers send it. */
+  storeRequest: pem.optional(),
+});
 
 export const tokenRequestSchema = z.strictObject({
+  /** What hosts may become with it. */
   role: z.enum(tokenRoles),
+  /** For how long it is valid, in ms. */
   ttlMs: z
     .number()
     .int()
     .min(60_000, 'must be at least a minute')
     .max(30 * dayMs, 'must be at most 30 days'),
+  /** How many hosts may join with it. */
   uses: z.number().int().min(1).max(1_000),
 });
 
 export const tokenViewSchema = tokenSchema.omit({ secretHash: true });
 
 export const userRequestSchema = z.strictObject({
+  /** Name of the user. */
   name: cellIdSchema,
+  /** What the user may do. */
   role: z.enum(userRoles),
+  /** `true`: the user may also enter containers. */
   console: z.boolean(),
   /** Limits a viewer or an operator to this application. */
   application: applicationNameSchema.optional(),
+  /** For how long the certificate is valid, in ms. */
   ttlMs: z
     .number()
     .int()
     .min(60_000, 'must be at least a minute')
     .max(365 * dayMs, 'must be at most 365 days'),
+  /** A certificate request, as PEM. */
   request: pem,
   /** `true`: the user can renew the certificate. Otherwise access ends with it. */
   renews: z.boolean().default(false),
 });
 
-export const enterRequestSchema = z.strictObject({ request: pem });
+export const enterRequestSchema = z.strictObject({
+  /** A certificate request, as PEM. */
+  request: pem,
+});
 
 export const userCertificateSchema = z.object({
   clusterId: z.string(),

@@ -26,7 +26,10 @@ export const serverRoutes = {
   removeServer: {
     ...paths.removeServer,
     params: z.object({ server: z.string().min(1).max(300) }),
-    body: z.strictObject({ force: z.boolean().default(false) }),
+    body: z.strictObject({
+      /** `true`: also if the cluster then survives fewer losses. If only this server has their key, the secrets are lost. */
+      force: z.boolean().default(false),
+    }),
     response: z.object({ revision: z.number(), change: quorumChangeSchema }),
   },
   /**
@@ -49,6 +52,7 @@ export const serverRoutes = {
   listRecordsAfter: {
     ...paths.listRecordsAfter,
     query: z.object({
+      /** The newest format that the release reads. */
       format: z.coerce
         .number()
         .int()
@@ -60,7 +64,12 @@ export const serverRoutes = {
   /** A new server asks to join the store. It may ask again. */
   joinServer: {
     ...paths.joinServer,
-    body: z.strictObject({ server: z.string().min(1), peerUrl: z.string().url() }),
+    body: z.strictObject({
+      /** Name of its host. */
+      server: z.string().min(1),
+      /** Where the other members of etcd reach it. */
+      peerUrl: z.string().url(),
+    }),
     /** The value for etcd's `--initial-cluster` on the new server. */
     response: z.object({ clusterId: z.string(), initialCluster: z.string() }),
   },

@@ -97,7 +97,10 @@ export const clusterBackupRoutes = {
   coverVolume: {
     ...paths.coverVolume,
     params: volumeParams,
-    body: z.strictObject({ isCovered: z.boolean() }),
+    body: z.strictObject({
+      /** `false`: they leave it out. */
+      isCovered: z.boolean(),
+    }),
     response: z.object({}),
   },
 } as const;

@@ -4,6 +4,7 @@ import { brainSettingsSchema, cellLabelsSchema, cellSpecSchema } from '../../mod
 import { defaults } from '../../model/defaults.ts';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 
+/** Why. Everybody who looks at the cell sees it. */
 const reason = z.string().max(1_024).default('');
 const maxDeadlineMs = 30 * 86_400_000;
 

@@ -40,6 +40,7 @@ export const followRoutes = {
           value: z.string().regex(/^[!-~]{1,4096}$/, 'must be one line without a space'),
         })
         .optional(),
+      /** The public keys of the SSH server. */
       hostKeys: z.array(hostKeySchema).min(1).max(16).optional(),
       /** A private CA for HTTPS, as PEM. */
       ca: z.string().max(65_536).optional(),
@@ -56,14 +57,22 @@ export const followRoutes = {
   approveFollow: {
     ...paths.approveFollow,
     params,
-    body: z.strictObject({ commit: commitSchema, basis: z.string().max(64) }),
+    body: z.strictObject({
+      /** From the answer of `planFollow`. */
+      commit: commitSchema,
+      /** From its plan. */
+      basis: z.string().max(64),
+    }),
     response: written,
   },
   /** `sync` and `resume` compare the newest commit with what runs, also if it has failed before. */
   steerFollow: {
     ...paths.steerFollow,
     params,
-    body: z.strictObject({ order: z.enum(['pause', 'resume', 'sync']) }),
+    body: z.strictObject({
+      /** What to do. */
+      order: z.enum(['pause', 'resume', 'sync']),
+    }),
     response: written,
   },
   /** Ends the following, and deletes the key or the token. The application runs on. */

@@ -79,6 +79,7 @@ export const upkeepRoutes = {
     ...paths.rebootHost,
     params,
     body: z.strictObject({
+      /** The step to take. */
       step: z.enum(['begin', 'continue', 'reboot']),
       /** From the plan. Nothing happens to a host that has booted since. */
       hostBoot: z.string().regex(/^[\w-]{1,64}$/),
@@ -91,14 +92,20 @@ export const upkeepRoutes = {
   planHostRemoval: {
     ...paths.planHostRemoval,
     params,
-    query: z.object({ force: z.stringbool().default(false) }),
+    query: z.object({
+      /** As in `removeServer`. */
+      force: z.stringbool().default(false),
+    }),
     response: removalPlanSchema,
   },
   /** `begin` drains the host for its removal, without a deadline. `continue` only says what is left there. */
   drainForRemoval: {
     ...paths.drainForRemoval,
     params,
-    body: z.strictObject({ step: z.enum(['begin', 'continue']) }),
+    body: z.strictObject({
+      /** The step to take. */
+      step: z.enum(['begin', 'continue']),
+    }),
     response: progress,
   },
 } as const;

@@ -54,25 +54,39 @@ export const imageListRoutes = {
   /** Asks the cells which images they have. `silent`: the cells that did not say. */
   listImages: {
     ...paths.listImages,
-    query: z.object({ cell: cellIdSchema.optional() }),
+    query: z.object({
+      /** Only this cell. */
+      cell: cellIdSchema.optional(),
+    }),
     response: imageListSchema,
   },
   /** The images that Skep has brought to the cells, and that nothing names. `silent`: the cells that did not say. */
   listUnusedImages: {
     ...paths.listUnusedImages,
-    query: z.object({ cell: cellIdSchema.optional() }),
+    query: z.object({
+      /** Only this cell. */
+      cell: cellIdSchema.optional(),
+    }),
     response: imageListSchema,
   },
   /** Removes those among `ids` that are still unused, from one cell or from all. `rows`: what is gone. */
   pruneImages: {
     ...paths.pruneImages,
-    body: z.strictObject({ ids: z.array(digestSchema).max(prunedAtOnce), cell: cellIdSchema.optional() }),
+    body: z.strictObject({
+      /** From the answer of `listUnusedImages`. */
+      ids: z.array(digestSchema).max(prunedAtOnce),
+      /** Only this cell. */
+      cell: cellIdSchema.optional(),
+    }),
     response: imageListSchema,
   },
   /** What was last pushed under a name. `id` is absent if nothing was. `isOnCells`: a cell that answers still has it. */
   getPushedImage: {
     ...paths.getPushedImage,
-    query: z.object({ image: z.string().min(1).max(1_024) }),
+    query: z.object({
+      /** Name of the image. */
+      image: z.string().min(1).max(1_024),
+    }),
     response: z.object({ id: z.string().optional(), isOnCells: z.boolean() }),
   },
   /**
@@ -84,6 +98,7 @@ export const imageListRoutes = {
     body: z.strictObject({
       /** A name, or at least 12 digits of an id. */
       image: z.string().min(1).max(1_024),
+      /** Only this cell. */
       cell: cellIdSchema.optional(),
     }),
     response: z.object({ removed: z.array(z.string()), failed: cellReasons }),

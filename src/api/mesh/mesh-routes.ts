@@ -19,8 +19,11 @@ export const meshRoutes = {
   setMeshHost: {
     ...paths.setMeshHost,
     body: z.strictObject({
+      /** Its key for WireGuard. */
       publicKey: meshKeySchema,
+      /** Its address in the mesh. */
       address: z.ipv4(),
+      /** Where other hosts reach it. Absent: it is behind NAT. */
       endpoint: meshEndpointSchema.optional(),
     }),
     response: meshListSchema,
@@ -31,7 +34,12 @@ export const meshRoutes = {
    */
   syncMesh: {
     ...paths.syncMesh,
-    body: z.strictObject({ report: meshReportSchema, known: z.string().max(64).optional() }),
+    body: z.strictObject({
+      /** What it sees of its peers. */
+      report: meshReportSchema,
+      /** The `version` of the last answer. */
+      known: z.string().max(64).optional(),
+    }),
     response: z.object({
       version: z.string(),
       news: z.object({ list: meshListSchema, sights: z.array(peerViewSchema) }).optional(),

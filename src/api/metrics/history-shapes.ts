@@ -82,6 +82,7 @@ export const cellHistorySchema = z.object({
 export type CellHistory = Readonly<z.infer<typeof cellHistorySchema>>;
 
 export const historyQuerySchema = z.object({
+  /** What the series are about. */
   kind: z.enum(seriesKinds),
   /** `web` also stands for its instances. Absent: all. */
   name: z.string().min(1).max(1_000).optional(),
@@ -91,12 +92,15 @@ export const historyQuerySchema = z.object({
   since: z.coerce.number().pipe(time).optional(),
   /** Absent: now. */
   until: z.coerce.number().pipe(time).optional(),
+  /** The length of the period, without `since`. */
   minutes: z.coerce.number().int().min(1).max(527_040).default(60),
   /** Each series has at most so many points. */
   points: z.coerce.number().int().min(1).max(pointsMax).default(60),
   /** Replaces `points`. A period may have 1,440 steps. */
   stepMinutes: z.coerce.number().int().min(1).max(527_040).optional(),
+  /** Which series come first. */
   sort: z.enum(seriesOrders).default('cpu'),
+  /** How many series the answer may have. */
   limit: z.coerce.number().int().min(1).max(seriesMax).default(100),
 });
 export type HistoryQuery = z.infer<typeof historyQuerySchema>;

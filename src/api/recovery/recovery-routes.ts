@@ -48,7 +48,9 @@ export const recoveryRoutes = {
   continueRecovery: {
     ...paths.continueRecovery,
     body: z.strictObject({
+      /** Each volume with its cell and its backup. */
       volumes: z.array(volumeOrderSchema).max(100).default([]),
+      /** `true`: instances may start. */
       start: z.boolean().default(false),
     }),
     response: z.object({}),

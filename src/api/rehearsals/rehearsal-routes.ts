@@ -45,7 +45,10 @@ export const rehearsalRoutes = {
   /** Rehearsals and drills, the newest first. */
   listRehearsals: {
     ...paths.listRehearsals,
-    query: z.strictObject({ domain: domainNameSchema.optional() }),
+    query: z.strictObject({
+      /** Only those of this application. */
+      domain: domainNameSchema.optional(),
+    }),
     response: z.object({ revision: z.number(), rows: z.array(rehearsalSchema) }),
   },
   /** One rehearsal or drill with its report. `id` is its name. */

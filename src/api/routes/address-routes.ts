@@ -30,7 +30,12 @@ export const addressRoutes = {
   addAddress: {
     ...paths.addAddress,
     params,
-    body: z.strictObject({ interface: interfaceSchema.optional(), force: z.boolean().default(false) }),
+    body: z.strictObject({
+      /** The network interface that gets it. Absent: each host chooses. */
+      interface: interfaceSchema.optional(),
+      /** `true`: do not check that it is free. */
+      force: z.boolean().default(false),
+    }),
     response: z.object({ revision: z.number() }),
   },
   /** Takes the address away from the edge hosts. */

@@ -13,18 +13,18 @@ import { serviceTraceSchema } from '../services/service-shapes.ts';
 import { routeCertificateViewSchema } from './certificate-view.ts';
 import { edgeGapSchema, trafficShape } from './edge-shapes.ts';
 
+/** `shop.example.com/api`, or for TCP `:5432` or `db.example.com:443`. */
 const name = z.string().min(1).max(2_048);
 const port = routeTargetSchema.shape.port.optional();
 const weight = routeTargetSchema.shape.weight.unwrap().optional();
+/** The LRPs that get the requests. Each has `guid`, and may have `port` and `weight`. */
 const targets = z
   .array(z.strictObject({ guid: processGuidSchema, port, weight }))
   .min(1)
   .max(16);
 
 const changeSchema = z.strictObject({
-  /** `shop.example.com/api`, or for TCP `:5432` or `db.example.com:443`. */
   name,
-  /** Each has `guid`, and may have `port` and `weight`. */
   targets: targets.optional(),
   /** For the targets that name none. */
   port,
@@ -36,6 +36,7 @@ const changeSchema = z.strictObject({
   maxBodyBytes: field.maxBodyBytes.nullable(),
   rateLimit: field.rateLimit.nullable(),
   users: field.users.unwrap().min(1).nullish(),
+  /** Names of users to remove. */
   removeUsers: z.array(z.string().max(64)).max(256).optional(),
   allowFrom: field.allowFrom.unwrap().min(1).nullish(),
   requestHeaders: field.requestHeaders.nullable(),
@@ -114,7 +115,11 @@ export const edgeRoutes = {
   /** The routes with their metrics, and the edge hosts. With `name`: only this route. With `guid`: those of an LRP. */
   listRoutes: {
     ...paths.listRoutes,
-    query: z.object({ name: name.optional(), guid: processGuidSchema.optional() }),
+    query: z.object({
+      name: name.optional(),
+      /** Only the routes to this LRP. */
+      guid: processGuidSchema.optional(),
+    }),
     response: listSchema,
   },
   /** Adds a route. If it routes to these LRPs already, it gets the settings. If it routes to others: `ResourceExists`. */
@@ -130,13 +135,21 @@ export const edgeRoutes = {
   /** Fails if an LRP, which need not exist yet, could not have this route. It changes nothing. */
   checkRoute: {
     ...paths.checkRoute,
-    query: z.object({ name, guid: processGuidSchema }),
+    query: z.object({
+      name,
+      /** Name of the LRP. */
+      guid: processGuidSchema,
+    }),
     response: z.object({ name: z.string() }),
   },
-  /** Follows a request for a name or URL to the instances. With `tryPorts`, another host connects to each edge host. */
+  /** Follows a request for a name or URL to the instances. */
   traceRoute: {
     ...paths.traceRoute,
-    query: z.object({ name, tryPorts: z.stringbool().default(false) }),
+    query: z.object({
+      name,
+      /** `true`: another host connects to each edge host. */
+      tryPorts: z.stringbool().default(false),
+    }),
     response: z.object({ route: routeViewSchema, steps: serviceTraceSchema.shape.steps }),
   },
   /** Chooses the edge hosts (null: the servers), and the load balancers in front of them. What is absent stays. */

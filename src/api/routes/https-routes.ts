@@ -23,7 +23,9 @@ export const httpsRoutes = {
   addRouteCertificate: {
     ...paths.addRouteCertificate,
     body: z.strictObject({
+      /** The certificate with its chain, as PEM. */
       certificate: pem,
+      /** Its private key, as PEM. */
       key: pem,
       /** `true`: also if it lacks a host that the old one serves. */
       force: z.boolean().default(false),
@@ -49,15 +51,21 @@ export const httpsRoutes = {
   setHttpsSettings: {
     ...paths.setHttpsSettings,
     body: z.strictObject({
+      /** The ACME directory of the CA. */
       directory: z
         .url({ protocol: /^https$/, error: 'must be a URL that begins with https://' })
         .max(512)
         .nullable()
         .optional(),
+      /** What signs the directory's own HTTPS, as PEM. */
       ca: pem.nullable().optional(),
+      /** Where the CA can reach you. */
       email: z.email('must be an e-mail address').max(254).nullable().optional(),
+      /** Internal domains for which Skep asks the directory too. */
       acmeFor: domains.nullable().optional(),
+      /** Public domains that Skep's own CA signs. */
       internalFor: domains.nullable().optional(),
+      /** Addresses that forward to edge hosts, but only from outside. */
       natAddresses: z.array(ipAddressSchema).max(64).nullable().optional(),
       /** The DNS provider of lego that proves wildcards. */
       dns: dnsProviderSchema.nullable().optional(),

@@ -41,14 +41,20 @@ export type SecretView = z.infer<typeof secretViewSchema>;
 
 const one = {
   params: z.object({ name: secretNameSchema }),
-  query: z.strictObject({ kind: secretKindSchema.default('secret') }),
+  query: z.strictObject({
+    /** Whether the name is that of a secret or a file. */
+    kind: secretKindSchema.default('secret'),
+  }),
 };
 
 export const secretRoutes = {
   /** Secrets and files by name, with their versions and users. */
   listSecrets: {
     ...paths.listSecrets,
-    query: z.strictObject({ kind: secretKindSchema.optional() }),
+    query: z.strictObject({
+      /** Only secrets, or only files. */
+      kind: secretKindSchema.optional(),
+    }),
     response: z.object({ revision: z.number(), rows: z.array(secretViewSchema) }),
   },
   /** One secret or file, with its versions and users. */
@@ -76,7 +82,10 @@ export const secretRoutes = {
   readFile: {
     ...paths.readFile,
     params: one.params,
-    query: z.strictObject({ version: z.coerce.number().int().min(1).optional() }),
+    query: z.strictObject({
+      /** Absent: the newest. */
+      version: z.coerce.number().int().min(1).optional(),
+    }),
     response: z.object({ version: z.number().int(), base64: z.string() }),
   },
 } as const;

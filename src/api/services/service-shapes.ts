@@ -13,8 +13,11 @@ export const serviceViewSchema = z.object({
 export type ServiceView = Readonly<z.infer<typeof serviceViewSchema>>;
 
 export const serviceQueryShape = {
+  /** Only those of this application. */
   domain: z.string().optional(),
+  /** Only this LRP. */
   guid: z.string().optional(),
+  /** `true`: the cells count the open connections. */
   connections: z.stringbool().default(false),
   /** `true`: the answer also says where the ports and rights of these services are not in force. */
   lacks: z.stringbool().default(false),

@@ -31,7 +31,9 @@ export const sinkRoutes = {
   addSink: {
     ...paths.addSink,
     body: z.strictObject({
+      /** Name of the sink. */
       name: guidSchema.optional(),
+      /** Where the lines go, with the login if there is one. */
       url: z.string().max(4_096),
       /** Loki gets it as `X-Scope-OrgID`. */
       tenant: z
@@ -40,6 +42,7 @@ export const sinkRoutes = {
         .optional(),
       /** A private CA, as PEM. */
       ca: z.string().max(65_536).optional(),
+      /** Only the lines of these applications. Empty: all. */
       applications: z.array(domainNameSchema).max(100).default([]),
       /** `true`: it replaces the sink of that name, and continues where that one is. */
       replace: z.boolean().default(false),

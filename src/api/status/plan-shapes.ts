@@ -11,20 +11,40 @@ const cellsMax = 10_000;
 export const planRequestSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('scale'),
+    /** Name of the LRP. */
     guid: processGuidSchema,
+    /** How many instances it would have. */
     instances: z.number().int().min(0).max(maxInstances),
   }),
   /** Everything on these cells moves elsewhere. */
-  z.strictObject({ kind: z.literal('drain'), cells: z.array(cellIdSchema).min(1).max(cellsMax) }),
+  z.strictObject({
+    kind: z.literal('drain'),
+    /** Names of cells. */
+    cells: z.array(cellIdSchema).min(1).max(cellsMax),
+  }),
   /** These cells are lost at once. */
-  z.strictObject({ kind: z.literal('loseCells'), cells: z.array(cellIdSchema).min(1).max(cellsMax) }),
-  z.strictObject({ kind: z.literal('loseZone'), zone: z.string().min(1).max(128) }),
+  z.strictObject({
+    kind: z.literal('loseCells'),
+    /** Names of cells. */
+    cells: z.array(cellIdSchema).min(1).max(cellsMax),
+  }),
+  z.strictObject({
+    kind: z.literal('loseZone'),
+    /** All its cells are lost at once. */
+    zone: z.string().min(1).max(128),
+  }),
   z.strictObject({
     kind: z.literal('rebalance'),
+    /** How many instances to move at most. */
     maxMoves: z.number().int().min(1).max(10_000).default(100),
   }),
   /** The same fields as `startUpdate`. What that would refuse is refused here too. */
-  z.strictObject({ kind: z.literal('update'), guid: processGuidSchema, ...updateShape }),
+  z.strictObject({
+    kind: z.literal('update'),
+    /** Name of the LRP. */
+    guid: processGuidSchema,
+    ...updateShape,
+  }),
 ]);
 export type PlanRequest = z.infer<typeof planRequestSchema>;
 
@@ -107,11 +127,11 @@ export const planSchema = z.object({
 });
 export type Plan = z.infer<typeof planSchema>;
 
-/**
- * `ifInstances`: the number of instances that somebody was shown before they decided. If the LRP has another one now,
- * the answer is `ResourceConflict`, and nothing changes.
- */
-export const ifShownSchema = z.object({ ifInstances: z.coerce.number().int().min(0).optional() });
+/** What somebody was shown before they decided. */
+export const ifShownSchema = z.object({
+  /** If the LRP has another number of instances now, the answer is `ResourceConflict`. */
+  ifInstances: z.coerce.number().int().min(0).optional(),
+});
 
 const lossSchema = z.object({
   /** The cell or the zone. */

@@ -136,7 +136,10 @@ export const rolloutRoutes = {
   /** Moves instances until the cells are evenly used. `ResourceConflict` while another rebalance is in progress. */
   rebalance: {
     ...paths.rebalance,
-    body: z.strictObject({ maxMoves: z.number().int().min(1).max(rebalanceMovesMax).default(100) }),
+    body: z.strictObject({
+      /** How many instances to move at most. */
+      maxMoves: z.number().int().min(1).max(rebalanceMovesMax).default(100),
+    }),
     response: z.object({ revision: z.number(), plan: planSchema }),
   },
   /** Ends a rebalance. What has not moved stays. `left` of `asked` moves had not ended. */

@@ -55,7 +55,10 @@ export const undoRoutes = {
   planUndo: {
     ...paths.planUndo,
     params,
-    query: z.strictObject({ to: z.coerce.number().int().min(1).optional() }),
+    query: z.strictObject({
+      /** The definition to return to. */
+      to: z.coerce.number().int().min(1).optional(),
+    }),
     response: undoPlanSchema,
   },
   /**
@@ -66,8 +69,11 @@ export const undoRoutes = {
     ...paths.startUndo,
     params,
     body: z.strictObject({
+      /** From the plan. */
       from: definitionNumberSchema,
+      /** From the plan. */
       to: definitionNumberSchema,
+      /** The ids of the snapshots in the plan. */
       snapshots: z.array(drawnIdSchema).max(1_000),
     }),
     response: z.object({ job: z.string() }),
@@ -88,7 +94,10 @@ export const undoRoutes = {
   useVolumeSet: {
     ...paths.useVolumeSet,
     params: volumeParams,
-    body: z.strictObject({ set: drawnIdSchema }),
+    body: z.strictObject({
+      /** The id of the copy, from `listVolumeSets`. */
+      set: drawnIdSchema,
+    }),
     response: z.object({ job: z.string().optional() }),
   },
 } as const;

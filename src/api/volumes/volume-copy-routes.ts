@@ -38,7 +38,10 @@ export const volumeCopyRoutes = {
   moveVolume: {
     ...paths.moveVolume,
     params: volumeParams,
-    body: z.strictObject({ cell: cellIdSchema }),
+    body: z.strictObject({
+      /** Its new home. */
+      cell: cellIdSchema,
+    }),
     response: z.object({ job: z.string(), from: cellIdSchema, volumes }),
   },
   /** The host directories, `VOLUME`s and backups that stay on its home when it gets another one. `expires`: the cell deletes that data after some days. */
@@ -63,7 +66,9 @@ export const volumeCopyRoutes = {
     body: z.strictObject({
       everyMs: everyMs.unwrap().optional(),
       pauseLimitMs: pauseLimitMs.unwrap().optional(),
+      /** The cell for the copy. Null: Skep chooses one. */
       cell: cellIdSchema.nullable().optional(),
+      /** `true`: begin a refresh. */
       now: z.boolean().optional(),
     }),
     response: z.object({ job: z.string().optional(), volumes }),
@@ -82,7 +87,10 @@ export const volumeCopyRoutes = {
   takeOverVolume: {
     ...paths.takeOverVolume,
     params: volumeParams,
-    body: z.strictObject({ copies: z.array(z.string().max(64)).min(1).max(1_000) }),
+    body: z.strictObject({
+      /** Their ids, from `getTakeover`. */
+      copies: z.array(z.string().max(64)).min(1).max(1_000),
+    }),
     response: takeoverSchema,
   },
 } as const;

@@ -8,7 +8,12 @@ import { waysSchema } from '../status/way-shape.ts';
 import { keptDataSchema, keptParams } from './kept-data.ts';
 
 /** Names one volume in a path. */
-export const volumeParams = z.object({ domain: domainNameSchema, name: volumeNameSchema });
+export const volumeParams = z.object({
+  /** The application of the volume. */
+  domain: domainNameSchema,
+  /** Name of the volume. */
+  name: volumeNameSchema,
+});
 
 const problemSchema = z.object({
   severity: z.enum(['error', 'warning']),
@@ -62,7 +67,12 @@ export const volumeRoutes = {
    */
   listVolumes: {
     ...paths.listVolumes,
-    query: z.strictObject({ domain: z.string().optional(), cell: z.string().optional() }),
+    query: z.strictObject({
+      /** Only those of this application. */
+      domain: z.string().optional(),
+      /** Only those whose home it is. */
+      cell: z.string().optional(),
+    }),
     response: z.object({
       revision: z.number(),
       rows: z.array(volumeViewSchema),
@@ -79,8 +89,11 @@ export const volumeRoutes = {
     ...paths.createVolume,
     params: volumeParams,
     body: z.strictObject({
+      /** The cell that holds its data. */
       home: cellIdSchema.optional(),
+      /** A volume driver of Docker, with its options. */
       driver: volumeDriverSchema.optional(),
+      /** `true`: it starts empty, although data of its name is known. */
       empty: z.boolean().optional(),
     }),
     response: z.object({ revision: z.number(), volume: volumeViewSchema, isNew: z.boolean() }),
@@ -93,8 +106,11 @@ export const volumeRoutes = {
     ...paths.removeVolume,
     params: volumeParams,
     query: z.strictObject({
+      /** Delete only the copy with this id. */
       set: drawnIdSchema.optional(),
+      /** `true`: also while it is used, if its home is away. */
       lost: z.stringbool().default(false),
+      /** Only if the volume has this id. */
       ifId: drawnIdSchema.optional(),
     }),
     response: z.object({ revision: z.number() }),
@@ -122,7 +138,12 @@ export const volumeRoutes = {
   recoverKeptData: {
     ...paths.recoverKeptData,
     params: keptParams,
-    body: z.strictObject({ domain: domainNameSchema, name: volumeNameSchema }),
+    body: z.strictObject({
+      /** The application of the new volume. */
+      domain: domainNameSchema,
+      /** Name of the new volume. */
+      name: volumeNameSchema,
+    }),
     response: z.object({}),
   },
   /** Deletes kept data before its time. */

@@ -16,6 +16,16 @@ import { backupSettingsSchema } from '../../model/volume-backup.ts';
 import type { Path } from '../read/finding.ts';
 import { isObject, type Spot } from './spot.ts';
 
+/**
+ * A schema that also takes a short form, which `expand` turns into the whole one.
+ * @param shortForm its JSON Schema, for editors
+ */
+const withShortForm = <T extends z.ZodType>(
+  shortForm: object,
+  expand: (value: unknown) => unknown,
+  whole: T,
+) => z.preprocess(expand, whole).meta({ shortForm });
+
 const variables = z.array(z.string().min(1)).default([]);
 
 export const projectExtensionSchema = z.strictObject({
@@ -35,7 +45,8 @@ const {
   targets: _all,
   ...settings
 } = routeShape;
-const routeSchema = z.preprocess(
+const routeSchema = withShortForm(
+  { type: 'string' },
   (route) => (typeof route === 'string' ? { name: route } : route),
   z.strictObject({
     /** As `skep route add` takes it. */
@@ -65,13 +76,12 @@ const lrpFields = Object.keys(desiredLrpSpecSchema.shape).filter(
 
 const scheduleSchema = serviceScheduleSchema.omit({ name: true }).extend({
   // YAML makes a number of `[sleep, 5]`.
-  command: z
-    .preprocess(
-      (words) =>
-        Array.isArray(words) ? words.map((word) => (typeof word === 'object' ? word : `${word}`)) : words,
-      serviceScheduleSchema.shape.command,
-    )
-    .optional(),
+  command: withShortForm(
+    { type: 'array', items: { type: ['string', 'number', 'boolean'] }, minItems: 1 },
+    (words) =>
+      Array.isArray(words) ? words.map((word) => (typeof word === 'object' ? word : `${word}`)) : words,
+    serviceScheduleSchema.shape.command,
+  ).optional(),
 });
 
 /** YAML makes a number of `5` in `args: [5]`. `3.10` would lose its zero, so it needs quotes. */
@@ -87,9 +97,12 @@ const stepsSchema = z.preprocess(
 );
 
 export const serviceExtensionSchema = z.strictObject({
+  /** The names under which clients reach it, such as `shop.example.com`. */
   routes: z.array(routeSchema).default([]),
   canary: updateSchema.shape.canary,
+  /** Higher is placed first. */
   priority: prioritySchema,
+  /** Skep changes the number of instances with the load. */
   autoscale: autoscaleSchema
     .refine(({ min, max }) => min <= max, 'must not have min above max')
     .refine(
@@ -98,15 +111,25 @@ export const serviceExtensionSchema = z.strictObject({
       'needs requests or cpuPercent: the load that one instance should take',
     )
     .optional(),
-  watchImage: z
-    .preprocess((value) => (value === true ? {} : value || undefined), watchImageSchema.optional())
-    .optional(),
+  /** Skep asks the registry for a newer image of the same series. `true`: it reports one, and updates nothing. */
+  watchImage: withShortForm(
+    { type: ['boolean', 'null'] },
+    (value) => (value === true ? {} : value || undefined),
+    watchImageSchema.optional(),
+  ).optional(),
+  /** Skep keeps so many log lines of each container in a second, and drops the rest. */
   logLinesPerSecond: logRateSchema,
-  logBytesPerSecond: z
-    .preprocess((value) => (typeof value === 'string' ? (logBytesIn(value) ?? value) : value), logRateSchema)
-    .optional(),
+  /** The same for the bytes of those lines, such as `64K`. */
+  logBytesPerSecond: withShortForm(
+    { type: 'string', pattern: '^[0-9.]+ ?[kmgKMG]?[iI]?[bB]?$' },
+    (value) => (typeof value === 'string' ? (logBytesIn(value) ?? value) : value),
+    logRateSchema,
+  ).optional(),
+  /** How its instances are replaced. */
   update: updateSchema.optional(),
+  /** Steps that run first, to their end. */
   setup: stepsSchema.optional(),
+  /** Steps that run in place of the command. */
   main: stepsSchema.optional(),
   /** A program of the user's machine makes the image, in place of `docker build`. */
   build: z
@@ -127,7 +150,8 @@ export const serviceExtensionSchema = z.strictObject({
   reload: z
     .record(
       z.string(),
-      z.preprocess(
+      withShortForm(
+        { type: 'string', pattern: '^(SIG|sig)?(HUP|USR[12]|WINCH|hup|usr[12]|winch)$' },
         (name) => (typeof name === 'string' ? name.toUpperCase().replace(/^(SIG)?/, 'SIG') : name),
         reloadSignalSchema,
       ),
@@ -145,14 +169,16 @@ export type ServiceExtension = z.infer<typeof serviceExtensionSchema>;
 const backupSchema = z.strictObject(backupSettingsSchema.shape).partial().required({ target: true });
 export type BackupExtension = z.infer<typeof backupSchema>;
 
-const volumeExtensionSchema = z.strictObject({
+export const volumeExtensionSchema = z.strictObject({
   /** `true`: each instance has a volume of its own. `false`: all share one. */
   each: z.boolean().optional(),
+  /** Keeps a copy on another cell. `false`: none. */
   standby: applicationShape.volumes.unwrap().element.shape.standby,
-  backup: backupSchema.optional(),
+  /** Backs it up to a target of its own. `off` and `on` say whether the backups of the cluster hold it. */
+  backup: backupSchema.meta({ shortForm: { enum: ['off', 'on'] } }).optional(),
 });
 
-const coverSchema = volumeExtensionSchema.extend({ backup: z.enum(['off', 'on']) });
+const coverSchema = volumeExtensionSchema.extend({ backup: z.enum(['off', 'on']).optional() });
 
 /** Each form of `backup` has its own schema, so that a finding names the wrong field. */
 export function volumeExtensionOf(volume: { readonly [key: `x-${string}`]: unknown }, spot: Spot) {

@@ -47,8 +47,10 @@ const tags = z
   .default([]);
 
 const deviceSchema = z.strictObject({
-  name: deviceNameSchema.describe('Name for `--device`. Devices of one kind have the same name.'),
-  path: absolutePath.describe('Device file on the host, or a link to it.'),
+  /** Name for `--device`. Devices of one kind have the same name. */
+  name: deviceNameSchema,
+  /** Device file on the host, or a link to it. */
+  path: absolutePath,
   /** Where the container finds it. Default: the same path. */
   containerPath: absolutePath.optional(),
   /** How many containers may use it at once. */

@@ -29,6 +29,7 @@ import { ViewHub } from '../views/hub.ts';
 import { serveBackup } from './backup.ts';
 import { errorAnswers, parseBodies, translate } from './errors.ts';
 import { refuseBrowsers } from './identify.ts';
+import { serveOpenApi } from './openapi.ts';
 import { operations } from './operations.ts';
 import { type ApiOptions, starting } from './options.ts';
 import { type RefusalLog, refusalLog } from './refusal-log.ts';
@@ -79,6 +80,7 @@ export function createApi(composed: ApiOptions): Api {
   answers.install(app);
   for (const name of Object.keys(routes) as RouteName[]) addRoute(app, options, name);
   serveBackup(app, options);
+  serveOpenApi(app);
   const upgrades = serveUpgrades(options, views, refusals);
   return {
     app,

@@ -4,13 +4,11 @@
  */
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
-import { backupPath } from '../../api/paths.ts';
+import { backupMime, backupPath } from '../../api/paths.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Right } from '../../model/identity.ts';
 import { backupsOf } from '../quorum/store.ts';
 import { type ApiOptions, starting } from './options.ts';
-
-const backupMime = 'application/x-skep-backup';
 
 export function serveBackup(app: FastifyInstance, options: ApiOptions): void {
   // A backup contains everything, also the keys of the CAs.

@@ -150,6 +150,7 @@ const parts = [
   'src',
   'scripts',
   'packaging',
+  'docs/reference',
   'install.sh',
 ];
 

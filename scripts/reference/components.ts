@@ -1,0 +1,102 @@
+/** Gives shapes the names of their constants, and keeps each once: `lrpViewSchema` becomes `LrpView`. */
+import { stepTreeSchema } from '../../src/model/step.ts';
+import { type Constant, schemaConstants } from './comment-marks.ts';
+import { mapShape, type Shape, shapeOf, without } from './shape.ts';
+
+/** One use of schemas, such as requests or answers. */
+export interface Dialect {
+  readonly io: 'input' | 'output';
+  /** Ends the names of its objects. */
+  readonly suffix: string;
+  /** Changes each shape, from the inside out. */
+  adapt(shape: Shape): Shape;
+}
+
+const capitalized = (text: string): string =>
+  text.replace(/(?:^|[^a-zA-Z\d]+)(.?)/g, (_, letter: string) => letter.toUpperCase());
+
+/** A name that says little outside its file, or that another file has too, begins with the topic of the file. */
+function nameOf({ name, file, isExported }: Constant): string {
+  const own = capitalized(name.replace(/Schema$/, ''));
+  const topic = capitalized(file.replace(/(-shapes|-routes)?\.ts$/, ''));
+  const isTaken = schemaConstants.some((one) => one.name === name && one.file !== file && one.isExported);
+  const isVague = !isExported && /^[A-Z][a-z]*$/.test(own);
+  if (!isVague && !isTaken) return own;
+  return topic.endsWith(own) ? topic : own.startsWith(topic) ? own : topic + own;
+}
+
+export class Components {
+  readonly #prefix: string;
+  readonly #shapes = new Map<string, Shape>();
+
+  /** @param prefix of references, such as `#/definitions/` */
+  constructor(prefix: string) {
+    this.#prefix = prefix;
+  }
+
+  get all(): Record<string, Shape> {
+    return Object.fromEntries([...this.#shapes].toSorted(([a], [b]) => (a < b ? -1 : 1)));
+  }
+
+  /** Returns the shape with a reference in place of everything that has a name. */
+  share(shape: Shape, dialect: Dialect): Shape {
+    return mapShape(shape, (one) => this.#shareOne(one, dialect));
+  }
+
+  #shareOne(shape: Shape, dialect: Dialect): Shape {
+    const { constant, description, default: byDefault, shortForm } = shape;
+    const body = dialect.adapt(without(shape, 'constant', 'description', 'default', 'shortForm'));
+    const shared = this.#reference(body, constant, dialect) ?? body;
+    const isRepeated = shared.$ref !== undefined && description === constant?.comment;
+    return {
+      ...(description !== undefined && !isRepeated && { description }),
+      ...(shortForm === undefined ? shared : { anyOf: [dialect.adapt(shortForm), shared] }),
+      ...(byDefault !== undefined && dialect.io === 'input' && { default: byDefault }),
+    };
+  }
+
+  /** Undefined: the shape stays where it is. */
+  #reference(body: Shape, constant: Constant | undefined, dialect: Dialect): Shape | undefined {
+    if (constant?.name === 'stepSchema' && constant.isExported) return this.#steps(dialect);
+    // The tree of steps is the only schema that holds itself.
+    if (body.$ref === '#') return { $ref: `${this.#prefix}Step${dialect.suffix}` };
+    if (constant === undefined || !(body.properties ?? body.oneOf ?? body.enum)) return undefined;
+    const name = constant.name === 'stepTreeSchema' ? 'Step' : nameOf(constant);
+    return this.#add(name + (body.enum ? '' : dialect.suffix), {
+      ...(constant.comment !== undefined && { description: constant.comment }),
+      ...this.#withNamedOptions(body, name, dialect),
+    });
+  }
+
+  /** `stepSchema` checks the depth before it calls the schema of the tree, so it has no shape of its own. */
+  #steps(dialect: Dialect): Shape {
+    return without(this.share(shapeOf(stepTreeSchema, dialect.io), dialect), 'description');
+  }
+
+  /** Each option of a union gets a name, such as `CheckHttp`, so that a client knows the type by its `kind`. */
+  #withNamedOptions(union: Shape, name: string, { suffix }: Dialect): Shape {
+    if (union.discriminator === undefined || union.oneOf === undefined) return union;
+    const { propertyName } = union.discriminator;
+    const mapping: Record<string, string> = {};
+    const oneOf = union.oneOf.map((option) => {
+      const tag = this.#resolve(this.#resolve(option).properties?.[propertyName] ?? {});
+      const values = (tag.enum ?? [tag.const]).map(String);
+      const named = option.$ref ? option : this.#add(name + capitalized(values[0] ?? '') + suffix, option);
+      for (const value of values) mapping[value] = named.$ref ?? '';
+      return named;
+    });
+    return { ...union, oneOf, discriminator: { propertyName, mapping } };
+  }
+
+  #resolve(shape: Shape): Shape {
+    return this.#shapes.get(shape.$ref?.slice(this.#prefix.length) ?? '') ?? shape;
+  }
+
+  #add(name: string, shape: Shape): Shape {
+    const before = this.#shapes.get(name) ?? shape;
+    if (JSON.stringify(before) !== JSON.stringify(shape))
+      throw new Error(`two different schemas would be called ${name}: rename one of their constants`);
+    this.#shapes.set(name, shape);
+    return { $ref: this.#prefix + name };
+  }
+}

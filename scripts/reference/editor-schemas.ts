@@ -1,0 +1,111 @@
+/** JSON schemas for the files that people write: `x-skep` in a Compose file, and `agent.yaml`. */
+import type { z } from 'zod';
+import {
+  contentExtensionSchema,
+  projectExtensionSchema,
+  serviceExtensionSchema,
+  volumeExtensionSchema,
+} from '../../src/compose/translate/extension.ts';
+import { agentConfigSchema } from '../../src/daemon/core/agent-config.ts';
+import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
+import { Components, type Dialect } from './components.ts';
+import { mapValues, type Shape, shapeOf, without } from './shape.ts';
+
+/** The newest draft that all editors know. */
+const draft = 'http://json-schema.org/draft-07/schema#';
+const prefix = '#/definitions/';
+
+const definitionsOf = ({ all }: Components) => mapValues(all, (shape) => without(shape, 'discriminator'));
+
+export function agentSchema(): object {
+  const components = new Components(prefix);
+  // The agent fills in the name of its host.
+  const shape = shapeOf(agentConfigSchema.partial({ name: true }), 'input');
+  return {
+    $schema: draft,
+    title: 'Settings of a Skep agent',
+    ...components.share(shape, { io: 'input', suffix: '', adapt: (one) => one }),
+    definitions: definitionsOf(components),
+  };
+}
+
+const variable: Shape = {
+  description: 'Text with a variable, such as `${PORT}`.',
+  type: 'string',
+  pattern: '\\$',
+};
+const word: Shape = { type: ['string', 'integer', 'boolean'] };
+
+/** Nobody can check a value before its variables are replaced. */
+function withVariables(shape: Shape): Shape {
+  const types = [shape.type].flat();
+  const isChecked =
+    (shape.pattern ?? shape.enum ?? shape.format) !== undefined ||
+    types.some((type) => type === 'integer' || type === 'number' || type === 'boolean');
+  return isChecked ? { anyOf: [shape, { $ref: `${prefix}Variable` }] } : shape;
+}
+
+/** A step takes numbers in `args`, and as the values of `env`. */
+function withWords(shape: Shape): Shape {
+  const { properties } = shape;
+  if (properties?.['kind']?.const !== 'run') return shape;
+  const entry = { type: 'object', properties: { name: { type: 'string' }, value: word } };
+  const env = {
+    ...properties['env'],
+    items: { ...entry, required: ['name', 'value'], additionalProperties: false },
+  };
+  return { ...shape, properties: { ...properties, args: { ...properties['args'], items: word }, env } };
+}
+
+const compose: Dialect = {
+  io: 'input',
+  suffix: '',
+  adapt: (shape) =>
+    shape.properties ? withWords({ additionalProperties: false, ...shape }) : withVariables(shape),
+};
+
+/** Each field may be left out, and null removes it. */
+function overrides(shape: Shape): Shape {
+  const properties = mapValues(shape.properties ?? {}, (field) => ({
+    ...(field.description !== undefined && { description: field.description }),
+    anyOf: [without(field, 'description', 'default'), { type: 'null' }],
+  }));
+  return { ...without(shape, 'constant', 'required'), properties };
+}
+
+/** The reader checks the fields of `lrp` only when it has the whole LRP. `placement` and `service` are merged. */
+function serviceShape(): Shape {
+  const service = shapeOf(serviceExtensionSchema, 'input');
+  const { lrp = {} } = service.properties ?? {};
+  const { properties: fields = {} } = shapeOf(desiredLrpSpecSchema, 'input');
+  const properties = mapValues(lrp.properties ?? {}, (_, name) =>
+    name === 'placement' || name === 'service' ? overrides(fields[name] ?? {}) : (fields[name] ?? {}),
+  );
+  return { ...service, properties: { ...service.properties, lrp: overrides({ ...lrp, properties }) } };
+}
+
+/** It says nothing about the keys of Compose itself, so it works beside the schema of Compose. */
+export function composeSchema(): object {
+  const components = new Components(prefix);
+  const input = (schema: z.ZodType): Shape => shapeOf(schema, 'input');
+  const extended = (shape: Shape) => ({
+    'x-skep': {
+      description: 'What Skep can do and Compose cannot say.',
+      anyOf: [components.share(shape, compose), { type: 'null' }],
+    },
+  });
+  const section = (shape: Shape): Shape => ({ additionalProperties: { properties: extended(shape) } });
+  return {
+    $schema: draft,
+    title: 'x-skep in a Compose file',
+    type: 'object',
+    properties: {
+      ...extended(input(projectExtensionSchema)),
+      services: section(serviceShape()),
+      volumes: section(input(volumeExtensionSchema)),
+      secrets: section(input(contentExtensionSchema)),
+      configs: section(input(contentExtensionSchema)),
+    },
+    definitions: { ...definitionsOf(components), Variable: variable },
+  };
+}

@@ -1,0 +1,281 @@
+/** The OpenAPI document of the HTTP API, from the table of routes. */
+import type { z } from 'zod';
+import { type RouteName, routes } from '../../src/api/endpoints.ts';
+import {
+  backupMime,
+  backupPath,
+  type Limit,
+  metricsPath,
+  openApiPath,
+  type Path,
+  requestIdHeader,
+  staleHeader,
+  ticketHeader,
+} from '../../src/api/paths.ts';
+import { errorCatalogue } from '../../src/base/core/errors.ts';
+import { version } from '../../src/base/node/version.ts';
+import { defaultPorts } from '../../src/model/defaults.ts';
+import { mayDoInApplication, type Right, type Role, roles, rolesWith } from '../../src/model/identity.ts';
+import { commentsOfObjects } from './comment-marks.ts';
+import { Components, type Dialect } from './components.ts';
+import { mapValues, type Shape, shapeOf, without } from './shape.ts';
+
+export interface Parameter {
+  readonly name: string;
+  readonly in: 'path' | 'query';
+  readonly required: boolean;
+  readonly description: string | undefined;
+  readonly schema: Shape;
+}
+
+type Content = Readonly<Record<string, { readonly schema: Shape }>>;
+
+export interface Operation {
+  readonly operationId: string;
+  readonly tags: readonly string[];
+  readonly description: string;
+  readonly 'x-internal': boolean;
+  readonly 'x-right': Right;
+  readonly 'x-roles': readonly Role[];
+  readonly 'x-limit': Limit | undefined;
+  readonly parameters: readonly Parameter[] | undefined;
+  readonly requestBody: { readonly content: Content } | undefined;
+  readonly responses: { readonly 200: { readonly content: Content } };
+}
+
+export interface OpenApi {
+  readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
+  readonly components: { readonly schemas: Readonly<Record<string, Shape>> };
+}
+
+interface Route extends Path {
+  readonly name: string;
+  readonly comment: string;
+  readonly params?: z.ZodType;
+  readonly query?: z.ZodType;
+  readonly body?: z.ZodType;
+  readonly response?: z.ZodType;
+  /** The answer of a route that has no `response`. */
+  readonly content?: Content;
+}
+
+export const json = 'application/json';
+const bytes = { schema: { type: 'string', format: 'binary' } };
+
+/** What the server answers beside the table of routes. */
+const otherRoutes: readonly Route[] = [
+  {
+    name: 'getOpenApi',
+    comment: 'The OpenAPI document of the server that answers.',
+    method: 'GET',
+    path: openApiPath,
+    right: 'read',
+    limit: 'caller',
+    content: { [json]: { schema: { type: 'object' } } },
+  },
+  {
+    name: 'getMetrics',
+    comment: 'The metrics of the server that answers, for Prometheus.',
+    method: 'GET',
+    path: metricsPath,
+    right: 'read',
+    content: { 'text/plain': { schema: { type: 'string' } } },
+  },
+  {
+    name: 'downloadBackup',
+    comment:
+      'Makes a backup of the store, and sends it. If that fails, the last line is missing or says why.',
+    method: 'GET',
+    path: backupPath,
+    right: 'admin',
+    isInternal: true,
+    // Generators know only the second name for bytes.
+    content: { [backupMime]: bytes, 'application/octet-stream': bytes },
+  },
+];
+
+/** Without a format, generators choose 32 bits, which hold no time in ms. */
+function withNumberFormat(shape: Shape): Shape {
+  if (shape.type === 'integer') return { ...shape, format: 'int64' };
+  return shape.type === 'number' ? { ...shape, format: 'double' } : shape;
+}
+
+/** The server refuses a field that it does not know, also where the schema would only drop it. */
+const requests: Dialect = {
+  io: 'input',
+  suffix: 'Input',
+  adapt: (shape) => withNumberFormat(shape.properties ? { additionalProperties: false, ...shape } : shape),
+};
+
+const limits = 'minimum exclusiveMinimum maximum minLength maxLength pattern maxItems propertyNames format';
+
+/** Answers have types and no limits: a later release adds fields, and a viewer gets masks in place of some texts. */
+const answers: Dialect = {
+  io: 'output',
+  suffix: '',
+  adapt(shape) {
+    const loose = without(shape, ...(limits.split(' ') as (keyof Shape)[]));
+    const open = shape.additionalProperties === false ? without(loose, 'additionalProperties') : loose;
+    return withNumberFormat(withHiddenValues(open));
+  },
+};
+
+/** `withoutValues` and `withEnvSince` add these to whatever has variables. */
+function withHiddenValues(shape: Shape): Shape {
+  if (shape.properties?.['env']?.type !== 'array' || 'kind' in shape.properties) return shape;
+  const envHidden = { description: 'Only for viewers: each `value` in `env` is empty.', type: 'boolean' };
+  const envSince = {
+    description:
+      'Only for viewers, in a list of definitions: the oldest one in which each variable has its value.',
+    type: 'array',
+    items: withNumberFormat({ type: 'integer' }),
+  };
+  return { ...shape, properties: { ...shape.properties, envHidden, envSince } };
+}
+
+const codes = Object.entries(errorCatalogue);
+const statuses = [...new Set(codes.map(([, { status }]) => status))].toSorted((a, b) => a - b);
+const codeList = (some: typeof codes): string => some.map(([code]) => `\`${code}\``).join(', ');
+const text = (description: string): Shape => ({ description, type: 'string' });
+const schemaPrefix = '#/components/schemas/';
+
+const errorShapes: Readonly<Record<string, Shape>> = {
+  ErrorAnswer: {
+    type: 'object',
+    properties: { error: { $ref: `${schemaPrefix}ErrorBody` } },
+    required: ['error'],
+  },
+  ErrorBody: {
+    type: 'object',
+    properties: {
+      code: {
+        ...text(`Another try can help with ${codeList(codes.filter(([, { retryable }]) => retryable))}.`),
+        enum: codes.map(([code]) => code),
+      },
+      message: text('What went wrong, for people.'),
+      field: text('The first wrong field of the request.'),
+      hint: text('What to do about it.'),
+      violations: {
+        description: 'All wrong fields of the request.',
+        type: 'array',
+        items: {
+          type: 'object',
+          properties: { field: { type: 'string' }, message: { type: 'string' } },
+          required: ['field', 'message'],
+        },
+      },
+    },
+    required: ['code', 'message'],
+  },
+};
+
+const errorAnswer = (status: number) => ({
+  description: codeList(codes.filter(([, error]) => error.status === status)),
+  content: { [json]: { schema: { $ref: `${schemaPrefix}ErrorAnswer` } } },
+});
+
+const headers = {
+  [requestIdHeader]: 'Logs and events name this id. A request may bring its own in the same header.',
+  [staleHeader]: 'The answer may be old. The value says why, percent-encoded.',
+};
+
+/** Their values travel as text. So the types are those that the server makes of it. */
+function parametersOf(schema: z.ZodType | undefined, place: Parameter['in'], components: Components) {
+  if (schema === undefined) return [];
+  const { required = [] } = shapeOf(schema, 'input');
+  return Object.entries(shapeOf(schema, 'output').properties ?? {}).map(([name, field]): Parameter => {
+    const shape = components.share(field, requests);
+    const { description } = shape;
+    return {
+      name,
+      in: place,
+      required: required.includes(name),
+      description,
+      schema: without(shape, 'description'),
+    };
+  });
+}
+
+function rolesOf({ right, limit }: Route): Role[] {
+  const limited = limit === undefined ? [] : roles.filter((role) => mayDoInApplication([role], right));
+  return right === 'none' ? [] : [...rolesWith(right), ...limited];
+}
+
+function operationOf(route: Route, components: Components): Operation {
+  const contentOf = (schema: z.ZodType, dialect: Dialect): Content => ({
+    [json]: { schema: components.share(shapeOf(schema, dialect.io), dialect) },
+  });
+  const allowed = rolesOf(route);
+  const parameters = [
+    ...parametersOf(route.params, 'path', components),
+    ...parametersOf(route.query, 'query', components),
+  ];
+  const answer = {
+    description: 'Success.',
+    headers: mapValues(headers, (_, name) => ({ $ref: `#/components/headers/${name}` })),
+    content: route.response ? contentOf(route.response, answers) : (route.content ?? {}),
+  };
+  const errors = statuses.map((status) => [status, { $ref: `#/components/responses/${status}` }] as const);
+  const requestBody = route.body && { required: true, content: contentOf(route.body, requests) };
+  return {
+    operationId: route.name,
+    tags: [route.path.replace(/^\/(v1\/)?|(?<=\w)[/.].*/g, '')],
+    description: `${route.comment}\n\nRoles: ${allowed.join(', ') || 'none is needed'}.`,
+    'x-internal': route.isInternal === true,
+    'x-right': route.right,
+    'x-roles': allowed,
+    'x-limit': route.limit,
+    ...(route.right === 'none' && { security: [] }),
+    parameters: parameters.length > 0 ? parameters : undefined,
+    requestBody,
+    responses: { 200: answer, ...Object.fromEntries(errors) },
+  };
+}
+
+function allRoutes(): Route[] {
+  const listed = (Object.keys(routes) as RouteName[]).map((name): Route => {
+    const comment = commentsOfObjects.get(routes[name]);
+    if (comment === undefined) throw new Error(`the route ${name} needs a comment above it`);
+    return { ...(routes[name] as Path), name, comment };
+  });
+  return [...listed, ...otherRoutes].toSorted((a, b) => a.path.localeCompare(b.path, 'en'));
+}
+
+const about = `The HTTP API of a Skep cluster. Every server answers it.
+
+\`x-internal\` marks what only Skep's own hosts and commands should call. \`x-roles\` lists the roles of which the caller needs one.
+
+A request with an unknown field is refused. An answer of a later release may have more fields, and more values in an enum. WebSockets are not in this file: see http.md.`;
+
+export function openApi(): OpenApi {
+  const components = new Components(schemaPrefix);
+  const paths: Record<string, Record<string, Operation>> = {};
+  for (const route of allRoutes()) {
+    const path = route.path.replace(/:(\w+)/g, '{$1}');
+    paths[path] = { ...paths[path], [route.method.toLowerCase()]: operationOf(route, components) };
+  }
+  const document = {
+    openapi: '3.1.0',
+    info: { title: 'Skep', version: version(), description: about },
+    servers: [
+      { url: `https://{server}:${defaultPorts.api}`, variables: { server: { default: '127.0.0.1' } } },
+    ],
+    security: [{ certificate: [] }, { ticket: [] }],
+    paths,
+    components: {
+      securitySchemes: {
+        certificate: { type: 'mutualTLS', description: 'The certificate and the key from `skep user add`.' },
+        ticket: {
+          type: 'apiKey',
+          in: 'header',
+          name: ticketHeader,
+          description: 'Only on the local socket. The route `challenge` gives it.',
+        },
+      },
+      headers: mapValues(headers, (description) => ({ description, schema: { type: 'string' } })),
+      responses: Object.fromEntries(statuses.map((status) => [status, errorAnswer(status)])),
+      schemas: { ...errorShapes, ...components.all },
+    },
+  };
+  return document;
+}

@@ -1,0 +1,117 @@
+/** docs/reference/openapi.json and http.md say what the table of routes says. reference.test.ts keeps them current. */
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import { describe, expect, test } from 'vitest';
+import { z } from 'zod';
+import type { OpenApi, Operation } from '../../scripts/reference/openapi.ts';
+import { mapShape, type Shape } from '../../scripts/reference/shape.ts';
+import { currentPage } from '../../scripts/reference.ts';
+import { type RouteName, routes } from '../../src/api/endpoints.ts';
+
+const text = currentPage('docs/reference/openapi.json');
+const api = JSON.parse(text) as OpenApi;
+const names = Object.keys(routes) as RouteName[];
+const { schemas } = api.components;
+
+const pathOf = (name: RouteName): string => routes[name].path.replace(/:(\w+)/g, '{$1}');
+const operationOf = (name: RouteName) =>
+  api.paths[pathOf(name)]?.[routes[name].method.toLowerCase()] as Operation;
+const bodyOf = (name: RouteName): Shape =>
+  operationOf(name).requestBody?.content['application/json']?.schema ?? {};
+const resolve = (shape: Shape): Shape => schemas[shape.$ref?.split('/').at(-1) ?? ''] ?? shape;
+
+/** Asks zod itself, and not the generator. */
+function fieldsOf(schema: unknown): string[] {
+  if (schema === undefined) return [];
+  if (schema instanceof z.ZodUnion) return schema.options.flatMap(fieldsOf);
+  return Object.keys((schema as z.ZodObject).shape);
+}
+
+function requestFields(name: RouteName) {
+  const { params, query, body } = routes[name] as { params?: unknown; query?: unknown; body?: unknown };
+  return { params: fieldsOf(params), query: fieldsOf(query), body: fieldsOf(body) };
+}
+
+test('the document has each field of each request', () => {
+  const found = names.map((name) => {
+    const { parameters = [] } = operationOf(name);
+    const inPlace = (place: string) => parameters.filter((one) => one.in === place).map((one) => one.name);
+    const options = resolve(bodyOf(name)).oneOf ?? [bodyOf(name)];
+    const body = options.flatMap((option) => Object.keys(resolve(option).properties ?? {}));
+    return { name, params: inPlace('path'), query: inPlace('query'), body };
+  });
+  expect(found).toEqual(names.map((name) => ({ name, ...requestFields(name) })));
+});
+
+test('the page has each field of each request', () => {
+  const sections = currentPage('docs/reference/http.md').split('\n### ');
+  const missing = names.flatMap((name) => {
+    const section = sections.find((one) => one.startsWith(`${routes[name].method} ${pathOf(name)}\n`));
+    const { query, body } = requestFields(name);
+    const lacks = [...query, ...body].filter((field) => !section?.includes(`\n| \`${field}\` |`));
+    return section === undefined ? [name] : lacks.map((field) => `${name} ${field}`);
+  });
+  expect(missing).toEqual([]);
+});
+
+test('a route that only hosts may call is internal', () => {
+  const ofHosts = names.filter((name) => ['host', 'server', 'cell'].includes(routes[name].right));
+  expect(ofHosts).toContain('syncMesh');
+  expect(ofHosts.filter((name) => !operationOf(name)['x-internal'])).toEqual([]);
+  expect(operationOf('desireLrp')['x-internal']).toBe(false);
+});
+
+test.each<[RouteName, string[]]>([
+  ['version', []],
+  ['getLrp', ['viewer', 'operator', 'admin', 'server', 'deployer', 'observer']],
+  ['desireLrp', ['operator', 'admin']],
+  ['applyApplication', ['operator', 'admin', 'deployer']],
+  ['addUser', ['admin']],
+])('%s is for the roles %j', (name, roles) => expect(operationOf(name)['x-roles']).toEqual(roles));
+
+test('fields of one name each get their own comment', () => {
+  const descriptionOf = (type: string, field: string) => schemas[type]?.properties?.[field]?.description;
+  expect(descriptionOf('PublishedPortInput', 'hostPort')).toBe('The port that answers on every host.');
+  expect(descriptionOf('RolloutView', 'at')).toBe('When somebody asked for it, in ms since 1970.');
+  expect(descriptionOf('DefinitionView', 'at')).toBe('When somebody wrote it, in ms since 1970.');
+  // It reaches the field through `unwrap`.
+  expect(descriptionOf('UpdatedFieldsInput', 'stopGraceMs')).toBe(descriptionOf('DesiredLrp', 'stopGraceMs'));
+});
+
+test('only what may be anything has no type', () => {
+  const untyped = Object.entries(schemas).flatMap(([name, shape]) => {
+    const found: string[] = [];
+    mapShape(shape, (one) => {
+      for (const [field, { type, $ref, anyOf, oneOf, enum: values }] of Object.entries(one.properties ?? {}))
+        if ((type ?? $ref ?? anyOf ?? oneOf ?? values) === undefined) found.push(`${name} ${field}`);
+      return one;
+    });
+    return found;
+  });
+  expect(untyped).toEqual([]);
+});
+
+test('it has nothing that only JavaScript or the generator understands', () => {
+  expect(text.match(/\\\\[pP]\{|\\\\0|"prefixItems"|"constant"|"shortForm"|"\$defs"/g)).toBeNull();
+});
+
+describe('a validator agrees with the server', () => {
+  const ajv = new Ajv2020({ strict: false, validateFormats: false });
+  const validate = ajv.compile({ ...bodyOf('desireLrp'), components: { schemas } });
+  const download = { kind: 'download', from: 'https://files.example/a.tgz', to: '/app' };
+
+  test.each<[boolean, object]>([
+    [true, {}],
+    [true, { instances: 3, ports: [80, 80], checks: [{ kind: 'http', port: 80, path: '/' }] }],
+    [true, { setup: { kind: 'serial', actions: [{ kind: 'try', action: download }] } }],
+    [true, { setup: { ...download, checksum: `MD5:${'A'.repeat(32)}` } }],
+    [true, { secrets: [{ name: 'key', path: '/run/clé' }] }],
+    [false, { secrets: [{ name: 'key', path: '/run/a\nb' }] }],
+    [false, { setup: { kind: 'serial', actions: [{ kind: 'try', action: { kind: 'walk' } }] } }],
+    [false, { instances: -1 }],
+    [false, { instance: 1 }],
+    [false, { image: undefined }],
+  ])('%s: %j', (isValid, fields) => {
+    const body = { guid: 'web', image: 'demo', ...fields };
+    expect([validate(body), routes.desireLrp.body.safeParse(body).success]).toEqual([isValid, isValid]);
+  });
+});
