@@ -241,6 +241,7 @@ test.each([
     signal: stop.signal,
     onStatus: () => undefined,
     onConnection: () => undefined,
+    onMoved: () => undefined,
   });
   await clock.advance(100);
   first.status = refused;
