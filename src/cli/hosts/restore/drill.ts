@@ -3,6 +3,7 @@
 import { type Cli, isData, printData } from '../../cli.ts';
 import { escapeText } from '../../core/escape.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
+import type { HostPlan } from '../core/plan.ts';
 import { patiently } from '../install.ts';
 import { statusOf, type Visits } from '../members.ts';
 import { saveContext, whyUnusable } from '../save-context.ts';
@@ -13,9 +14,14 @@ import { type Prepared, planData } from './prepare.ts';
 import { offerWipe } from './wipe.ts';
 
 /** Returns its name. It does not become the current one, so the next command still goes to the living cluster. */
-export async function saveDrillContext(cli: Cli, server: Remote, name: string | undefined): Promise<string> {
+export async function saveDrillContext(
+  cli: Cli,
+  server: Remote,
+  hosts: readonly HostPlan[],
+  name: string | undefined,
+): Promise<string> {
   const status = await patiently(cli, cli.note, () => statusOf(server));
-  const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, name));
+  const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, name, hosts));
   const why = await whyUnusable(cli, saved, server, status);
   if (why !== undefined)
     cli.warn(escapeText(`skep: the context ${saved.name} does not work from here: ${why}`));

@@ -96,7 +96,7 @@ async function drill(
   const server = await setUpHosts(cli, visits, prepared);
   const [failures, context] = await Promise.all([
     startServices(cli, visits, server, prepared.plan),
-    saveDrillContext(cli, server, contextName),
+    saveDrillContext(cli, server, prepared.found.plan.hosts, contextName),
   ]);
   const view = await followRecovery(cli, server, progressTeller(cli));
   const tookMs = prepared.begun === undefined ? Math.round(cli.io.clock.monotonic() - startedAt) : undefined;
@@ -225,8 +225,8 @@ const addressesOf = ({ plan }: Survey, fits: (host: HostPlan) => boolean): strin
   plan.hosts
     .filter(fits)
     .flatMap(
-      ({ address = '', facts }) =>
-        [address, ...facts.addresses].find(isPublicIpv4) ?? facts.addresses[0] ?? [],
+      ({ outer, address = '', facts }) =>
+        outer ?? [address, ...facts.addresses].find(isPublicIpv4) ?? facts.addresses[0] ?? [],
     );
 
 function addressesFor({ backup, found, plan }: Prepared): Pick<Outcome, 'servers' | 'edge'> {

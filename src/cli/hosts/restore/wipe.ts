@@ -19,8 +19,9 @@ const wipeDeadlineMs = 30 * 60_000;
 
 const manual = `
 Removes what 'skep host add --restore --drill' has put on these hosts: Skep, the containers,
-the volumes, the secrets and the images of the backup. Images from registries stay. It also
-removes the context of the drill. It refuses every host that is in a real cluster.
+the volumes, the secrets and the images of the backup. Images from registries stay. A Docker
+that Skep has installed goes too, unless something else uses it. So does the context of the
+drill. It refuses every host that is in a real cluster.
 
 Example:
   $ skep host wipe root@spare-a root@spare-b`;
