@@ -19,6 +19,16 @@ import { readServers } from './serving-file.ts';
 /** ufw takes a third of a second for each rule. */
 const changeDeadlineMs = 10 * 60_000;
 
+/** The service of the agent may not write to /etc. A new route waits for this, also on a busy host. */
+const outsideService = [
+  'systemd-run',
+  '--quiet',
+  '--collect',
+  '--pipe',
+  '--property=CPUWeight=1000',
+  '/bin/sh',
+];
+
 /** Undefined: the settings leave the firewall alone. */
 export function startFirewall(context: AgentContext, signal: AbortSignal): FirewallKeeper | undefined {
   const { config, clock, certificates: tls, mesh } = context;
@@ -26,8 +36,7 @@ export function startFirewall(context: AgentContext, signal: AbortSignal): Firew
   const file = join(config.dataDir, 'firewall.json');
   const kept = existsSync(file) ? readJson(memorySchema, readFileSync(file, 'utf8')) : undefined;
   const own = config.server ? [withPort(config.address, config.ports.api)] : [];
-  // The service of the agent may not write to /etc.
-  const shell = isUnderSystemd() ? ['systemd-run', '--quiet', '--collect', '--pipe', '/bin/sh'] : ['sh'];
+  const shell = isUnderSystemd() ? outsideService : ['sh'];
   let turn = 0;
   return new FirewallKeeper({
     ...context,

@@ -26,7 +26,7 @@ export const rulesOf = (host: string): Promise<string> =>
   rig.must(
     host,
     `if command -v ufw >/dev/null; then ufw show added; ufw status; exit; fi
-    firewall-cmd --list-all | sort; firewall-cmd --permanent --list-all | sort`,
+    firewall-cmd --zone=public --list-all | sort; firewall-cmd --permanent --zone=public --list-all | sort`,
   );
 
 /** The user `admin` needs a password for sudo-rs. It needs the C library of its Debian, so reboot the host then. */

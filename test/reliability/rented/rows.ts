@@ -149,6 +149,8 @@ async function playClosedPorts(notes: Notes): Promise<void> {
     'the hosts use their private network',
     /h1 +server and cell +192\.168\.11\.2 +10\.0\.0\.11/.test(plan),
   );
+  // The first start of Docker has reloaded firewalld.
+  await rig.must('h2', 'firewall-cmd --zone=public --add-port=8026/tcp');
   await loadTestImage(three);
   await type(notes, `skep run web ${testImage} -n 3 --expose 80 --stop-grace 0s -- httpd -f -h /etc`);
   const ofThree = await rules();
