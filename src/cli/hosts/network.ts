@@ -21,6 +21,9 @@ import type { Visits } from './members.ts';
 import { type Round, tryPorts } from './try-ports.ts';
 
 const dialDeadlineMs = 3_000;
+const reportDeadlineMs = 2_000;
+
+type HostPort = Network['closedHere'][number];
 
 /** Whether all hosts reach each other at their own addresses. */
 export async function shareNetwork(cli: Cli, visits: Visits, hosts: readonly Seen[]): Promise<boolean> {
@@ -55,7 +58,7 @@ export async function lookAtNetwork(
   ];
   const ranges = [...peers.map(({ facts }) => facts.meshRange), plan.meshRange, defaultMeshRange];
   const range = plan.hasMesh ? ranges.find(Boolean) : undefined;
-  const closedHere: Network['closedHere'][number][] = [];
+  const closedHere: HostPort[] = [];
   if (!peers.some(({ isArriving }) => isArriving)) return { peers, range, tried: [], absent, closedHere };
   const more = ({ isArriving, isServer, dialled, address, outer, facts }: Peer): number[] =>
     isArriving && isServer && dialled !== undefined
@@ -66,11 +69,15 @@ export async function lookAtNetwork(
     const all = listening.flatMap((host) => more(host).map((port) => ({ host, port })));
     const isOpen = await Promise.all(all.map(({ host, port }) => answers(host.dialled ?? '', port)));
     // Its own firewall opens the ports of routes later, so they only have to arrive.
-    const willOpen = ({ host, port }: (typeof all)[number]): boolean =>
-      host.getsRules &&
-      port !== host.facts.ports.api &&
-      [...(heard.get(host) ?? [])].some((line) => line.startsWith(`syn ${port} `));
-    closedHere.splice(0, Infinity, ...all.filter((one, at) => !isOpen[at] && !willOpen(one)));
+    const mayOpen = ({ host, port }: HostPort): boolean => host.getsRules && port !== host.facts.ports.api;
+    const willOpen = (one: HostPort): boolean =>
+      mayOpen(one) && [...(heard.get(one.host) ?? [])].some((line) => line.startsWith(`syn ${one.port} `));
+    const closed = () => all.filter((one, at) => !isOpen[at] && !willOpen(one));
+    // firewalld refuses at once, before the host has told us what it saw.
+    const endsAt = cli.io.clock.monotonic() + reportDeadlineMs;
+    while (closed().some(mayOpen) && cli.io.clock.monotonic() < endsAt)
+      await cli.io.clock.sleep(100, cli.signal);
+    closedHere.splice(0, Infinity, ...closed());
   };
   const tried = await tryAll(cli, visits, { peers, range }, false, { more, meanwhile });
   return { peers, range, tried, absent, closedHere };

@@ -128,7 +128,7 @@ export function providerLines({ peers, range, absent }: Network): string[] {
   const more = absent.length === 0 ? '' : `, and ${absent.length} more: see skep hosts`;
   const hosts = `The hosts are ${listOf(addresses.flatMap((one) => one ?? []))}${more}.`;
   return [
-    "A provider's firewall must let in:",
+    "A provider's firewall must let in your ssh, and:",
     ...table(['PORTS', 'ON', 'FROM', 'FOR'], rows),
     ...(rows.some((row) => row.includes(ofCluster)) ? [`  ${hosts}`] : []),
   ];

@@ -110,7 +110,7 @@ test('the plan lists the new rules of each firewall, and warns of a port that ma
       b       ufw        the ports of its routes, such as 80 and 443  anywhere
     Warning: member, a cannot reach 7404/tcp of b (10.0.0.2): nothing arrives, so copies of volumes take a slower way.
     Not tried: the ports of away. Afterwards, type skep doctor.
-    A provider's firewall must let in:
+    A provider's firewall must let in your ssh, and:
       PORTS                             ON            FROM       FOR
       7400-7402/tcp                     member, a, b  the hosts  the API and etcd
       7404/tcp                          member, a, b  the hosts  copies of volumes
