@@ -1,5 +1,7 @@
 /** `skep host add --restore`: brings a cluster back on new hosts. The cluster keeps the progress, so a second run continues. */
+
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
+import { allEnded } from '../../../base/all-ended.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { plural, someOf } from '../../../base/core/text.ts';
 import { isPublicIpv4 } from '../../../model/ip.ts';
@@ -74,7 +76,7 @@ async function bringBack(
 ): Promise<number> {
   const { plan, found, begun } = prepared;
   const server = await setUpHosts(cli, visits, prepared);
-  const [targetFailures, imageFailures, isUsable] = await Promise.all([
+  const [targetFailures, imageFailures, isUsable] = await allEnded([
     begun?.ownsTarget === true ? [] : claimTarget(cli, server, options),
     startServices(cli, visits, server, plan),
     finish(cli, server, found.plan.hosts, contextName),
@@ -94,7 +96,7 @@ async function drill(
 ): Promise<number> {
   const startedAt = cli.io.clock.monotonic();
   const server = await setUpHosts(cli, visits, prepared);
-  const [failures, context] = await Promise.all([
+  const [failures, context] = await allEnded([
     startServices(cli, visits, server, prepared.plan),
     saveDrillContext(cli, server, prepared.found.plan.hosts, contextName),
   ]);
@@ -105,7 +107,7 @@ async function drill(
 
 /** The cells fetch the volumes while the images load. Returns what has failed. */
 async function startServices(cli: Cli, visits: Visits, server: Remote, plan: RestorePlan): Promise<string[]> {
-  const [failures] = await Promise.all([loadImages(cli, visits, plan), orderVolumes(cli, server, plan)]);
+  const [failures] = await allEnded([loadImages(cli, visits, plan), orderVolumes(cli, server, plan)]);
   await runStep(cli, server, { step: 'continue', body: { volumes: [], start: true } });
   return failures;
 }

@@ -1,0 +1,12 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { allEnded } from './all-ended.ts';
+
+test('a failure waits for the other work', async () => {
+  const order: string[] = [];
+  const slow = setImmediate().then(() => order.push('slow'));
+  await allEnded([Promise.reject(new Error('failed')), slow]).catch(({ message }: Error) =>
+    order.push(message),
+  );
+  expect(order).toEqual(['slow', 'failed']);
+});
