@@ -128,7 +128,9 @@ export class Transfer {
    *
    * @param pauseLimitMs absent: the containers have stopped
    */
-  async last(pauseLimitMs?: number): Promise<Arrival | { readonly lateMs: number | undefined }> {
+  async last(
+    pauseLimitMs?: number,
+  ): Promise<Arrival | { readonly lateMs: number | undefined; readonly expectedMs?: number | undefined }> {
     const { to } = this.#route;
     this.#text = 'copying the rest';
     const sent = await this.#order({ kind: 'last', pauseLimitMs }, ['sent', 'late']);
