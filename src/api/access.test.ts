@@ -37,6 +37,7 @@ test('what changes something needs more than to read', () => {
     'enter',
     'join',
     'plan',
+    'planStandby',
     'renewUser',
     'returnHost',
   ]);

@@ -134,6 +134,7 @@ export const paths = {
   listDataBeside: { method: 'GET', path: '/v1/volumes/:domain/:name/beside', right: 'read' },
   moveVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/move', right: 'change' },
   cancelVolumeJob: { method: 'DELETE', path: '/v1/volumes/:domain/:name/job', right: 'change' },
+  planStandby: { method: 'POST', path: '/v1/plan/standby', right: 'read' },
   setStandby: { method: 'PATCH', path: '/v1/volumes/:domain/:name/standby', right: 'change' },
   removeStandby: { method: 'DELETE', path: '/v1/volumes/:domain/:name/standby', right: 'change' },
   getTakeover: { method: 'GET', path: '/v1/volumes/:domain/:name/takeover', right: 'read' },

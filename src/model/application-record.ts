@@ -58,6 +58,8 @@ export const applySchema = z.object({
   steps: z.array(stepSchema),
   /** `true`: at the end of `down`, its history and its secrets are deleted. */
   forget: z.boolean().optional(),
+  /** `true`: its updates keep no snapshots of the volumes. It is removed at the end. */
+  noSnapshot: z.boolean().optional(),
   /** Absent: it is in progress. */
   endedAt: z.number().optional(),
 });

@@ -376,6 +376,19 @@ export const capabilities = {
     format: 1,
     fields: { rollout: ['turns.preparation'], actual: ['preparation'], definition: ['failed.neverRan'] },
   },
+  // An older server would ask the cell for the snapshot all the same.
+  waivedSnapshots: {
+    servers: 'waived-snapshots',
+    what: 'updates without a snapshot',
+    format: 4,
+    fields: { desired: ['noSnapshotFor'], application: ['apply.noSnapshot'] },
+  },
+  // Without the field the next try comes sooner. The text of the failure has the figure too.
+  declinedPauses: {
+    what: 'pauses that would not fit',
+    format: 1,
+    fields: { volume: ['standby.failed.expectedMs'] },
+  },
   portTries: { cells: 'port-tries', what: 'tries of ports', format: 1 },
   // An older cell would run the command without them.
   execOptions: { cells: 'exec-options', what: '-e and -w of skep exec', format: 1 },

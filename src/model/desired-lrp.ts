@@ -129,6 +129,8 @@ export const desiredLrpSchema = z.object({
   rehearsal: z.object({ id: z.string(), of: processGuidSchema }).optional(),
   /** The number of the definition that should run. The fields above are those of this definition. */
   generation: z.number().int().min(1),
+  /** The last update, to this definition, was told to keep no snapshot of the volumes. The next update removes it. */
+  noSnapshotFor: z.number().int().min(1).optional(),
   /** Drawn at random when the record is made. `modificationIndex` rises with every write. */
   epoch: z.string().min(1),
   modificationIndex: z.number().int().min(0),
@@ -208,6 +210,13 @@ export function redefineLrp(lrp: DesiredLrp, defined: Defined, generation: numbe
     modificationIndex: modificationIndex + 1,
     updatedAt: now,
   };
+}
+
+/** The LRP as an update to its definition leaves it. The same object when nothing changes. */
+export function withSnapshotWaiver(lrp: DesiredLrp, isWaived: boolean): DesiredLrp {
+  const { noSnapshotFor, ...rest } = lrp;
+  if (noSnapshotFor === (isWaived ? lrp.generation : undefined)) return lrp;
+  return isWaived ? { ...rest, noSnapshotFor: lrp.generation } : rest;
 }
 
 /** Marks an LRP as removed: none of its instances should run. */

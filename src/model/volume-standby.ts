@@ -2,6 +2,8 @@
 import { z } from 'zod';
 import { cellIdSchema } from './ids.ts';
 
+export const pauseLimitMaxMs = 600_000;
+
 export const standbySettingSchema = z.strictObject({
   /** How often the copy is refreshed. */
   everyMs: z
@@ -15,7 +17,7 @@ export const standbySettingSchema = z.strictObject({
     .number()
     .int()
     .min(100, 'must be at least 100 ms')
-    .max(600_000, 'must be at most 10 min')
+    .max(pauseLimitMaxMs, 'must be at most 10 min')
     .default(5_000),
   /** The cell for the copy. Absent: Skep chooses one. */
   cell: cellIdSchema.optional(),
@@ -31,7 +33,14 @@ export const standbySchema = z.object({
   /** The last pause of the containers. */
   pause: z.object({ at: z.number(), ms: z.number(), ranOut: z.boolean().optional() }).optional(),
   /** Refreshes that failed since the last complete one. `cellId`: the last of them failed on this receiver. */
-  failed: z.object({ count: z.number().int(), cellId: cellIdSchema.optional() }).optional(),
+  failed: z
+    .object({
+      count: z.number().int(),
+      cellId: cellIdSchema.optional(),
+      /** The home did not pause the containers, because it expected a pause of this length. */
+      expectedMs: z.number().optional(),
+    })
+    .optional(),
   /** The loss of the home, by its time, for which an event has offered the takeover. */
   offeredFor: z.number().optional(),
 });

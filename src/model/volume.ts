@@ -199,9 +199,13 @@ export function switchData(
   const gaps = gapsAfter(known?.kind === 'aside' ? known : volume, at, writtenUntil);
   const sets = [...volume.sets.filter(({ id }) => id !== next.id), ...old];
   const spares = volume.spares && { spares: volume.spares.filter(({ id }) => id !== next.id) };
+  // The pauses of one disk say nothing about another.
+  const moved = volume.standby &&
+    next.cellId !== home && { standby: { ...volume.standby, pause: undefined, failed: undefined } };
   return {
     ...rest,
     ...spares,
+    ...moved,
     ...(gaps && { gaps }),
     home: next.cellId,
     epoch: epoch + 1,

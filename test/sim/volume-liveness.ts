@@ -36,8 +36,9 @@ function problemOf({ hosts, world }: Cluster, volume: Volume): string | undefine
   if (!isOnDisk(home, data)) return 'has no data';
   const copy = sets.find(({ kind }) => kind === 'standby');
   const isCopied = copy?.epoch === epoch && copy.cellId !== home && isOnDisk(copy.cellId, copy.id);
-  // A pause that ran out is not repeated soon, and `skep status` says so.
-  if (!standby || isCopied || standby.pause?.ranOut === true) return undefined;
+  // A pause that does not fit is not repeated soon, and `skep status` says so.
+  if (!standby || isCopied || standby.pause?.ranOut === true || standby.failed?.expectedMs !== undefined)
+    return undefined;
   return 'has no standby copy of its data';
 }
 

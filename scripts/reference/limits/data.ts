@@ -8,6 +8,7 @@ import { copyWaitMs } from '../../../src/agent/volumes/lease.ts';
 import { snapshotPauseMs } from '../../../src/agent/volumes/open.ts';
 import { clusterLimits } from '../../../src/api/status/cluster-limits.ts';
 import { restFactor } from '../../../src/api/volumes/standby.ts';
+import { pauseBytesPerSecond } from '../../../src/api/volumes/standby-pause.ts';
 import { oldCopiesMax } from '../../../src/api/volumes/volume-jobs.ts';
 import { keptDays, keptMax } from '../../../src/model/image-data.ts';
 import { rehearsalLimits } from '../../../src/model/rehearsal.ts';
@@ -32,6 +33,10 @@ export const dataTopics: readonly Topic[] = [
       ['snapshots of a volume', count(snapshotsKept)],
       ['other users pause for a snapshot for at most', time(snapshotPauseMs)],
       ['moves at once. Others wait', count(moveKind.atOnce)],
+      [
+        'without snapshots, a plan estimates the pause of a refresh at',
+        `1 s for ${count(pauseBytesPerSecond / 2 ** 20)} MiB`,
+      ],
       ['refreshes of standby copies at once', count(standbyKind.atOnce)],
       ['the time until the next refresh is at least', `${count(restFactor)} times the last pause`],
       ['`skep status` warns when that delays a refresh by', time(graceMs.waiting)],

@@ -32,6 +32,8 @@ const requestShape = {
   adopt: z.record(volumeNameSchema, cellIdSchema).optional(),
   /** New volumes that begin empty, whatever Docker volumes the cells have. */
   empty: z.array(volumeNameSchema).max(applicationLimits.volumes).optional(),
+  /** `true`: the updates keep no snapshots of the volumes, so their data cannot be rolled back. Not for a user of one application. */
+  noSnapshot: z.boolean().optional(),
 };
 
 /** `id` names the apply in `getApplication`. Absent: there was nothing to do. */

@@ -111,6 +111,8 @@ const servicePlanSchema = z.object({
   differences: z.array(differenceSchema),
   /** Where its instances would go, which would stop, and which would find no place. */
   ...planSchema.pick({ moves: true, stops: true, unplaced: true, stopFirst: true }).shape,
+  /** The volumes of which its update keeps a snapshot, and whether the old instances run meanwhile. */
+  ...planSchema.pick({ snapshots: true, snapshotsEarly: true }).shape,
   /** Directories of the image whose data goes with the old containers. */
   deletes: z.array(z.string()),
   /** `VOLUME`s of the image whose data stays where the new instances do not look. The client then asks for the name. */
@@ -170,6 +172,8 @@ export const applicationPlanSchema = z.object({
         )
         .optional(),
       differences: z.array(differenceSchema),
+      /** How long a refresh of its standby copy would pause the containers. Only when that setting changes. */
+      pause: z.string().optional(),
     }),
   ),
   /** What changes in the application itself, such as its middlewares. */

@@ -74,6 +74,7 @@ function serviceEntry(service: ServicePlan): Entry {
     stops,
     unplaced,
     stopFirst = [],
+    snapshots = [],
     deletes,
     dialled,
   } = service;
@@ -110,6 +111,10 @@ function serviceEntry(service: ServicePlan): Entry {
     ...[...Map.groupBy(stopFirst, ({ reason }) => reason)].map(
       ([reason, all]) => `stops before the new one starts: ${listed(all.map(nameOf))} (${reason})`,
     ),
+    ...line(
+      `keeps a snapshot${service.snapshotsEarly ? ', made while the old instance runs' : ''}`,
+      snapshots,
+    ),
     ...[...Map.groupBy(unplaced, ({ refusal }) => refusal.message)].map(([message, all]) => {
       const { nearest } = all[0]?.refusal ?? {};
       return `DOES NOT FIT: ${listed(all.map(nameOf))}: ${message}${nearest ? `; nearest is ${nearest.cellId}, which lacks ${nearest.lacks}` : ''}`;
@@ -124,8 +129,9 @@ function volumeEntry({
   folder,
   differences,
   adopts = [],
+  pause,
 }: ApplicationPlan['volumes'][number]): Entry {
-  const details = differences.map(changeText);
+  const details = [...differences.map(changeText), ...(pause === undefined ? [] : [pause])];
   switch (action) {
     case 'create':
     case 'update':

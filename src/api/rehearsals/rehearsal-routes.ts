@@ -13,7 +13,7 @@ const params = z.object({ name: applicationNameSchema });
 const oneParams = z.object({ name: domainNameSchema, id: domainNameSchema });
 const pauseLimitMs = backupSettingsSchema.shape.pauseLimitMs.optional();
 
-const body = applicationRoutes.planApplication.body.extend({
+const body = applicationRoutes.planApplication.body.omit({ noSnapshot: true }).extend({
   /** The rehearsal fails rather than pause the real containers for longer. Default: 15 s. */
   pauseLimitMs,
   /** For how long the copy stays after the result, in ms. Absent: it is removed at once. */

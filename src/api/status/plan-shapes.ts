@@ -87,6 +87,8 @@ const updatePlanShape = {
   startsWithout: z.array(z.string()).optional(),
   /** The volumes of which the update keeps a snapshot. */
   snapshots: z.array(z.string()).optional(),
+  /** `true`: the cells make those snapshots while the old instances run. */
+  snapshotsEarly: z.boolean().optional(),
   /** Whether the LRP keeps running when any one cell is lost during the update. Absent: nothing of it runs. */
   survives: z.object({ cell: z.boolean(), text: z.string() }).optional(),
 };

@@ -38,6 +38,8 @@ export const updateShape = {
   stopFirst: z.boolean().default(false),
   /** `true`: each old instance stops before its replacement starts, also when both would fit. */
   noOverlap: z.boolean().optional(),
+  /** `true`: this update keeps no snapshot of the volumes, so their data cannot be rolled back. */
+  noSnapshot: z.boolean().optional(),
   /** `atOnce`, `steadyMs`, `watchMs` and `noOverlap` for the rollback, when the update fails. */
   backPace: backPaceSchema.optional(),
   /** Replace so many instances, then wait for `continue` or `abort`. */

@@ -21,6 +21,12 @@ test.each<[string, Partial<Standby>, boolean, number]>([
     false,
     100 * minute,
   ],
+  [
+    'as late, when the home has declined to pause',
+    { pause: { at, ms: 60_000 }, failed: { count: 1, expectedMs: 17_000 } },
+    true,
+    5_000_000,
+  ],
   ['later with each failure', { failed: { count: 3 } }, false, 40_000],
   ['within the interval after many failures', { failed: { count: 2_000 } }, false, 5 * minute],
 ])('a refresh is due %s', (_name, change, isInPlace, afterMs) => {

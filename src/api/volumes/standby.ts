@@ -44,7 +44,7 @@ export function refreshAt(
   standby: Standby,
   isCopyInPlace: boolean,
 ): number {
-  const { everyMs, pause, failed } = standby;
+  const { everyMs, pauseLimitMs, pause, failed } = standby;
   const copy = standbyCopyOf(volume);
   // A first copy may be from before a database has made its files. Each later one leaves a spare.
   const isFirst = volume.spares?.length === 0 && failed === undefined;
@@ -57,6 +57,9 @@ export function refreshAt(
       : 0;
   const waitMs = Math.min(everyMs, retryFirstMs * 2 ** ((failed?.count ?? 1) - 1));
   const last = volume.ended?.['copy'];
+  // Each try reads the changed files. So one that did not pause rests as long as one that ran out.
+  if (last !== undefined && failed?.expectedMs !== undefined)
+    return Math.max(due, last.at + Math.max(waitMs, restFactor * pauseLimitMs));
   return Math.max(due, rested, last === undefined ? 0 : last.at + waitMs);
 }
 

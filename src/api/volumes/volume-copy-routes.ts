@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { paths } from '../paths.ts';
+import { waysSchema } from '../status/way-shape.ts';
 import { volumeParams } from './volume-routes.ts';
 
 const { everyMs, pauseLimitMs } = standbySettingSchema.shape;
@@ -58,6 +59,22 @@ export const volumeCopyRoutes = {
     ...paths.cancelVolumeJob,
     params: volumeParams,
     response: z.object({ job: z.string(), text: z.string() }),
+  },
+  /** How long the refresh of a standby copy would pause the containers. It changes nothing. */
+  planStandby: {
+    ...paths.planStandby,
+    body: z.strictObject({
+      /** Volumes that are mounted together. They need not exist yet. */
+      volumes: z.array(z.strictObject(volumeParams.shape)).min(1).max(1_000),
+      /** Absent: the limit that the volumes have, or the default. */
+      pauseLimitMs: pauseLimitMs.unwrap().optional(),
+    }),
+    response: z.object({
+      /** The estimate, from the last pause or from the size. Absent: these volumes can have no standby copy. */
+      text: z.string().optional(),
+      /** What helps. Absent: nothing says that the pause is too long. */
+      advice: z.object({ hint: z.string(), ways: waysSchema }).optional(),
+    }),
   },
   /** Turns the standby copy on, or changes it. Absent fields stay; `cell: null` lets Skep choose. `now` begins a refresh. */
   setStandby: {

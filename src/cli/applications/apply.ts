@@ -9,6 +9,7 @@ import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { whileAnswering } from '../feeds.ts';
 import { askPlan, confirm, confirmName } from '../prompt.ts';
+import { refuseUnknownWaiver } from '../updates/snapshot-flag.ts';
 import { skipsWatch, type UntilFlag } from '../updates/until-flag.ts';
 import { applicationPlanLines, planQuestion, warningLines } from './application-prose.ts';
 import { applicationIfAny } from './find.ts';
@@ -108,6 +109,7 @@ export async function planAndApply(
 const touchedBy = ({ spec, only }: ApplyRequest) => only ?? spec?.services.map(({ name }) => name);
 
 async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promise<never> {
+  refuseUnknownWaiver(error);
   if (error instanceof SkepError && (error.field === 'only' || error.field === 'keep'))
     throw new SkepError(
       'Unavailable',

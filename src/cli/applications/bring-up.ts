@@ -13,6 +13,7 @@ import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { type RehearseFlags, rehearseRequest } from '../rehearsals/rehearse.ts';
+import { type SnapshotFlag, waiverOf } from '../updates/snapshot-flag.ts';
 import { type ApplyFlags, type Besides, planAndApply } from './apply.ts';
 import { dueBackups, setBackups, withBackups } from './backups.ts';
 import { buildImages } from './build.ts';
@@ -24,7 +25,7 @@ import { defaultLines, missingSettings } from './plan-end.ts';
 import { takeOver } from './take-over.ts';
 import { warnOfOld } from './take-over-facts.ts';
 
-export interface UpFlags extends ApplyFlags, RehearseFlags {
+export interface UpFlags extends ApplyFlags, RehearseFlags, SnapshotFlag {
   readonly rehearse?: boolean;
   readonly pull?: boolean;
   readonly adopt?: readonly string[];
@@ -51,7 +52,16 @@ export async function bringUp(cli: Cli, whole: Loaded, flags: UpFlags): Promise<
   refuseUnknownRefill(filling, refill);
   const { spec, warnings, missing } = await buildImages(cli, loaded, flags, whole.builds);
   const empty = flags.empty?.map((typed) => volumeNamed(typed, reading, spec));
-  const wish = { spec, only, keep, pull: flags.pull, refill, adopt: choicesOf(flags.adopt), empty };
+  const wish = {
+    spec,
+    only,
+    keep,
+    pull: flags.pull,
+    refill,
+    adopt: choicesOf(flags.adopt),
+    empty,
+    ...waiverOf(flags),
+  };
   if (flags.rehearse === true) {
     for (const warning of warnings) cli.warn(escapeText(`Warning: ${warning}`));
     return await rehearseRequest(cli, spec.name, wish, flags);

@@ -10,6 +10,7 @@ import { type Cli, printListing } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import type { PolicyFlags } from '../updates/policy-flags.ts';
+import { waiverOf } from '../updates/snapshot-flag.ts';
 import { planAndApply } from './apply.ts';
 import { withData } from './undo.ts';
 
@@ -97,5 +98,5 @@ export async function rollBackApplication(
   );
   if (target.text !== undefined) cli.warn(escapeText(`It failed before: ${target.text}`));
   const besides = flags.data === true ? await withData(cli, view, target) : undefined;
-  return await planAndApply(cli, name, { to: target.number }, flags, besides);
+  return await planAndApply(cli, name, { to: target.number, ...waiverOf(flags) }, flags, besides);
 }

@@ -8,6 +8,7 @@ import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect } from '../lrps/spec-flags.ts';
+import { noSnapshotOption } from '../updates/snapshot-flag.ts';
 import { untilOption } from '../updates/until-flag.ts';
 import type { UpFlags } from './bring-up.ts';
 import { printCheck } from './check.ts';
@@ -81,7 +82,8 @@ export function upCommand(host: Host): Command {
       'start this new volume empty, although its data is known; may be repeated',
       collect,
     )
-    .option('--delete-data', 'agree that data goes which an image keeps outside of volumes; else Skep asks');
+    .option('--delete-data', 'agree that data goes which an image keeps outside of volumes; else Skep asks')
+    .addOption(noSnapshotOption());
   for (const flag of composeFlags) command.addOption(new Option(flag).hideHelp());
   withFollowFlags(command)
     .addOption(untilOption())
@@ -113,7 +115,9 @@ function parseWithin(flag: string, text: string, most: string): number {
   throw new SkepError('InvalidRequest', `${flag} takes a time from 1s to ${most}`, { field: flag });
 }
 
-function refuseMix({ rehearse, keep, pauseLimit, takeOver, adopt, refill, check }: Flags): void {
+function refuseMix({ rehearse, keep, pauseLimit, takeOver, adopt, refill, check, noSnapshot }: Flags): void {
+  if (rehearse === true && noSnapshot === true)
+    throw new SkepError('InvalidRequest', '--rehearse does not go with --no-snapshot');
   if (rehearse !== true && (keep ?? pauseLimit) !== undefined)
     throw new SkepError('InvalidRequest', '--keep and --pause-limit need --rehearse');
   if (rehearse === true && (takeOver ?? adopt ?? refill ?? check) !== undefined)

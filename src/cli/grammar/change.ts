@@ -14,6 +14,7 @@ const readingPosts: readonly RouteName[] = [
   'planApplication',
   'planFollow',
   'planDrill',
+  'planStandby',
   'listVolumeBackups',
 ];
 

@@ -31,7 +31,7 @@ const routes: Groups = {
 
 const up: Groups = {
   'Trying it first': 'check plan rehearse keep pause-limit',
-  'Existing containers and data': 'refill take-over adopt empty delete-data',
+  'Existing containers and data': 'refill take-over adopt empty delete-data snapshot',
 };
 
 const volumeBackups: Groups = {

@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import { noRouteNote } from '../../api/lrps/autoscale-text.ts';
 import { joinedText, unkeptText } from '../../api/volumes/kept-data.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
+import { defaultDomain } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { maxInstances } from '../../model/instance-name.ts';
@@ -26,7 +27,7 @@ import {
   withRouteOption,
 } from '../routes/of-lrp.ts';
 import { tellImageData } from '../volumes/image-data.ts';
-import { keepStandby, refuseStandby, standbyFlag } from '../volumes/standby.ts';
+import { keepStandby, planStandby, standbyFlag } from '../volumes/standby.ts';
 import { type AutoscaleFlags, autoscaleOf, withAutoscaleFlags } from './autoscale-flags.ts';
 import { awaitEveryCell } from './await-every-cell.ts';
 import { awaitLrp } from './await-lrp.ts';
@@ -161,7 +162,7 @@ async function run(cli: Cli, input: Input): Promise<number> {
       ? {}
       : { expose: [...(fields.expose ?? []), { port }] }),
   };
-  if (flags.standby === true) refuseStandby(body);
+  if (flags.standby === true) await planStandby(cli, { domain: defaultDomain, ...body });
   if (app !== undefined) await ensureApplication(cli, app);
   const { desired, notes = [] } = await inFlags(client.call('desireLrp', { body }, { signal }));
   // The server does not know of the routes that follow.

@@ -14,6 +14,7 @@ import { awaitLrp } from '../lrps/await-lrp.ts';
 import { inFlags } from '../lrps/spec-flags.ts';
 import { askPlan, confirm, confirmName, printPlan } from '../prompt.ts';
 import type { PolicyFlags } from './policy-flags.ts';
+import { refuseUnknownWaiver } from './snapshot-flag.ts';
 import { skipsWatch } from './until-flag.ts';
 import { updatePlanLines } from './update-prose.ts';
 import { watchUpdate } from './watch.ts';
@@ -74,6 +75,7 @@ async function planOf(cli: Cli, guid: ProcessGuid, request: Body): Promise<Plan>
   try {
     return await inFlags(askPlan(cli, (limits) => cli.client.call('plan', { body }, limits)));
   } catch (error) {
+    refuseUnknownWaiver(error);
     if (!(error instanceof SkepError) || error.field !== 'kind') throw error;
     throw new SkepError('Unavailable', 'the server has an older release, which cannot update an LRP', {
       hint: 'upgrade it: skep upgrade',

@@ -5,9 +5,10 @@ import { defaults } from '../../model/defaults.ts';
 import { rolloutAtOnceMax } from '../../model/rollout.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, parseWhole } from '../core/quantity.ts';
+import { noSnapshotOption, type SnapshotFlag, waiverOf } from './snapshot-flag.ts';
 import { type UntilFlag, untilOption } from './until-flag.ts';
 
-export interface PolicyFlags extends UntilFlag {
+export interface PolicyFlags extends SnapshotFlag, UntilFlag {
   readonly message?: string;
   readonly maxParallel?: number;
   readonly timeout?: number;
@@ -47,6 +48,7 @@ export function withPolicyFlags(command: Command): Command {
     )
     .option('--stop-first', 'let the only instance stop before the new one starts, if both have no room')
     .option('--delete-data', 'agree that the data in volumes of the image goes; else Skep asks')
+    .addOption(noSnapshotOption())
     .option('--take-over', 'continue from what another update of this LRP has reached')
     .addOption(untilOption())
     .option('-d, --detach', 'return at once; the update continues');
@@ -63,5 +65,6 @@ export function policyOf(flags: PolicyFlags) {
     ...(watchFor === undefined ? {} : { watchMs: watchFor }),
     ...(flags.stopFirst === true ? { stopFirst: true } : {}),
     ...(flags.takeOver === true ? { takeOver: true } : {}),
+    ...waiverOf(flags),
   };
 }

@@ -15,6 +15,7 @@ import { rollBackWithData } from '../volumes/undo.ts';
 import { carryOut } from './begin.ts';
 import { definitionWith, earlierDefinition, type History, parseNumber, readHistory } from './definitions.ts';
 import { type PolicyFlags, policyOf, withPolicyFlags } from './policy-flags.ts';
+import { waiverOf } from './snapshot-flag.ts';
 import { steer } from './steer.ts';
 
 type RollbackFlags = PolicyFlags & KindFlags & { readonly data?: boolean };
@@ -60,6 +61,10 @@ async function rollBack(
   number: number | undefined,
   flags: RollbackFlags,
 ): Promise<number> {
+  if (flags.data === true && flags.noSnapshot === true)
+    throw new SkepError('InvalidRequest', '--no-snapshot does not work with --data', {
+      hint: 'leave it out',
+    });
   const name = await meantHere(cli, typed, flags);
   if (typeof name !== 'string') return await rollBackApplication(cli, name, number, flags);
   const history = await readHistory(cli, name);
@@ -70,7 +75,7 @@ async function rollBack(
   const goesOn = rollout?.to !== undefined && rollout.endedAt === undefined;
   const isUndone = goesOn && (number === undefined || number === rollout.from);
   if (isUndone && flags.plan === true) {
-    return await carryOut(cli, guid, { to: rollout.from, takeOver: true }, flags);
+    return await carryOut(cli, guid, { to: rollout.from, takeOver: true, ...waiverOf(flags) }, flags);
   }
   if (isUndone) {
     await confirm(cli, `${guid} is being updated to definition ${rollout.to}. Roll back to ${rollout.from}?`);

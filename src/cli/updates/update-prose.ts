@@ -38,11 +38,12 @@ function changeText(difference: Difference): string {
   return before === undefined ? `${field} added` : `${field} changed`;
 }
 
-function snapshotLines(guid: string, { snapshots = [] }: Plan): string[] {
+function snapshotLines(guid: string, { snapshots = [], snapshotsEarly }: Plan): string[] {
   if (snapshots.length === 0) return [];
   const which =
     snapshots.length > stopsNamed ? `${snapshots.length} volumes` : escapeText(snapshots.join(', '));
-  return [`Keeps a snapshot of ${which} first. To return to it later: skep rollback ${guid} --data`];
+  const when = snapshotsEarly ? ' The cell makes it while the old instance runs.' : '';
+  return [`Keeps a snapshot of ${which} first.${when} To return to it later: skep rollback ${guid} --data`];
 }
 
 function stopFirstLines({ stopFirst = [] }: Plan): string[] {

@@ -28,7 +28,7 @@ import {
   thenAddRoutes,
   withRouteOption,
 } from '../routes/of-lrp.ts';
-import { refuseStandby, standbyFlag, thenKeepStandby } from '../volumes/standby.ts';
+import { planStandby, standbyFlag, thenKeepStandby } from '../volumes/standby.ts';
 import { carryOut } from './begin.ts';
 import { type PolicyFlags, policyOf, withPolicyFlags } from './policy-flags.ts';
 import { resetFields, withResetFlags } from './reset-flags.ts';
@@ -150,8 +150,9 @@ async function update(
   const { guid } = desired;
   const standby = flags.standby === true;
   if (standby)
-    refuseStandby({
+    await planStandby(cli, {
       guid,
+      domain: desired.domain,
       everyCell: flags.everyCell ?? desired.everyCell,
       mounts: request?.change?.mounts ?? desired.mounts,
       sidecars: desired.sidecars,

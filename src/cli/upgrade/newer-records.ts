@@ -23,6 +23,7 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
     'They would lose their names, ports and routes, and nobody would restart them.',
     'Remove their applications, and bring them up again afterwards. Volumes stay: skep down NAME',
     'For an LRP of skep run: skep rm NAME',
+    'If its last update had --no-snapshot, another update without that flag may be enough.',
   ],
   ['tasks', 'Tasks', 'Nobody could start, follow or remove them. Let them end, and remove them.'],
   ['volumes', 'Volumes', 'No new instance could mount them, and they would get no backups.'],

@@ -1,15 +1,17 @@
 /** Moves, standby copies and takeovers, from the command to the folders of the cells. */
 import { buffer } from 'node:stream/consumers';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { buildDrained, buildTask } from '../../../test/kit/builders.ts';
 import { copyWorld } from '../../../test/kit/images/copy-world.ts';
-import { buildVolume, mountOf } from '../../../test/kit/volumes/volume-play.ts';
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
+import { buildVolume, mountOf, volumeCell } from '../../../test/kit/volumes/volume-play.ts';
+import { refreshAt, standbyCopyOf } from '../../api/volumes/standby.ts';
 import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
 import { type DataSet, newVolume, type Volume } from '../../model/volume.ts';
-import { cellSpecKey, rosterKey, taskKey, volumeKey } from '../../store/core/keys.ts';
+import type { Standby } from '../../model/volume-standby.ts';
+import { Transfer } from '../../server/volumes/transfer.ts';
+import { cellSpecKey, presenceKey, rosterKey, taskKey, volumeKey } from '../../store/core/keys.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 type World = Awaited<ReturnType<typeof copyWorld>>;
@@ -229,6 +231,62 @@ describe('a standby copy', () => {
     expect(world.cells.c.folders.sets.get(before.id)?.label.isComplete).toBe(true);
     for (const words of ['status', 'volume show data', 'events data'])
       expect((await world.skep(words)).text).toContain(said);
+  });
+
+  test('says how long its pause will be, before anything changes', async () => {
+    const world = await copyWorld();
+    for (const one of [world.volume(), world.volume('wal')])
+      await world.put(volumeKey(one), { ...one, bytes: 2.5 * 2 ** 30 });
+    for (const words of ['volume standby data', 'update db --standby', 'run two img:1 -v wal:/wal --standby'])
+      expect((await world.skep(`${words} --plan`)).text).toMatch(
+        /If all 5G .* about 17 s.*--pause-limit 26s/s,
+      );
+    const { text } = await world.skep('volume standby data --pause-limit 26s --plan');
+    expect([text.includes('Its limit is 26 s'), text.includes('Warning')]).toEqual([true, false]);
+    expect((await world.skep('run two img:1 -v new:/new --standby --plan')).text).toContain('1.5G fit');
+    expect(world.volume().standby).toBeUndefined();
+  });
+
+  test('claims no pause when the home declines one, and a move ends the wait', async () => {
+    const world = await withCopy();
+    const standby = () => world.volume().standby as Standby;
+    const { pause } = standby();
+    const volumeDisk = { folder: '/fake/volumes', freeMb: 1_000, canSnapshot: true };
+    await world.put(presenceKey('b' as CellId), volumeCell('b', { volumeDisk }));
+    const last = vi
+      .spyOn(Transfer.prototype, 'last')
+      .mockResolvedValueOnce({ lateMs: 0, expectedMs: 17_000 });
+    onTestFinished(() => last.mockRestore());
+    for (const words of ['volume standby data --now', 'status', 'volume show data']) {
+      const text = (await world.skep(words)).text.replace(/\s+/g, ' ');
+      expect(text).toContain(
+        'would take about 17 s, and its limit is 5 s, so Skep did not pause the containers',
+      );
+      expect(text).toMatch(/--pause-limit 26s --now.*skep volume move data b.*own replication/);
+      expect(text).not.toContain('Try: or');
+    }
+    expect(standby()).toMatchObject({ pause, failed: { expectedMs: 17_000 } });
+    const waitMs = () =>
+      refreshAt(world.volume(), standby(), false) - (world.volume().ended?.['copy']?.at ?? 0);
+    expect(waitMs()).toBe(5_000_000);
+    await world.skep('volume move data b');
+    expect(waitMs()).toBe(10_000);
+  });
+
+  test('does not rest when the home has declined only the way without a snapshot', async () => {
+    const world = await withCopy();
+    const volumeDisk = { folder: '/fake/volumes', freeMb: 1_000, canSnapshot: true };
+    await world.put(presenceKey('a' as CellId), volumeCell('a', { volumeDisk }));
+    const last = vi.spyOn(Transfer.prototype, 'last');
+    onTestFinished(() => last.mockRestore());
+    last
+      .mockRejectedValueOnce(new Error('the line broke'))
+      .mockResolvedValueOnce({ lateMs: 0, expectedMs: 17_000 });
+    await world.skep('volume standby data --now');
+    expect((await world.skep('volume standby data --now')).text).toContain(
+      'without a snapshot, the pause would',
+    );
+    expect((world.volume().standby as Standby).failed).toEqual({ count: 2 });
   });
 
   test('on a drained cell stays until its successor is complete, and --off deletes that', async () => {

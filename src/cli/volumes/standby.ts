@@ -4,9 +4,10 @@ import { Command, Option } from 'commander';
 import { standbyCopyOf, whyNoStandby } from '../../api/volumes/standby.ts';
 import { takeoverLines } from '../../api/volumes/takeover-text.ts';
 import { copyAtLength } from '../../api/volumes/volume-copy-text.ts';
+import { wayText } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
-import { type Mounting, type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { type Mounting, type VolumeId, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -30,7 +31,8 @@ interface StandbyFlags {
 
 const standbyManual = `
 Each refresh pauses the containers of the volume for a moment. The next one comes no sooner
-than 1,000 times that pause. The other cell needs room for the volume twice.
+than 1,000 times that pause. The command says how long the pause will be, also with --plan.
+The other cell needs room for the volume twice.
 When the home is lost, 'skep volume takeover' continues with the copy.
 
 Examples:
@@ -82,6 +84,8 @@ async function turnOn(cli: Cli, params: VolumeId, flags: StandbyFlags): Promise<
   const text = volumeText(params);
   const { every: everyMs, pauseLimit: pauseLimitMs, now } = flags;
   const body = { everyMs, pauseLimitMs, cell: flags.anyCell === true ? null : flags.cell, now };
+  await findVolume(cli, text);
+  await tellPause(cli, [params], pauseLimitMs);
   const { job, volumes } = await cli.client.call('setStandby', { params, body }, { signal: cli.signal });
   if (volumes.length > 1)
     cli.note(`${volumes.join(', ')} are mounted together, so they are copied together.`);
@@ -95,6 +99,22 @@ async function turnOn(cli: Cli, params: VolumeId, flags: StandbyFlags): Promise<
   for (const problem of volume.problems)
     cli.warn(escapeText(`warning: ${text}: ${problem.text}; ${problem.hint}`));
   return exitCodes.done;
+}
+
+/** It comes before the change, so that `--plan` says it too. An older server has no estimate. */
+async function tellPause(cli: Cli, ids: readonly VolumeId[], pauseLimitMs?: number): Promise<void> {
+  const body = { volumes: ids.map(({ domain, name }) => ({ domain, name })), pauseLimitMs };
+  const { text, advice } = await cli.client.call('planStandby', { body }, cli).catch((error: unknown) => {
+    if (error instanceof SkepError && error.code === 'ResourceNotFound')
+      return { text: undefined, advice: undefined };
+    throw error;
+  });
+  if (text === undefined) return;
+  const line = escapeText(`Each refresh pauses the containers of ${ids.map(volumeText).join(', ')}. ${text}`);
+  if (advice === undefined) return cli.note(line);
+  cli.warn(`Warning: ${line}`);
+  for (const [place, way] of advice.ways.entries())
+    cli.warn(escapeText(`  ${place === 0 ? 'Try:' : '  or'} ${wayText(way)}`));
 }
 
 async function turnOff(cli: Cli, params: VolumeId): Promise<number> {
@@ -112,11 +132,12 @@ export const standbyFlag = [
   'keep a copy of its volumes on another cell, refreshed every 5 minutes',
 ] as const;
 
-/** For `--standby` of `run` and `update`, before anything is changed. */
-export function refuseStandby(lrp: { guid: string } & Omit<Mounting, 'domain'>): void {
+/** For `--standby` of `run` and `update`, before anything is changed: refuses it, or says how long the pause will be. */
+export async function planStandby(cli: Cli, lrp: { guid: string } & Mounting): Promise<void> {
   const why = whyNoStandby(volumeMounts(lrp).length, lrp.everyCell);
   if (why !== undefined)
     throw new SkepError('InvalidRequest', `--standby: ${lrp.guid} ${why}`, { hint: 'leave --standby out' });
+  await tellPause(cli, volumesOf(lrp, { index: 0 }));
 }
 
 /** For `--standby` of `run` and `update`, after the LRP is stored. */

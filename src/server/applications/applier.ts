@@ -181,9 +181,11 @@ async function end(context: ApiContext, application: Application, call: Call): P
         : 'it is down';
   const message = failure === undefined ? well : `${what} failed: ${failure}`;
   const key = applicationKey(name);
+  // Older releases can read the record again without the waiver.
+  const { noSnapshot: _used, ...ended } = apply;
   await write(context, call, [], () => ({
     puts: [
-      ...(forgets ? [] : [put(key, { ...application, secrets })]),
+      ...(forgets ? [] : [put(key, { ...application, secrets, apply: ended })]),
       putEvent(context, call, { type: 'application.ended', subject: name, message }),
     ],
     deletes: forgets ? [key, ...history.map(({ number }) => revisionKey(name, number))] : [],

@@ -138,7 +138,13 @@ async function changeService(
       { params: { guid }, query: {}, body: { annotation: lrp.annotation, routes: lrp.routes } },
       call,
     );
-  const request = updateFor(state, desired, { service, imageDigest, ownRoutes: application.routes }, now);
+  const { routes: ownRoutes, apply } = application;
+  const request = updateFor(
+    state,
+    desired,
+    { service, imageDigest, ownRoutes, noSnapshot: apply.noSnapshot },
+    now,
+  );
   const { definition, id } = await beginUpdate(context, desired, { ...request, message }, call);
   if (id === undefined) await repeat(context, desired, application.apply.at, call);
   return definition;

@@ -47,6 +47,8 @@ export interface Comparing {
   readonly current: Revision | undefined;
   readonly target: Revision;
   readonly kept: Kept;
+  /** The updates keep no snapshots. */
+  readonly noSnapshot: boolean | undefined;
   readonly now: number;
 }
 
@@ -98,7 +100,7 @@ function compareService(
   comparing: Comparing,
   service: ApplicationService,
 ): ServiceChange & { next: DesiredLrp } {
-  const { state, after, application, target, now } = comparing;
+  const { state, after, application, target, noSnapshot, now } = comparing;
   const { name, lrp, dialled } = service;
   const known = { name, guid: lrp.guid, dialled };
   const imageDigest = target.digests[lrp.guid];
@@ -122,7 +124,7 @@ function compareService(
   const request = updateFor(
     after,
     before,
-    { service, imageDigest, ownRoutes: application?.routes ?? [] },
+    { service, imageDigest, ownRoutes: application?.routes ?? [], noSnapshot },
     now,
   );
   const { next, isDone, atOnce } = requestedUpdate(

@@ -144,7 +144,7 @@ export async function applyCommit(
   await adoptVolumes(context, call, name, prepared.adoptions);
   await noteEmptied(context, call, prepared.emptied);
   await settleVolumes(context, call, withoutKeptVolumes(target, prepared.kept));
-  const author = authorOf(context, call);
+  const author = { ...authorOf(context, call), ...(body.noSnapshot === true && { noSnapshot: true }) };
   const { revision } = await write(
     context,
     call,

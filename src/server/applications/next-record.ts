@@ -55,7 +55,7 @@ function kept(history: readonly RevisionFacts[]): RevisionFacts[] {
 
 export function afterApply(
   prepared: Prepared,
-  author: Author,
+  author: Author & Pick<Apply, 'noSnapshot'>,
   { message, from, commit }: Pick<RevisionFacts, 'message' | 'from' | 'commit'>,
 ): Application {
   const { application, target, services, routes, secrets } = prepared;

@@ -21,18 +21,19 @@ import { leftDataOf } from './left-data.ts';
 import { migrationNote } from './migrations.ts';
 import { play } from './play.ts';
 import type { Prepared } from './prepare.ts';
+import { withPauses } from './standby-pauses.ts';
 
 export async function planAnswer(
   context: ApiContext,
   prepared: Prepared,
   call: Call,
 ): Promise<ApplicationPlan> {
-  const { application, target, services, routes, secrets, volumes, differences, basis, hasChanges } =
-    prepared;
+  const { application, target, services, routes, secrets, differences, basis, hasChanges } = prepared;
   const [played, outlooks] = await Promise.all([
     play(context, prepared.state, services, call),
     Promise.all(services.map((service) => outlookOf(context, service, call))),
   ]);
+  const { volumes, warnings: ofPauses } = withPauses(prepared);
   const leftData = services.map((service) => leftDataOf(prepared.state, prepared.current, service));
   const migrations = services.map((service) => migrationNote(prepared, service, context.clock.now()));
   const of = <T extends { readonly guid: string }>(all: readonly T[] = [], { guid }: ServiceChange): T[] =>
@@ -44,12 +45,15 @@ export async function planAnswer(
     hasChanges,
     services: services.map((service, place): ServicePlan => {
       const { before: _before, next: _next, update: _update, ...told } = service;
+      const { snapshots, snapshotsEarly } = outlooks[place] ?? {};
       return {
         ...told,
         moves: of(played?.moves, service),
         stops: of(played?.stops, service),
         unplaced: of(played?.unplaced, service),
         stopFirst: of(played?.stopFirst, service),
+        snapshots,
+        snapshotsEarly,
         deletes: [...(outlooks[place]?.deletes ?? [])],
         leavesData: leftData[place],
         removesSidecars: removedSidecars(service),
@@ -61,13 +65,14 @@ export async function planAnswer(
     secrets: secrets.flatMap(({ kind, name, change }) =>
       change === undefined ? [] : [{ kind, name, action: change.isFirst ? 'create' : 'update' }],
     ),
-    volumes: [...volumes],
+    volumes,
     differences,
     warnings: [
       ...new Set([
         ...leftData.flat().map(leftDataWarning),
         ...prepared.warnings,
         ...migrations.flatMap((one) => one?.warning ?? []),
+        ...ofPauses,
         ...portWarnings(context, prepared),
         ...ownerWarnings(prepared),
         ...loginWarnings(context, prepared),
@@ -83,12 +88,13 @@ async function outlookOf(
   context: ApiContext,
   { action, before, next, update }: ServiceChange,
   { signal }: Call,
-): Promise<ImageOutlook | undefined> {
+): Promise<(ImageOutlook & Pick<ServicePlan, 'snapshots' | 'snapshotsEarly'>) | undefined> {
   if (next === undefined || (action !== 'create' && update === undefined)) return undefined;
   const { warnings, deletes } = await imageOutlook(context, context.replica.state, next, next, signal);
   if (before === undefined) return { warnings, deletes: [] };
-  const ofData = snapshotOutlook(context.replica.state, before, next).warnings;
+  const { warnings: ofData, ...snapshots } = snapshotOutlook(context.replica.state, before, next);
   return {
+    ...snapshots,
     warnings: [
       ...warnings,
       ...ofData,

@@ -86,7 +86,8 @@ export async function prepare(
   const { state, application, current } = await standing(context, name, request, signal);
   const { spec: file, earlier, updated } = await requested(context, name, request, signal);
   refuseForm(state, name, file);
-  const narrowing = { state, application, current, only: request.only, keep: request.keep };
+  const { only, keep, noSnapshot } = request;
+  const narrowing = { state, application, current, only, keep };
   const { spec, kept } = withKept(file, narrowing);
   const guids = guidsOf(application, spec);
   refuseOwned(state, spec, guids);
@@ -108,7 +109,7 @@ export async function prepare(
   });
   const after = stateAfter(withVolumes, application, asked, secrets);
   const now = context.clock.now();
-  const comparing = { state, after, application, current, target: asked, kept, now };
+  const comparing = { state, after, application, current, target: asked, kept, noSnapshot, now };
   const { target, services, dataWarnings, hostWarnings } = await compareOnOneCell(comparing, {
     compare: (target) => compareSparing(context, { ...comparing, target }, adoptions, signal),
     play: (changes) => play(context, withVolumes, changes, { signal }),

@@ -19,6 +19,7 @@ interface Target {
   readonly imageDigest: string | undefined;
   /** The application's routes. It moves them itself, so the LRP may lose their ports. */
   readonly ownRoutes: readonly string[];
+  readonly noSnapshot: boolean | undefined;
 }
 
 /** How long an instance may take until it is healthy. Its health check gets the time that Docker would give it. */
@@ -34,7 +35,7 @@ export const isStopped = ({ instances, autoscaled }: Pick<DesiredLrp, 'instances
 export function updateFor(
   state: ClusterState,
   desired: DesiredLrp,
-  { service, imageDigest, ownRoutes }: Target,
+  { service, imageDigest, ownRoutes, noSnapshot }: Target,
   now: number,
 ): PinnedRequest {
   const { lrp } = service;
@@ -49,6 +50,7 @@ export function updateFor(
     change,
     imageDigest,
     ownRoutes,
+    noSnapshot,
     takeOver: true,
     // Skep may have chosen so few instances that none would be left beside the canary.
     canary: isChosen && (service.update.canary ?? 0) >= desired.instances ? undefined : service.update.canary,

@@ -2,8 +2,10 @@
 import { closedTo } from '../../api/access.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { routeName } from '../../model/route.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type Prepared, prepare, specOf } from '../applications/prepare.ts';
 import { existingApplication, readRevision } from '../applications/records.ts';
@@ -26,11 +28,17 @@ export async function prepareFor(
 ): Promise<Prepared> {
   const { caller, signal } = call;
   if (caller?.application === undefined) {
+    if (request.noSnapshot === true) refuseOlderHosts(context.replica.state, capabilities.waivedSnapshots);
     const prepared = await prepare(context, name, request, signal);
     for (const { after } of prepared.schedules) if (after !== undefined) authorizeJob(call, after.job);
     return prepared;
   }
   if (caller.application !== name || (request.spec?.name ?? name) !== name) throw closedTo(caller);
+  // The snapshot is how an operator undoes what this user deploys.
+  if (request.noSnapshot === true)
+    throw new SkepError('Unauthorized', `a user for ${name} may not update without a snapshot`, {
+      hint: 'leave --no-snapshot out, or ask an operator',
+    });
   // A grant that was taken back a moment ago must not count.
   const state = await latestState(context, signal);
   const grants = state.grants.get(name)?.value;

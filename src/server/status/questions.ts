@@ -149,7 +149,7 @@ async function planUpdate(
     imageOutlook(context, state, desired, next, call.signal),
   ]);
   const deletes = await directoriesAtStake(context, desired, declared, call.signal);
-  const { snapshots, warnings: ofData } = snapshotOutlook(state, desired, next);
+  const { warnings: ofData, ...snapshots } = snapshotOutlook(state, desired, next);
   const missed = movedMounts(guid, desired, next, imageDirectories(context, desired));
   const warnings = [
     ...missed.map(({ warning }) => warning),
@@ -169,7 +169,7 @@ async function planUpdate(
     warnings,
     ...(deletes.length > 0 && { deletes }),
     ...(missed.length > 0 && { startsWithout: missed.map(({ path }) => path) }),
-    ...(snapshots.length > 0 && { snapshots }),
+    ...snapshots,
   };
 }
 

@@ -5,6 +5,7 @@ import { autoscaleDifferences, isAsleep } from '../../api/lrps/autoscale-text.ts
 import { serviceDifferences } from '../../api/services/service-diff.ts';
 import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { type Defined, definedBy } from '../../model/definition.ts';
 import {
   type DesiredLrp,
@@ -13,13 +14,16 @@ import {
   type UpdatedFields,
   updateLrp,
   wantedInstances,
+  withSnapshotWaiver,
 } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
 import { type Rollout, rolloutAtOnceMax, watchEndOf } from '../../model/rollout.ts';
 import { changedFields } from '../../model/same-meaning.ts';
+import { volumeMounts } from '../../model/volume-use.ts';
 import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { historyOf, newNumber } from '../../store/core/definitions.ts';
 import { refuseScaling } from '../../store/core/every-cell.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { refuseWatch } from '../images/watch/findings.ts';
@@ -59,6 +63,7 @@ export function requestedUpdate(
   now: Millis,
 ): RequestedUpdate {
   refuseOther(desired, request);
+  if (request.noSnapshot === true) refuseOlderHosts(state, capabilities.waivedSnapshots);
   const { defined: named, number, isKnown } = targetOf(state, desired, request);
   const scaled = scaledAs(desired, request, now);
   const { domain, everyCell } = scaled;
@@ -79,8 +84,10 @@ export function requestedUpdate(
   const known = running?.change?.from ?? desired.generation;
   if (running !== undefined && !isWatched && !request.takeOver && !isDone) throw goesOn(state, running);
   const tenth = Math.min(rolloutAtOnceMax, Math.max(1, Math.floor(wantedInstances(next) / 10)));
+  // Older releases cannot read the waiver, so only an LRP with volumes gets it.
+  const isWaived = request.noSnapshot === true && volumeMounts(next).length > 0;
   return {
-    next,
+    next: isDone ? next : withSnapshotWaiver(next, isWaived),
     isKnown: isSame || isKnown,
     fields,
     isDone,

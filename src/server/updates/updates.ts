@@ -220,7 +220,8 @@ function describe(
         ? [`a new image ${next.image}`]
         : [];
   const others = fields.filter((field) => field !== 'image' && field !== 'imageDigest');
-  const details = [...image, ...others, ...scaled].join(', ');
+  const waived = next.noSnapshotFor === undefined ? [] : ['without a snapshot'];
+  const details = [...image, ...others, ...scaled, ...waived].join(', ');
   return `${what}${details === '' ? '' : `: ${details}`}${message === '' ? '' : ` (${message})`}`;
 }
 

@@ -107,6 +107,12 @@ function open(context: CellContext, volume: Volume | undefined, asked: Asked): C
 const lrpNamed = (state: ClusterState, guid: string): DesiredLrp | undefined =>
   state.desired.get(guid as DesiredLrp['guid'])?.value;
 
+const writerFacts = ({ guid, epoch, noSnapshotFor }: DesiredLrp) => ({
+  lrp: guid,
+  lrpEpoch: epoch,
+  noSnapshotFor,
+});
+
 /** Undefined: it only reads, or it is a task that belongs to no update. */
 function writingOf(state: ClusterState, cellId: CellId, asked: Asked, volume: Volume): Writing | undefined {
   const { user } = asked;
@@ -121,7 +127,7 @@ function writingOf(state: ClusterState, cellId: CellId, asked: Asked, volume: Vo
       .find(({ change, ended }) => ended === undefined && change?.before?.task === user.guid);
     const lrp = rollout && lrpNamed(state, rollout.guid);
     if (rollout?.change === undefined || lrp === undefined || !writes(volumesOf(task))) return undefined;
-    return { lrp: lrp.guid, lrpEpoch: lrp.epoch, definition: rollout.change.to, isTask: true, rollout };
+    return { ...writerFacts(lrp), definition: rollout.change.to, isTask: true, rollout };
   }
   const slots = state.actual.get(user.guid)?.get(user.index);
   const actual = [slots?.ordinary, slots?.suspect, slots?.evacuating]
@@ -132,7 +138,7 @@ function writingOf(state: ClusterState, cellId: CellId, asked: Asked, volume: Vo
     throw notNow(`the instance is not assigned to cell ${cellId}`);
   if (lrp.generation !== lrpNamed(state, lrp.guid)?.generation) refuseAfterReturn(state, lrp);
   const rollout = activeRollout(state, lrp.guid);
-  const writing = { lrp: lrp.guid, lrpEpoch: lrp.epoch, definition: lrp.generation, isTask: false, rollout };
+  const writing = { ...writerFacts(lrp), definition: lrp.generation, isTask: false, rollout };
   if (!writes(volumesOf(lrp, actual))) return undefined;
   waitFor(volume, olderImageProblem(state, volume, lrp));
   return writing;

@@ -1,6 +1,7 @@
 /** Begins moves and refreshes, and changes the standby setting. The leader does the work. */
 
 import { standbyCopyOf, whyNoStandby, withStandby } from '../../api/volumes/standby.ts';
+import { pauseOutlook } from '../../api/volumes/standby-pause.ts';
 import { withJob } from '../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -21,6 +22,7 @@ import { changeVolumes } from './change.ts';
 import { refuseLaterState } from './later-state.ts';
 import { existingVolume } from './lookup.ts';
 import { refuseTarget } from './move.ts';
+import { pauseFacts } from './pause-facts.ts';
 import { hasSet, refuseFixed, togetherWith, whyOtherOwners } from './targets.ts';
 
 const refusal = (message: string, hint: string) => new SkepError('InvalidStateTransition', message, { hint });
@@ -120,6 +122,20 @@ const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, 
 
 const onText = ({ everyMs }: { everyMs: number }) => `gets a standby copy every ${spanOf(everyMs)}`;
 
+const planStandby: Handler<'planStandby'> = async (context, { body }, call) => {
+  const state = await currentState(context, call.signal);
+  const named = body.volumes.flatMap((id) => volumeOf(state, id) ?? []);
+  const [first, ...others] = named.filter(({ driver }) => driver === undefined);
+  const limitMs = body.pauseLimitMs ?? (first?.standby || standbySettingSchema.parse({})).pauseLimitMs;
+  if (first === undefined) {
+    const fresh = body.volumes.find((id) => volumeOf(state, id) === undefined);
+    return fresh === undefined ? {} : pauseOutlook({ volume: volumeText(fresh), limitMs });
+  }
+  const [, ...kin] = togetherWith(state, first);
+  const more = others.filter((one) => one !== first && !kin.includes(one));
+  return pauseOutlook(pauseFacts(state, [first, ...kin, ...more], limitMs));
+};
+
 const setStandby: Handler<'setStandby'> = async (context, { params, body: { now, ...wish } }, call) => {
   const state = await currentState(context, call.signal);
   const volume = existingVolume(state, params);
@@ -210,4 +226,11 @@ const setLrpStandby: Handler<'setLrpStandby'> = async (context, { params: { guid
   return { volumes: uses.map(volumeText) };
 };
 
-export const copyHandlers = { moveVolume, cancelVolumeJob, setStandby, removeStandby, setLrpStandby };
+export const copyHandlers = {
+  moveVolume,
+  cancelVolumeJob,
+  planStandby,
+  setStandby,
+  removeStandby,
+  setLrpStandby,
+};

@@ -233,7 +233,7 @@ const harmless = `
   desireLrp stopRestart plan stopRebalance desireTask cancelTask deleteTask callbacks upsertDomain updateSettings
   setVolumeBackup removeVolumeBackup startVolumeBackup listVolumeBackups createVolume cancelVolumeJob
   setStandby removeStandby setLrpStandby recoverKeptData removeKeptData
-  planApplication planRehearsal startRehearsal endRehearsal planDrill startDrill setDrill rehearsals
+  planApplication planStandby planRehearsal startRehearsal endRehearsal planDrill startDrill setDrill rehearsals
   pauseSchedule resumeSchedule removeSchedule surveyEngines removeSecret scanGitHost planFollow removeFollow
   cordonCell labelCell uncordonCell undrainCell removeImage pruneImages preparations setRegistry logoutRegistry
   addRoute changeRoute removeRoute setEdge addAddress removeAddress

@@ -9,6 +9,7 @@ import {
   standbyCopyOf,
   withStandby,
 } from '../../api/volumes/standby.ts';
+import { declinedText, type PauseFacts, pauseAdvice, ranOutText } from '../../api/volumes/standby-pause.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName } from '../../api/volumes/volume-text.ts';
 import { advice, type Way } from '../../base/core/advice.ts';
@@ -21,6 +22,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { JobKind } from './jobs.ts';
+import { pauseFacts } from './pause-facts.ts';
 import type { RunningJob } from './running-job.ts';
 import { hasSet, togetherWith, whyNoTarget, whyOtherOwners } from './targets.ts';
 import { CellFault, withTransfer } from './transfer.ts';
@@ -29,6 +31,17 @@ import { CellFault, withTransfer } from './transfer.ts';
 export const absenceMs = 120_000;
 /** Each cell that is asked whether it could run the LRPs costs an auction. */
 const askedCellsMax = 8;
+
+/** The home has not paused the containers. */
+class PauseDeclined extends SkepError {
+  readonly expectedMs: number;
+
+  constructor(facts: PauseFacts, expectedMs: number) {
+    const { hint } = pauseAdvice({ ...facts, expectedMs });
+    super('Timeout', declinedText(expectedMs, facts.limitMs), { hint });
+    this.expectedMs = expectedMs;
+  }
+}
 
 export const standbyKind: JobKind<'copy'> = {
   atOnce: 4,
@@ -46,7 +59,8 @@ export const standbyKind: JobKind<'copy'> = {
     if (!standby) return volume;
     const cellId = error instanceof CellFault && error.cellId !== home ? error.cellId : undefined;
     const isFull = error instanceof CellFault && error.code === 'InsufficientResources';
-    const failed = { count: (standby.failed?.count ?? 0) + 1, cellId };
+    const expectedMs = error instanceof PauseDeclined ? error.expectedMs : undefined;
+    const failed = { count: (standby.failed?.count ?? 0) + 1, cellId, expectedMs };
     return { ...volume, standby: { ...standby, failed }, spares: isFull ? undefined : spares };
   },
 };
@@ -61,6 +75,10 @@ function leadOf(volumes: readonly Volume[]): (Volume & { readonly standby: Stand
   all.sort((a, b) => (a.name < b.name ? -1 : 1));
   return all.find(({ standby }) => standby.cell !== undefined) ?? all[0];
 }
+
+/** Volumes that share a pause share the shortest limit. */
+const limitOf = (volumes: readonly Volume[], standby: Standby): number =>
+  Math.min(...volumes.map((one) => (one.standby || standby).pauseLimitMs));
 
 const lostAtOf = ({ roster, cells }: ClusterState, cellId: CellId): Millis | undefined =>
   cells.has(cellId) ? undefined : roster?.value.cells[cellId]?.lostAt;
@@ -145,7 +163,7 @@ function chooseCell(
 }
 
 async function refresh(job: RunningJob<'copy'>): Promise<void> {
-  const { clock } = job.context;
+  const { clock, replica } = job.context;
   const lead = leadOf(job.volumes);
   const { standby, home: from } = lead ?? {};
   if (lead === undefined || !standby || from === undefined)
@@ -155,7 +173,7 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
     ...(volume.standby === undefined ? withStandby(volume, standby, clock.now()) : volume),
     spares: volume.spares?.filter(({ cellId }) => cellId === to),
   }));
-  const limitMs = Math.min(...job.volumes.map((one) => (one.standby || standby).pauseLimitMs));
+  const limitMs = limitOf(job.volumes, standby);
   // A snapshot of a fragmented file is slow, and so is a pass over a busy one. After a failure the other way gets its turn.
   const maySnapshot = (standby.failed?.count ?? 0) % 2 === 0;
   const arrival = await withTransfer(job, { from, to, images: [], maySnapshot }, async (transfer) => {
@@ -163,11 +181,16 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
     return await transfer.last(limitMs);
   });
   if ('lateMs' in arrival) {
+    const facts = pauseFacts(replica.state, job.volumes, limitMs);
+    const { expectedMs } = arrival;
+    // This try did without the snapshot that the next one may use, so it is no reason for a long rest.
+    if (expectedMs !== undefined && !maySnapshot && facts.canSnapshot === true)
+      throw new SkepError('Timeout', `without a snapshot, ${declinedText(expectedMs, limitMs)}`);
+    if (expectedMs !== undefined) throw new PauseDeclined(facts, Math.round(expectedMs));
     const pause = { at: clock.now(), ms: Math.round(arrival.lateMs ?? limitMs), ranOut: true };
     await job.save((volume) => ({ ...volume, standby: volume.standby && { ...volume.standby, pause } }));
-    throw new SkepError('Timeout', `the pause reached its limit of ${limitMs / 1_000} s`, {
-      hint: `to allow a longer one: skep volume standby ${volumeText(lead)} --pause-limit ${Math.min(600, Math.ceil((limitMs * 3) / 1_000))}s --now`,
-    });
+    const { hint } = pauseAdvice({ ...facts, pause, expectedMs: undefined });
+    throw new SkepError('Timeout', ranOutText(limitMs), { hint });
   }
   const { pausedMs } = arrival;
   const text = `has a standby copy on ${to}. ${pausedMs === 0 ? 'No container ran' : `The pause took ${secondsText(pausedMs)}`}`;
@@ -181,16 +204,13 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
 
 /** A copy that is missing, out of reach or older than promised. A lost home is another problem, and the worse one. */
 export function standbyProblems(state: ClusterState, volume: Volume, now: Millis): VolumeView['problems'] {
-  const { standby, home, isNew, ended } = volume;
+  const { standby, home, isNew } = volume;
   if (!standby || home === undefined || isNew === true || !state.cells.has(home)) return [];
   const copy = standbyCopyOf(volume);
   const warn = (text: string, ...ways: Way[]) => [{ severity: 'warning' as const, text, ...advice(...ways) }];
   const stands =
     copy === undefined ? 'it has no standby copy yet' : `its standby copy is ${calmSpan(now - copy.at)} old`;
   const run = (flag: string) => ['volume', 'standby', volumeText(volume), flag];
-  const again = standby.pause?.ranOut
-    ? { text: 'or do without it', command: run('--off'), loses: 'its standby copy' }
-    : { text: 'try again', command: run('--now') };
   if (copy?.cellId === home && !hasTarget(state, volume))
     return warn('its standby copy is on its own home', { text: 'add a cell, or uncordon one' });
   if (!hasTarget(state, volume)) {
@@ -205,10 +225,31 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
       text: 'Skep makes a new one. To do so now',
       command: run('--now'),
     });
-  if (standby.failed !== undefined)
-    return warn(`${stands}: ${ended?.['copy']?.text ?? 'the last try failed'}`, again);
+  if (standby.failed !== undefined) {
+    const { why, ways } = failure(state, volume, standby);
+    return warn(`${stands}: ${why}`, ...ways);
+  }
   const late = lateness(volume, standby, now);
   return late === undefined ? [] : warn(stands + late.why, ...late.ways);
+}
+
+/** The ways on from a pause are made anew, because the cells may have changed since the try. */
+function failure(
+  state: ClusterState,
+  volume: Volume,
+  standby: Standby,
+): { why: string; ways: readonly Way[] } {
+  const said = volume.ended?.['copy']?.text;
+  const volumes = togetherWith(state, volume);
+  const facts = pauseFacts(state, volumes, limitOf(volumes, standby));
+  const { expectedMs, limitMs } = facts;
+  if (expectedMs !== undefined)
+    return { why: declinedText(expectedMs, limitMs), ways: pauseAdvice(facts).ways };
+  // The record keeps a pause that ran out, also when a later try has failed for another reason.
+  if (standby.pause?.ranOut === true && said?.startsWith(ranOutText(limitMs)) !== false)
+    return { why: ranOutText(limitMs), ways: pauseAdvice(facts).ways };
+  const command = ['volume', 'standby', volumeText(volume), '--now'];
+  return { why: said ?? 'the last try failed', ways: [{ text: 'try again', command }] };
 }
 
 /** A refresh gets some time to begin, and more to end. */

@@ -21,14 +21,15 @@ const policy = { steadyMs: 0, watchMs: 0, stopFirst: false };
 const back = { at: 0, problem: { code: 'crashed', text: '' } };
 
 describe('which starts get a snapshot', () => {
-  /** `2`: an instance of definition 2. `2 u1`: during update u1 to 2. `task`: its command. `back`: its way back. */
+  /** `2`: an instance of definition 2. `2 u1`: during update u1 to 2. `task`: its command. `back`: its way back. `waived`: 2 is. */
   function writing(text: string): Writing {
-    const [definition, id, how] = text.split(' ');
+    const [definition, id, how] = text.replace(' waived', '').split(' ');
     const change = { ...policy, from: 1, to: 2, ...(how === 'back' && { back }) };
     return {
       ...db,
       definition: Number(definition),
       isTask: how === 'task',
+      noSnapshotFor: text.endsWith('waived') ? 2 : undefined,
       rollout: id ? { id, change } : undefined,
     };
   }
@@ -39,6 +40,8 @@ describe('which starts get a snapshot', () => {
     ['not the rollback', ['1', '2 u1', '1 u1 back', '1'], ['1→2']],
     ['a second try after a failed command', ['1', '2 u1 task', '2 u2 task'], ['1→2', '1→2']],
     ['an LRP that was updated while it was stopped', ['1', '3'], ['1→3']],
+    ['not a waived update, nor its command', ['1', '2 u1 task waived', '2 u1 waived', '2 waived'], []],
+    ['not a waived update of a stopped LRP, but the next', ['1', '2 waived', '3 waived'], ['2→3']],
     ['not a volume that the update adds', ['2 u1 task', '2 u1'], []],
   ])('%s', (_name, starts, expected) => {
     let volume = buildVolume('data', 'a');
@@ -89,6 +92,18 @@ test('an undo returns to before the last update, and names the other users', () 
   expect(() => plan(7)).toThrow('as definition 7 left it');
 });
 
+test('an undo never takes an older snapshot for that of the last update', () => {
+  const hint = expect.stringContaining('from before definition 2 ran: skep rollback db 1 --data');
+  expect(fixture(3, [written('data', 3, [snapshot(1, 2)])]).plan).toThrow(
+    expect.objectContaining({ message: expect.stringContaining('to definition 3 has no snapshot'), hint }),
+  );
+  // The waived update to 3 has failed, so 2 runs again.
+  const { state, desired } = fixture(2, [written('data', 2, [snapshot(1, 2)])]);
+  const waived = { ...desired, noSnapshotFor: 3 };
+  expect(() => undoPlan(state, waived)).toThrow('to definition 3 was told to keep no snapshot');
+  expect(undoPlan(state, waived, 1).warnings).toEqual([expect.stringContaining('This one is older')]);
+});
+
 test('after a plain rollback it returns only the data', () => {
   expect(fixture(1, [written('data', 1, [snapshot(1, 2), snapshot(2, 1)])]).plan()).toMatchObject({
     from: 1,
@@ -120,6 +135,7 @@ test('the plan of an update says where it keeps no snapshot', () => {
   );
   expect(snapshotOutlook(state, desired, desired)).toEqual({
     snapshots: ['data'],
+    snapshotsEarly: false,
     warnings: [expect.stringContaining('no snapshot of volume logs')],
   });
 });

@@ -1,9 +1,11 @@
 /** Decides to which snapshots an LRP can return, and says what updates mean for its data. */
 
+import type { Plan } from '../../api/status/plan-shapes.ts';
 import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
 import { type Advice, advice } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { Rollout } from '../../model/rollout.ts';
@@ -12,7 +14,7 @@ import { allMounts, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { historyOf, lrpAt } from '../../store/core/definitions.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { usersOf } from '../../store/core/volumes.ts';
+import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import { unfinishedTask } from '../updates/unfinished-task.ts';
 import { snapshotsKept, writerOf } from './core/volume-snapshots.ts';
 
@@ -77,7 +79,12 @@ export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: numb
   if (old === undefined)
     throw new SkepError('ResourceNotFound', `definition ${before.from} of ${guid} is no longer kept`);
   refuseBeforeTask(state, desired);
+  const { noSnapshotFor } = desired;
   const warnings: string[] = [];
+  if (noSnapshotFor !== undefined)
+    warnings.push(
+      `the update to definition ${noSnapshotFor} kept no snapshot. This one is older: it is from before definition ${before.to} ran`,
+    );
   const rows = volumes.map((volume) => {
     const snapshot = snapshotsOf(volume, desired).findLast(
       (set) =>
@@ -124,6 +131,7 @@ function chosenSnapshot(
   const chosen = all.findLast(({ before: { from, to } }) =>
     wanted === undefined ? from < to && from <= desired.generation : from === wanted,
   );
+  if (wanted === undefined) refuseOlderSnapshot(desired, chosen);
   if (chosen !== undefined) return chosen;
   const numbers = [...new Set(all.map(({ before }) => before.from))];
   if (numbers.length === 0) throw noSnapshot(state, desired, volumes, '');
@@ -132,6 +140,29 @@ function chosenSnapshot(
     hint: `there are snapshots for definition ${numbers.join(' and ')}: skep rollback ${desired.guid} ${numbers.at(-1)} --data`,
   });
 }
+
+/** Whoever names no number wants to undo the last update. A snapshot of an earlier one would take back much more. */
+function refuseOlderSnapshot(
+  { guid, generation, noSnapshotFor }: DesiredLrp,
+  newest: Snapshot | undefined,
+): void {
+  const { from, to } = newest?.before ?? {};
+  if (noSnapshotFor === undefined && (newest === undefined || from === generation || to === generation))
+    return;
+  const why = noSnapshotFor === undefined ? 'has no snapshot' : 'was told to keep no snapshot';
+  const older =
+    from === undefined
+      ? ''
+      : `. Or go further back, to the data from before definition ${to} ran: skep rollback ${guid} ${from} --data`;
+  throw new SkepError(
+    'ResourceNotFound',
+    `the update of ${guid} to definition ${noSnapshotFor ?? generation} ${why}, so its data cannot be rolled back`,
+    { hint: `${withoutSnapshotHint(guid)}${older}` },
+  );
+}
+
+const withoutSnapshotHint = (guid: string): string =>
+  `return only the definition: skep rollback ${guid}. Or restore a backup: skep volume restore --help`;
 
 function noSnapshot(
   state: ClusterState,
@@ -143,7 +174,7 @@ function noSnapshot(
     volumes.map((volume) => whyNoSnapshots(state, volume)).find(Boolean) ??
     `an update makes one when it first starts on a volume, and a volume keeps the newest ${snapshotsKept}`;
   return new SkepError('ResourceNotFound', `there is no snapshot${which} of ${listed(volumes)}: ${why}`, {
-    hint: `return only the definition: skep rollback ${guid}. Or restore a backup: skep volume restore --help`,
+    hint: withoutSnapshotHint(guid),
   });
 }
 
@@ -170,13 +201,28 @@ export function refuseBeforeTask(state: ClusterState, { guid }: DesiredLrp): voi
 }
 
 /** For the plan of an update: which volumes get a snapshot, and a warning for those that do not. */
-export function snapshotOutlook(state: ClusterState, desired: DesiredLrp, next: DesiredLrp) {
+export function snapshotOutlook(
+  state: ClusterState,
+  desired: DesiredLrp,
+  next: DesiredLrp,
+): Pick<Plan, 'snapshots' | 'snapshotsEarly'> & { warnings: string[] } {
   const volumes = (volumeMounts(next).length === 0 ? [] : volumesUsedBy(state, desired)).filter(
     (volume) => writesTo(next, volume) && (volume.driver ?? writerOf(volume, idOf(desired))) !== undefined,
   );
+  if (next.noSnapshotFor !== undefined && volumes.length > 0)
+    return {
+      warnings: [
+        `with --no-snapshot, the data of ${listed(volumes)} cannot be rolled back after this update`,
+      ],
+    };
   const byReason = Map.groupBy(volumes, (volume) => whyNoSnapshots(state, volume));
+  const kept = byReason.get(undefined) ?? [];
+  // A cell of an older release makes it only after the stop.
+  const isEarly = (volume: Volume): boolean =>
+    mountersOf(state, volume).some(({ guid }) => guid === desired.guid) &&
+    cellKnows(volume.home && state.cells.get(volume.home)?.value, capabilities.preparations);
   return {
-    snapshots: (byReason.get(undefined) ?? []).map(volumeText),
+    ...(kept.length > 0 && { snapshots: kept.map(volumeText), snapshotsEarly: kept.every(isEarly) }),
     warnings: [...byReason].flatMap(([why, some]) =>
       why === undefined
         ? []

@@ -5,7 +5,7 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { definedBy } from '../../model/definition.ts';
-import { redefineLrp } from '../../model/desired-lrp.ts';
+import { redefineLrp, withSnapshotWaiver } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { gapsAfter, switchData, type Volume } from '../../model/volume.ts';
 import type { JobOf } from '../../model/volume-job.ts';
@@ -130,10 +130,10 @@ function returnOf({ context, job, signal }: RunningJob<'undo'>): Alongside {
       if (desired.epoch !== lrpEpoch || ![from, to].includes(desired.generation) || old === undefined)
         throw new SkepError('ResourceConflict', `somebody else has changed ${guid} meanwhile`);
       refuseBeforeTask(state, desired);
-      const next =
-        old === desired
-          ? []
-          : [put(desiredKey(guid), redefineLrp(desired, definedBy(old), to, context.clock.now()))];
+      const returned =
+        old === desired ? desired : redefineLrp(desired, definedBy(old), to, context.clock.now());
+      const lrp = withSnapshotWaiver(returned, false);
+      const next = lrp === desired ? [] : [put(desiredKey(guid), lrp)];
       const message = `rollback to definition ${to}, with its data`;
       const call = { actor: job.by ?? '', signal };
       const stillCrashed = crashed.filter(({ revision }, at) => instances[at]?.revision === revision);

@@ -34,8 +34,8 @@ export const lostHome = [
 ];
 const waysOut = ['volume takeover data', 'volume restore data --cell a', 'volume rm --lost data'];
 
-const standby = (change: object) => [
-  { cells: [cell('a'), cell('b')] },
+const standby = (change: object, otherDisk: object = {}) => [
+  { cells: [cell('a'), cell('b', otherDisk)] },
   volume('a', { standby: { everyMs: 60_000, since: 0, ...change } as Volume['standby'] }),
 ];
 const old = { id: 'old', volumeId: 'v', domain: 'default', name: 'data', epoch: 1, hasCounted: true };
@@ -152,7 +152,15 @@ export const volumeScenarios = {
     { records: standby({ failed: { count: 1 } }), advises: ['volume standby data --now'] },
     {
       records: standby({ failed: { count: 1 }, pause: { at: now, ms: 9, ranOut: true } }),
-      advises: ['volume standby data --off'],
+      advises: ['volume standby data --pause-limit 8s --now', 'volume standby data --off'],
+    },
+    {
+      records: standby({ failed: { count: 1, expectedMs: 17_000 } }, { canSnapshot: true }),
+      advises: [
+        'volume standby data --pause-limit 26s --now',
+        'volume move data b',
+        'volume standby data --off',
+      ],
     },
   ],
   'volume.incomplete': {

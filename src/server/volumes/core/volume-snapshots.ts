@@ -13,6 +13,8 @@ export interface Writing {
   readonly lrpEpoch: string;
   readonly definition: number;
   readonly isTask: boolean;
+  /** `noSnapshotFor` of the LRP: the definition whose update was told to keep no snapshot. */
+  readonly noSnapshotFor: number | undefined;
   /** The update in progress. */
   readonly rollout: Pick<Rollout, 'id' | 'change'> | undefined;
 }
@@ -26,11 +28,12 @@ export const writerOf = (
 const lagsBehind = ({ rollout, definition }: Writing): boolean =>
   rollout?.change !== undefined && rollout.change.back === undefined && definition !== rollout.change.to;
 
-/** What the snapshot would be for. Undefined: none is due. One update gets one, and its rollback gets none. */
+/** What the snapshot would be for. Undefined: none is due. One update gets one, unless the user has waived it. Its rollback gets none. */
 export function snapshotDue(volume: Volume, writing: Writing): DataSet['before'] {
   const last = writerOf(volume, writing);
   const { lrp, lrpEpoch, definition, rollout } = writing;
   if (last === undefined || last.definition === definition || lagsBehind(writing)) return undefined;
+  if (writing.noSnapshotFor === definition) return undefined;
   const before = { lrp, lrpEpoch, from: last.definition, to: definition };
   if (rollout?.change === undefined) return before;
   return rollout.change.back !== undefined || last.update === rollout.id

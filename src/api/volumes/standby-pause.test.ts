@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { type PauseFacts, pauseOutlook } from './standby-pause.ts';
+
+const gib = 2 ** 30;
+const outlook = (facts: Partial<PauseFacts>) =>
+  pauseOutlook({ volume: 'data', limitMs: 5_000, bytes: 5 * gib, canSnapshot: false, ...facts });
+const commandsOf = (facts: Partial<PauseFacts>) =>
+  outlook(facts).advice?.ways.flatMap(({ command }) => command?.join(' ') ?? []);
+
+test('a volume that is too large for its limit gets the figure and the ways that work', () => {
+  expect(outlook({}).text).toBe(
+    'If all 5G change between two refreshes, as in a database, the pause takes about 17 s. That is above its limit of 5 s.',
+  );
+  expect(commandsOf({ betterHome: 'b' })).toEqual([
+    'volume standby data --pause-limit 26s --now',
+    'volume move data b',
+    'volume standby data --off',
+  ]);
+  expect(outlook({ limitMs: 26_000 }).advice).toBeUndefined();
+});
+
+test.each<[string, Partial<PauseFacts>, string, boolean]>([
+  ['the last pause', { pause: { at: 0, ms: 400 } }, 'The last pause took 0.4 s.', false],
+  ['the size, when no container ran', { pause: { at: 0, ms: 0 } }, 'about 17 s', true],
+  ['a pause that ran out', { pause: { at: 0, ms: 5_000, ranOut: true } }, 'may take 17 s or more', true],
+  ['what the home expected', { pause: { at: 0, ms: 400 }, expectedMs: 9_000 }, 'about 9.0 s', true],
+  ['a home with snapshots', { canSnapshot: true }, 'not with their size', false],
+  ['a home that is away', { canSnapshot: undefined }, '17 s, unless its home has XFS or btrfs', true],
+  ['a small volume', { bytes: 4_096 }, 'less than 1 s', false],
+  ['the limit alone', { bytes: undefined }, 'About 1.5G fit into its limit of 5 s', false],
+])('the estimate comes from %s', (_name, facts, words, isTooLong) => {
+  const { text, advice } = outlook(facts);
+  expect([text, advice !== undefined]).toEqual([expect.stringContaining(words), isTooLong]);
+});
+
+test('no way is named that cannot work', () => {
+  const off = 'volume standby data --off';
+  expect(commandsOf({ bytes: 500 * gib })).toEqual([off]);
+  expect(commandsOf({ expectedMs: 500_000, canSnapshot: true, betterHome: 'b' })).toEqual([
+    'volume standby data --pause-limit 600s --now',
+    off,
+  ]);
+  // The next `skep up` would take back what a command has set.
+  expect(commandsOf({ isInFile: true })).toEqual([]);
+  expect(outlook({ isInFile: true }).advice?.hint).toContain('"pauseLimitMs: 26000"');
+});

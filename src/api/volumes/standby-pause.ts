@@ -1,0 +1,127 @@
+/** How long the refresh of a standby copy pauses the containers, and what helps when that is too long. */
+import { type Advice, advice, type Way } from '../../base/core/advice.ts';
+import { formatBytes } from '../../base/core/text.ts';
+import { spanOf } from '../../base/core/words.ts';
+import { pauseLimitMaxMs, type Standby } from '../../model/volume-standby.ts';
+import { restFactor, secondsText } from './standby.ts';
+
+/** Without snapshots, the home reads each changed file whole in the pause. The estimate assumes this rate. */
+export const pauseBytesPerSecond = 300 * 2 ** 20;
+/** The next pause may be slower than the estimate. */
+const limitMargin = 1.5;
+/** Nobody knows how much was left of a pause that ran out. */
+const ranOutFactor = 2;
+
+export interface PauseFacts {
+  /** As people type it. */
+  readonly volume: string;
+  readonly limitMs: number;
+  /** Of all volumes that share the pause. Absent: nobody knows it yet. */
+  readonly bytes?: number | undefined;
+  /** Absent: it has no home yet, or the home is away. */
+  readonly canSnapshot?: boolean | undefined;
+  readonly pause?: Standby['pause'];
+  /** The home has declined the last pause, because it expected this length. */
+  readonly expectedMs?: number | undefined;
+  /** A cell with snapshots that could be the home. */
+  readonly betterHome?: string | undefined;
+  /** `true`: a Compose file has the setting, so `skep up` would take back a command. */
+  readonly isInFile?: boolean | undefined;
+}
+
+export interface PauseOutlook {
+  readonly text: string;
+  /** Present when the pause may not fit its limit. */
+  readonly advice?: Advice;
+}
+
+const limitText = (ms: number): string => `${ms / 1_000} s`;
+
+export const ranOutText = (limitMs: number): string => `the pause reached its limit of ${limitText(limitMs)}`;
+
+export const declinedText = (expectedMs: number, limitMs: number): string =>
+  `the pause would take about ${secondsText(expectedMs)}, and its limit is ${limitText(limitMs)}, so Skep did not pause the containers`;
+
+export function pauseOutlook(facts: PauseFacts): PauseOutlook {
+  const { limitMs } = facts;
+  const { text, ms } = estimate(facts);
+  if (ms === undefined) return { text };
+  if (ms <= limitMs) return { text: `${text} Its limit is ${limitText(limitMs)}.` };
+  return { text: `${text} That is above its limit of ${limitText(limitMs)}.`, advice: pauseAdvice(facts) };
+}
+
+/** What has happened says more than the size. Without `ms` there is no figure. */
+function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts): {
+  text: string;
+  ms?: number;
+} {
+  if (expectedMs !== undefined)
+    return {
+      text: `At the last try, the pause would have taken about ${secondsText(expectedMs)}.`,
+      ms: expectedMs,
+    };
+  const readMs =
+    bytes === undefined || canSnapshot === true ? undefined : (1_000 * bytes) / pauseBytesPerSecond;
+  if (pause?.ranOut === true) {
+    const ms = Math.max(ranOutFactor * pause.ms, readMs ?? 0);
+    return {
+      text: `The last pause was given up after ${secondsText(pause.ms)}, and a whole one may take ${secondsText(ms)} or more.`,
+      ms,
+    };
+  }
+  // A pause of 0 says only that no container ran.
+  if (pause !== undefined && pause.ms > 0)
+    return { text: `The last pause took ${secondsText(pause.ms)}.`, ms: pause.ms };
+  if (canSnapshot === true)
+    return {
+      text: `Its home can make snapshots, so the pause grows with the number of files, and not with their size. Its limit is ${limitText(limitMs)}.`,
+    };
+  const unless = canSnapshot === undefined ? ', unless its home has XFS or btrfs' : '';
+  if (bytes === undefined || readMs === undefined) {
+    const fitting = formatBytes((limitMs / 1_000) * pauseBytesPerSecond);
+    return {
+      text: `Its size is not known yet. The pause reads each changed file whole${unless}. About ${fitting} fit into its limit of ${limitText(limitMs)}.`,
+    };
+  }
+  const takes = readMs < 1_000 ? 'less than 1 s' : `about ${secondsText(readMs)}`;
+  return {
+    text: `If all ${formatBytes(bytes)} change between two refreshes, as in a database, the pause takes ${takes}${unless}.`,
+    ms: readMs,
+  };
+}
+
+/** The ways on from a pause that does not fit. */
+export function pauseAdvice(facts: PauseFacts): Advice {
+  const { volume, canSnapshot, betterHome, isInFile } = facts;
+  const replication = 'for a database, use its own replication, and keep no standby copy';
+  return advice(
+    ...longerPause(facts),
+    ...(canSnapshot === true
+      ? []
+      : [
+          betterHome === undefined
+            ? { text: 'give it a home with XFS or btrfs, where the pause does not grow with the size' }
+            : {
+                text: 'move it to a home with XFS or btrfs, where the pause does not grow with the size',
+                command: ['volume', 'move', volume, betterHome],
+              },
+        ]),
+    isInFile === true
+      ? { text: `${replication}, with "standby: false"` }
+      : { text: replication, command: ['volume', 'standby', volume, '--off'], loses: 'its standby copy' },
+  );
+}
+
+/** Empty: no limit that Skep allows is enough. */
+function longerPause(facts: PauseFacts): Way[] {
+  const { volume, limitMs, isInFile } = facts;
+  const neededMs = Math.max(estimate(facts).ms ?? 0, limitMs);
+  if (neededMs >= pauseLimitMaxMs) return [];
+  const seconds = Math.ceil(Math.min(pauseLimitMaxMs, limitMargin * neededMs) / 1_000);
+  const text = `allow a longer pause, which puts about ${spanOf(restFactor * neededMs)} between two refreshes`;
+  return [
+    isInFile === true
+      ? { text: `${text}, with "pauseLimitMs: ${seconds * 1_000}" in its x-skep.standby` }
+      : { text, command: ['volume', 'standby', volume, '--pause-limit', `${seconds}s`, '--now'] },
+  ];
+}

@@ -1,0 +1,59 @@
+/** `--no-snapshot`, from the command to the records. No brain and no cell runs here. */
+import { beforeEach, expect, test } from 'vitest';
+import { knowingCell } from '../../../test/kit/applications/application-world.ts';
+import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
+import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import { encode } from '../../store/core/codec.ts';
+
+const fixture = cliFixture();
+async function skep(line: string) {
+  const { code, out, err } = await fixture.skep(line.split(' '));
+  return { code, text: out + err };
+}
+const lrp = (guid = 'db') =>
+  fixture.api.replica.state.desired.get(guid as ProcessGuid)?.value ?? expect.unreachable();
+const formatOf = (guid?: string): unknown => JSON.parse(encode('desired', lrp(guid))).v;
+
+beforeEach(() => {
+  const db = buildDesired({ guid: 'db', instances: 1, mounts: [mountOf('data')] });
+  const writers = [{ lrp: 'db', lrpEpoch: db.epoch, definition: 1 }];
+  return fixture.seed({
+    cells: [{ ...knowingCell('a'), volumeDisk: { folder: '/v', canSnapshot: true } }],
+    desired: [db, buildDesired({ guid: 'web', instances: 1 })],
+    actual: ['db', 'web'].map((guid) => buildActual({ guid, cellId: 'a', state: 'RUNNING', routable: true })),
+    raw: volumeTexts(buildVolume('data', 'a', { writers })),
+  });
+});
+
+test('the plan says whether there is a snapshot, and when the cell makes it', async () => {
+  expect((await skep('update db -e A=1 --plan')).text).toContain(
+    'Keeps a snapshot of data first. The cell makes it while the old instance runs.',
+  );
+  const { text } = await skep('update db -e A=1 --plan --no-snapshot');
+  expect(text).toContain('the data of volume data cannot be rolled back');
+  expect(text).not.toContain('Keeps a snapshot');
+});
+
+test('the waiver lasts for one update, in a format that older releases leave alone', async () => {
+  await skep('update db -dy -e A=1 --no-snapshot');
+  expect([lrp().noSnapshotFor, formatOf()]).toEqual([2, 4]);
+  expect((await skep('rollback db --data --plan')).text).toContain('its data cannot be rolled back');
+  expect((await skep('update db -dy -e A=2 --take-over')).text).toContain('Keeps a snapshot');
+  expect([lrp().generation, lrp().noSnapshotFor, formatOf()]).toEqual([3, undefined, 2]);
+  await skep('rollback db 2 -dy --take-over --no-snapshot');
+  expect([lrp().generation, lrp().noSnapshotFor]).toEqual([2, 2]);
+});
+
+test('an LRP without volumes stores no waiver', async () => {
+  await skep('update web -dy -e A=1 --no-snapshot');
+  expect([lrp('web').generation, formatOf('web')]).toEqual([2, 2]);
+});
+
+test.each(['rollback db --data --no-snapshot', 'up --rehearse --no-snapshot'])(
+  '%s is refused',
+  async (line) => {
+    expect(await skep(line)).toMatchObject({ code: 2, text: expect.stringContaining('--no-snapshot') });
+  },
+);

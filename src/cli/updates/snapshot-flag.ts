@@ -1,0 +1,29 @@
+/** `--no-snapshot` of `skep update`, `skep up` and `skep rollback`. */
+import { Option } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
+
+export interface SnapshotFlag {
+  readonly noSnapshot?: boolean;
+}
+
+export function noSnapshotOption(): Option {
+  const option = new Option(
+    '--no-snapshot',
+    'keep no snapshot of the volumes; then their data cannot be rolled back',
+  );
+  // There is no --snapshot that it would negate.
+  option.negate = false;
+  return option;
+}
+
+/** The part of the request. It is empty without the flag, because older servers refuse the field. */
+export const waiverOf = ({ noSnapshot }: SnapshotFlag) => (noSnapshot === true ? { noSnapshot } : {});
+
+/** Throws if the error is an older server's refusal of the field. */
+export function refuseUnknownWaiver(error: unknown): void {
+  if (!(error instanceof SkepError) || error.field !== 'noSnapshot') return;
+  throw new SkepError('Unavailable', 'the server has an older release, which does not know --no-snapshot', {
+    hint: 'upgrade it: skep upgrade',
+    cause: error,
+  });
+}

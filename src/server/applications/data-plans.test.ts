@@ -1,0 +1,87 @@
+/** What `skep up` says and does about snapshots, and about the pauses of standby copies. */
+import { expect, test } from 'vitest';
+import {
+  ApplicationWorld,
+  buildService,
+  buildShop,
+} from '../../../test/kit/applications/application-world.ts';
+import { mountOf } from '../../../test/kit/volumes/volume-play.ts';
+import type { Caller } from '../../api/access.ts';
+import { applicationPlanLines } from '../../cli/applications/application-prose.ts';
+import { painter } from '../../cli/core/format.ts';
+import type { ApplicationInput } from '../../model/application.ts';
+import { capabilities, wordsOf } from '../../model/capabilities.ts';
+import type { Volume } from '../../model/volume.ts';
+import { encode } from '../../store/core/codec.ts';
+import { keyOf, volumeKey } from '../../store/core/keys.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
+
+const shop = (image: string, more: Partial<ApplicationInput> = {}) =>
+  buildShop([buildService('db', { image, mounts: [mountOf('data')] })], more);
+
+/** The shop runs, and has written 5 GiB. Only its home is as `canSnapshot` says. */
+async function running(canSnapshot: boolean) {
+  const world = await ApplicationWorld.begin();
+  await world.up(shop('db:1'));
+  const volume = volumeOf(world.state, { domain: 'shop', name: 'data' }) as Volume;
+  for (const cell of ['a', 'b'])
+    await world.setCell(cell, true, {
+      volumeDisk: { folder: '/v', freeMb: 9_000, canSnapshot: canSnapshot || cell !== volume.home },
+    });
+  const writers = [{ lrp: 'shop_db', lrpEpoch: world.lrp('db')?.epoch ?? '', definition: 1 }];
+  const written = { ...volume, isNew: undefined, bytes: 5 * 2 ** 30, writers };
+  await world.server.put(volumeKey(volume), encode('volume', written));
+  const lines = async (wish: Parameters<typeof world.plan>[0]) =>
+    applicationPlanLines(await world.plan(wish), painter(false)).join('\n');
+  return { world, lines, other: volume.home === 'a' ? 'b' : 'a' };
+}
+
+test('a waiver reaches the update through the records, and ends with it', async () => {
+  const { world, lines } = await running(true);
+  expect(await lines(shop('db:2'))).toContain(
+    'keeps a snapshot, made while the old instance runs: shop/data',
+  );
+  const wish = { spec: shop('db:2'), noSnapshot: true };
+  expect(await lines(wish)).toContain('the data of volume shop/data cannot be rolled back');
+  expect(await lines(wish)).not.toContain('keeps a snapshot');
+  await world.apply(wish);
+  await world.elect();
+  expect((await world.ended()).apply.noSnapshot).toBeUndefined();
+  expect(world.lrp('db')).toMatchObject({ generation: 2, noSnapshotFor: 2 });
+  await world.up(shop('db:3'));
+  expect([world.lrp('db')?.generation, world.lrp('db')?.noSnapshotFor]).toEqual([3, undefined]);
+});
+
+test('a waiver is refused for a user of one application, and beside an older server', async () => {
+  const { world } = await running(true);
+  const input = { params: { name: 'shop' }, body: { spec: shop('db:2'), noSnapshot: true } };
+  const ci: Caller = {
+    name: 'ci',
+    actor: 'ci',
+    roles: ['deployer'],
+    application: 'shop',
+    how: 'certificate',
+    address: '',
+  };
+  await expect(world.call('planApplication', input, ci)).rejects.toThrow('may not update without a snapshot');
+  const key = keyOf('server', { server: 'old' });
+  const knows = wordsOf('servers').filter((word) => word !== capabilities.waivedSnapshots.servers);
+  await world.server.put(
+    key,
+    encode('server', { v: 1, server: 'old', apiAddress: '', memberId: '', version: '', startedAt: 0, knows }),
+  );
+  const said = 'does not know updates without a snapshot';
+  await expect(world.call('planApplication', input)).rejects.toThrow(said);
+  const update = { params: { guid: 'shop_db' }, body: { change: { image: 'db:2' }, noSnapshot: true } };
+  await expect(world.call('startUpdate', update)).rejects.toThrow(said);
+});
+
+test('the plan says how long a new standby copy will pause, and only once', async () => {
+  const { world, lines, other } = await running(false);
+  const withCopy = shop('db:1', { volumes: [{ name: 'data', standby: {} }] });
+  const text = await lines(withCopy);
+  expect(text).toContain('the pause takes about 17 s. That is above its limit of 5 s.');
+  expect(text).toMatch(new RegExp(`"pauseLimitMs: 26000".*skep volume move shop/data ${other};`));
+  await world.up(withCopy);
+  expect(await lines({ ...withCopy, services: shop('db:2').services })).not.toContain('pause');
+});

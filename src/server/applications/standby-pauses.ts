@@ -1,0 +1,46 @@
+/** What the plan of an application says about the pauses of the standby copies that it turns on or changes. */
+import { withStandby } from '../../api/volumes/standby.ts';
+import { type PauseOutlook, pauseOutlook } from '../../api/volumes/standby-pause.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { pauseFacts } from '../volumes/pause-facts.ts';
+import { togetherWith } from '../volumes/targets.ts';
+import type { Prepared } from './prepare.ts';
+import { recordsOf, type VolumeChange } from './volumes.ts';
+
+/** The volumes of the plan with their estimates, and a warning with the ways on for each pause that may not fit. */
+export function withPauses(prepared: Prepared): { volumes: VolumeChange[]; warnings: string[] } {
+  const warnings: string[] = [];
+  const volumes = prepared.volumes.map((change) => {
+    const { text, advice } = outlookOf(prepared, change) ?? {};
+    if (advice !== undefined)
+      warnings.push(
+        `the standby copy of volume ${change.name} may need a longer pause than its limit. Try: ${advice.hint}`,
+      );
+    return text === undefined ? change : { ...change, pause: `Each refresh pauses the containers. ${text}` };
+  });
+  return { volumes, warnings };
+}
+
+/** Of the volumes of several instances, the largest one answers. */
+function outlookOf(
+  { state, target }: Prepared,
+  { name, action, adopts = [] }: VolumeChange,
+): PauseOutlook | undefined {
+  const standby = target.volumes.find((one) => one.name === name)?.standby;
+  if (!standby || action === 'leave') return undefined;
+  const { pauseLimitMs: limitMs } = standby;
+  const records = recordsOf(state, target, name).sort((a, b) => (b.bytes ?? 0) - (a.bytes ?? 0));
+  const [volume] = records;
+  if (volume === undefined) {
+    const sizes = adopts.flatMap((one) => one.volume.bytes ?? []);
+    const bytes = sizes.length === 0 ? undefined : Math.max(...sizes);
+    return pauseOutlook({
+      volume: volumeText({ domain: target.name, name }),
+      limitMs,
+      bytes,
+      isInFile: true,
+    });
+  }
+  if (records.every((one) => withStandby(one, standby, 0) === one)) return undefined;
+  return pauseOutlook({ ...pauseFacts(state, togetherWith(state, volume), limitMs), isInFile: true });
+}

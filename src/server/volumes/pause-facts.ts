@@ -1,0 +1,44 @@
+/** What the records say about the pause of a standby copy. */
+import type { PauseFacts } from '../../api/volumes/standby-pause.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { whyNoTarget, whyOtherOwners } from './targets.ts';
+
+/** @param volumes those that share the pause. The first one gives its name */
+export function pauseFacts(
+  state: ClusterState,
+  volumes: readonly [Volume, ...Volume[]],
+  limitMs: number,
+): PauseFacts {
+  const [volume] = volumes;
+  const { pause, failed } = volume.standby || {};
+  const sizes = volumes.flatMap(({ bytes }) => bytes ?? []);
+  const bytes = sizes.length === 0 ? undefined : sizes.reduce((sum, one) => sum + one);
+  const disk = volume.home && state.cells.get(volume.home)?.value.volumeDisk;
+  // A Docker volume stays where it is, and that may be another file system.
+  const isAdopted = volumes.some(({ adopted, data }) => adopted?.set === data);
+  return {
+    volume: volumeText(volume),
+    limitMs,
+    bytes,
+    canSnapshot: disk?.canSnapshot === true && isAdopted ? undefined : disk?.canSnapshot,
+    pause,
+    expectedMs: failed?.expectedMs,
+    betterHome: betterHome(state, volume, bytes ?? 0),
+  };
+}
+
+/** The roomiest other cell that can make snapshots and could take the data. */
+function betterHome(state: ClusterState, volume: Volume, bytes: number): CellId | undefined {
+  const mayTake = (cellId: CellId): boolean =>
+    cellId !== volume.home &&
+    (whyNoTarget(state, cellId) ?? whyOtherOwners(state, volume, cellId)) === undefined &&
+    state.cellSpecs.get(cellId)?.value.cordon === undefined;
+  return [...state.cells.values()]
+    .filter(({ value }) => value.volumeDisk?.canSnapshot === true && mayTake(value.cellId))
+    .map(({ value }) => ({ cellId: value.cellId, freeMb: value.volumeDisk?.freeMb ?? 0 }))
+    .filter(({ freeMb }) => freeMb * 2 ** 20 >= bytes)
+    .sort((a, b) => b.freeMb - a.freeMb)[0]?.cellId;
+}
