@@ -2,6 +2,9 @@
  * 0 → 40 real containers on one host of test/rig: Skep, Swarm and Nomad by one call of their APIs, Docker by its own API
  * at its best concurrency. All take turns on the same daemon. Clock: from the call until Docker's events say that all 40
  * have started.
+ *
+ * All start their containers on a bridge of their own, as applications have. There Docker sets up its name server in each
+ * container. `swarm_default_bridge` is a service without a network, whose containers find nobody by name.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, testImage } from '../test/kit/e2e-cluster.ts';
@@ -19,6 +22,7 @@ import { whenWhole } from './hosts/contender.ts';
 import { nomadOnHosts, nomadProgram, runJob } from './hosts/nomad.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere, rootOf } from './hosts/rig.ts';
 import { swarmOnHosts } from './hosts/swarm.ts';
+import { watchCpu } from './hosts/usage.ts';
 import { type BenchOptions, type Measured, median } from './report.ts';
 
 export const ratioOf = { figure: 'rate_per_s', better: 'more' } as const;
@@ -39,22 +43,24 @@ interface Contender {
 export async function measure(options: BenchOptions): Promise<Measured> {
   if (!isOnHosts()) return measureOnHosts('start', 1, options);
   const { quick, say } = options;
-  const samples = quick ? 1 : 8;
+  const samples = quick ? 1 : 4;
   process.env['DOCKER_HOST'] = `unix://${rootOf(host)}/run/docker.sock`;
   if (nomadProgram === undefined) say('nomad is not on the PATH, so it is left out');
   const skep = await skepHere();
-  const others = [await swarmHere(), ...(nomadProgram ? [await nomadHere()] : [])];
-  // Skep gives each application a network, which costs the engine more than its default bridge.
   await engine('POST', '/networks/create', { Name: name });
+  const [swarm, bareSwarm] = await swarmHere();
+  const nomad = nomadProgram ? [await nomadHere()] : [];
+  const others = [swarm, bareSwarm, ...nomad];
   const events = await followEngine();
   try {
     const turn = (one: Contender): Promise<number> => takeTurn(one, events, say);
     const docker = byHand(quick ? 8 : await bestWidth(turn));
     const rates = new Map([skep, docker, ...others].map((one) => [one, [] as number[]]));
     for (let round = 0; round < samples; round++) {
-      // The speed of a machine drifts, so Skep and Docker run back to back. They take turns to go first.
-      const pair = round % 2 === 0 ? [skep, docker] : [docker, skep];
-      for (const one of round % 5 === 0 ? [...pair, ...others] : pair) rates.get(one)?.push(await turn(one));
+      // The speed of a machine drifts, so the closest peers run just before and after Skep, and change places.
+      const close = round % 2 === 0 ? [swarm, skep, docker] : [docker, skep, swarm];
+      for (const one of round % 3 === 0 ? [...close, bareSwarm, ...nomad] : close)
+        rates.get(one)?.push(await turn(one));
     }
     const rateOf = (one: Contender) => ({ rate_per_s: median(rates.get(one) ?? []) });
     const peers = {
@@ -69,10 +75,9 @@ export async function measure(options: BenchOptions): Promise<Measured> {
 
 /** These rounds only choose the width. To count the best of three noisy results would favour Docker. */
 async function bestWidth(turn: (one: Contender) => Promise<number>): Promise<number> {
-  const sums = new Map(widths.map((width) => [width, 0]));
-  for (const width of [...widths, ...widths.toReversed()])
-    sums.set(width, (sums.get(width) ?? 0) + (await turn(byHand(width))));
-  return widths.reduce((best, width) => ((sums.get(width) ?? 0) > (sums.get(best) ?? 0) ? width : best));
+  const rates: number[] = [];
+  for (const width of widths) rates.push(await turn(byHand(width)));
+  return widths[rates.indexOf(Math.max(...rates))] ?? count;
 }
 
 /** Containers a second. */
@@ -81,10 +86,10 @@ async function takeTurn(
   events: EngineEvents,
   say: BenchOptions['say'],
 ): Promise<number> {
-  const startedAt = performance.now();
+  const [startedAt, cpu] = [performance.now(), watchCpu([host])];
   const [endedAt] = await Promise.all([events.until('start', name, count), contender.up()]);
   const seconds = (endedAt - startedAt) / 1_000;
-  say(`${contender.who}: ${count} in ${seconds.toFixed(2)} s`);
+  say(`${contender.who}: ${count} in ${seconds.toFixed(2)} s; CPU seconds: ${cpu()}`);
   // Nobody pays for what the one before has left.
   await contender.down();
   await eventually('the containers are gone', 120_000, async () => {
@@ -123,21 +128,28 @@ function byHand(width: number): Contender {
   return { who: `docker ×${width}`, up, down: () => removeNamed(name) };
 }
 
-async function swarmHere(): Promise<Contender> {
+async function swarmHere(): Promise<[Contender, Contender]> {
   await whenWhole([await swarmOnHosts([host])]);
-  const specOf = (Replicas: number) => ({
-    Name: name,
-    TaskTemplate: {
-      ContainerSpec: { Image: testImage, Args: ['sleep', '100000'], StopGracePeriod: 0 },
-      Resources: { Limits: { MemoryBytes: 16 * 2 ** 20, Pids: 1024 } },
-    },
-    Mode: { Replicated: { Replicas } },
-  });
-  return {
-    who: 'swarm',
-    up: () => engine('POST', '/services/create', specOf(count)),
-    down: () => engine('DELETE', `/services/${name}`),
+  // An overlay network would cost Swarm more, and needs IP_VS.
+  const bridge = `${name}-swarm`;
+  await engine('POST', '/networks/create', { Name: bridge, Driver: 'bridge', Scope: 'swarm' });
+  const serviceOn = (who: string, Networks: readonly object[]): Contender => {
+    const spec = {
+      Name: name,
+      TaskTemplate: {
+        ContainerSpec: { Image: testImage, Args: ['sleep', '100000'], StopGracePeriod: 0 },
+        Resources: { Limits: { MemoryBytes: 16 * 2 ** 20, Pids: 1024 } },
+        Networks,
+      },
+      Mode: { Replicated: { Replicas: count } },
+    };
+    return {
+      who,
+      up: () => engine('POST', '/services/create', spec),
+      down: () => engine('DELETE', `/services/${name}`),
+    };
   };
+  return [serviceOn('swarm', [{ Target: bridge }]), serviceOn('swarm_default_bridge', [])];
 }
 
 async function nomadHere(): Promise<Contender> {
@@ -145,7 +157,7 @@ async function nomadHere(): Promise<Contender> {
   await whenWhole([nomad]);
   return {
     who: 'nomad',
-    up: () => runJob({ name, instances: count, args: sleeper.action.args }, host),
+    up: () => runJob({ name, instances: count, args: sleeper.action.args, network: name }, host),
     down: () => nomad.remove(name, host),
   };
 }

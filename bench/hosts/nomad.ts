@@ -109,9 +109,14 @@ interface Job {
   readonly args: readonly string[];
   readonly port?: number;
   readonly notOn?: string | undefined;
+  /** A network of Docker, in place of its default bridge. */
+  readonly network?: string;
 }
 
-export async function runJob({ name, instances, args, port, notOn }: Job, at: string): Promise<void> {
+export async function runJob(
+  { name, instances, args, port, notOn, network }: Job,
+  at: string,
+): Promise<void> {
   const task = {
     Name: name,
     Driver: 'docker',
@@ -119,6 +124,7 @@ export async function runJob({ name, instances, args, port, notOn }: Job, at: st
       image: testImage,
       args,
       pids_limit: 1_024,
+      ...(network && { network_mode: network }),
       ports: port ? ['web'] : [],
       labels: [{ index: `\${NOMAD_ALLOC_INDEX}` }],
     },
