@@ -1,5 +1,5 @@
 /** An image with one new layer leaves and enters the engine without the others. */
-import { randomUUID } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,10 +9,10 @@ import { imageEngine } from '../../src/agent/docker/image-engine.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { openImages } from '../../src/cli/run/open-images.ts';
-import { docker, testEngine } from '../kit/cells/docker.ts';
-import { digestOf } from '../kit/images/image-files.ts';
+import { docker, onPodman, testEngine } from '../kit/cells/docker.ts';
+import { digestOf, tarOf } from '../kit/images/image-files.ts';
 import { startRegistry } from '../kit/images/registry.ts';
-import { sampleImage } from './images/image-engine.contract.ts';
+import { imageWith, sampleImage } from './images/image-engine.contract.ts';
 
 const { signal } = new AbortController();
 const tools = { clock: systemClock, log: silentLog };
@@ -37,7 +37,10 @@ const send = async (image: string) => (await openImages({ image }, signal)).clos
 
 /** Loads only the top layer, if the engine accepts that. */
 async function loaded(...below: Buffer[]) {
-  const { content, data, top } = await sampleImage(...below);
+  return await load(await sampleImage(...below));
+}
+
+async function load({ content, data, top }: Awaited<ReturnType<typeof sampleImage>>) {
   const tag = `127.0.0.1:1/${randomUUID()}:1`;
   const names = { tag, copyOf: `${tag}@${content.id}` };
   const onBase = await images.load(content, names, data.slice(-1), signal).catch(() => undefined);
@@ -64,7 +67,35 @@ test('a layer that was sent before is read only when a cell asks for it', async 
   // Now only what was read at once is there.
   await remove(three.id);
   expect(await first.read(three.top)).toEqual(three.top);
+  // A small layer may come along before Docker's push ends. The next test has a large one.
+  if (testEngine === 'docker') return;
   await expect(first.read(one.top).then(() => 'read')).rejects.toThrow(three.tag);
+});
+
+test('the first change of an image is read without the layers that the engine has never pushed', async () => {
+  // More than the sockets on the way can hold.
+  const base = await tarOf({ file: randomBytes(24_000_000) });
+  const one = await load(imageWith([base]));
+  const two = await loaded(base);
+  await send(one.tag);
+  const { image, read } = await opened(two.tag);
+  expect(image).toMatchObject(two.content);
+  await remove(two.id);
+  expect(await read(two.top)).toEqual(two.top);
+  // Podman has no BuildKit, and gives the config only after all layers.
+  if (!onPodman) await expect(read(base).then(() => 'read')).rejects.toThrow(two.tag);
+});
+
+test('a new layer is read although it begins like a known one', async () => {
+  const [below, start] = [await tarOf({ file: randomBytes(8_000_000) }), randomBytes(1_100_000)];
+  const ending = (end: string) => tarOf({ start, end }, new Date(0));
+  const [before, after] = [await ending('one'), await ending('two')];
+  await load(imageWith([below]));
+  await send((await load(imageWith([below, before]))).tag);
+  const two = await load(imageWith([below, after]));
+  const { read } = await opened(two.tag);
+  await remove(two.id);
+  expect(digestOf(Buffer.from(await read(after)))).toBe(digestOf(after));
 });
 
 test('an image keeps its names and stays one of this host, after it was loaded on a base and read', async () => {

@@ -14,7 +14,12 @@ import { isZstd, unpackZstd } from './zstd-frames.ts';
 export type Bytes = AsyncIterable<Uint8Array>;
 
 /** Layers that were read before, by their hash, and also by that of their compressed form. */
-export type KnownLayers = Map<string, Layer>;
+export type KnownLayers = Map<string, KnownLayer>;
+
+interface KnownLayer extends Layer {
+  /** The hash of its first MiB. A smaller layer has none. */
+  readonly head?: string | undefined;
+}
 
 const filesMax = 100_000;
 const writeBytes = 1_048_576;
@@ -23,7 +28,7 @@ interface Place {
   readonly file: Promise<FileHandle>;
   readonly at: number;
 }
-type Stored = Layer & Place;
+type Stored = KnownLayer & Place;
 
 /** The folder takes no temporary file. */
 export class NoFile extends Error {}
@@ -43,14 +48,18 @@ export class ArchiveFiles {
     this.#known = known;
   }
 
-  /** Several may run at once. It frees the chunks of the source. */
-  async add(path: string, source: Bytes): Promise<void> {
+  /**
+   * Several may run at once. It frees the chunks of the source.
+   * @param pace runs after each MiB with the hash of the first one, and may let the source wait
+   */
+  async add(path: string, source: Bytes, pace?: (head: string) => Promise<void>): Promise<void> {
     if (this.byPath.size >= filesMax) throw new Error(`it has more than ${filesMax} files`);
     // It reads at once, because a source that fails before that loses its reason.
     const { file, at } = this.#ends.pop() ?? { file: this.#open(), at: 0 };
     const hash = createHash('sha256');
     const waiting = Buffer.allocUnsafe(writeBytes);
     let bytes = 0;
+    let head: string | undefined;
     for await (const data of freeing(unpacked(source))) {
       hash.update(data);
       for (let from = 0; from < data.length; ) {
@@ -58,13 +67,16 @@ export class ArchiveFiles {
         waiting.set(part, bytes % writeBytes);
         from += part.length;
         bytes += part.length;
-        if (bytes % writeBytes === 0) await (await file).appendFile(waiting);
+        if (bytes % writeBytes !== 0) continue;
+        await (await file).appendFile(waiting);
+        head ??= createHash('sha256').update(waiting).digest('hex');
+        await pace?.(head);
       }
     }
     await (await file).appendFile(waiting.subarray(0, bytes % writeBytes));
     free(waiting);
     this.#ends.push({ file, at: at + bytes });
-    const stored = { file, at, bytes, digest: `sha256:${hash.digest('hex')}` };
+    const stored = { file, at, bytes, head, digest: `sha256:${hash.digest('hex')}` };
     this.byPath.set(posix.normalize(path), stored);
     this.byDigest.set(stored.digest, stored);
   }
@@ -83,9 +95,9 @@ export class ArchiveFiles {
 
   archive(images: readonly SavedImage[]): ImageArchive {
     const layers = new Set(images.flatMap((image) => image.layers.map(({ digest }) => digest)));
-    for (const [path, { digest, bytes }] of this.byPath) {
+    for (const [path, { digest, bytes, head }] of this.byPath) {
       if (!layers.has(digest)) continue;
-      for (const name of [blobAt(path) ?? digest, digest]) this.#known.set(name, { digest, bytes });
+      for (const name of [blobAt(path) ?? digest, digest]) this.#known.set(name, { digest, bytes, head });
     }
     return {
       images,

@@ -1,14 +1,16 @@
 /** Reads an image by letting the engine push it to this process. Only a push can leave out layers: `save` reads them all. */
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { engineDeadlineMs } from '../../base/image-wire.ts';
 import type { ImageArchive } from '../../model/image-content.ts';
+import { splitImage } from '../../model/image-name.ts';
 import { ArchiveFiles, type KnownLayers } from './archive-files.ts';
 import type { Engine } from './engine.ts';
+import { askConfig } from './image-config.ts';
 import type { ImageAnswer } from './image-description.ts';
 import { idOf } from './image-store.ts';
 import type { LoopbackRegistry } from './loopback-registry.ts';
-import { openPushEndpoint } from './push-endpoint.ts';
+import { openPushEndpoint, type PushTaker } from './push-endpoint.ts';
 
 const reachDeadlineMs = 10_000;
 const tag = 'temporary';
@@ -21,26 +23,66 @@ export async function readByPush(
 ): Promise<ImageArchive> {
   const id = idOf(Id);
   const files = new ArchiveFiles(folder, known);
-  const wanted = new Set([id, ...(RootFS?.Layers ?? []).filter((digest) => !known.has(digest))]);
+  const wanted = [id, ...(RootFS?.Layers ?? []).filter((digest) => !known.has(digest))];
+  const isWhole = (): boolean => wanted.every((digest) => files.byDigest.has(digest));
+  const add = newLayersFirst(files, known);
   const begun = Promise.withResolvers<void>();
-  const failed = new AbortController();
+  const ended = new AbortController();
   const endpoint = await openPushEndpoint({
     onBegun: begun.resolve,
     // Docker asks by the hash of a compressed form, and only about layers that it has pushed or pulled before.
-    has: (digest) => !wanted.has(digest) || files.byDigest.has(digest),
-    take: (upload, data) => files.add(upload, data),
-    onError: (error) => failed.abort(error),
+    has: (digest) => !wanted.includes(digest) || files.byDigest.has(digest),
+    async take(upload, data) {
+      await add(upload, data);
+      if (isWhole()) ended.abort();
+    },
+    onError: (error) => ended.abort(error),
   });
   try {
     await mustReach(engine, endpoint, signal);
-    await push(engine, id, endpoint, begun.promise, AbortSignal.any([signal, failed.signal]));
+    const { pushed } = await withTag(engine, id, endpoint, async (name) => {
+      // Docker pushes the top layers first and the config last. With the config here, the push can end early.
+      const config = await askConfig(engine, name, signal).catch(() => signal.throwIfAborted());
+      if (config !== undefined) await files.add('config', Readable.from([config]));
+      const running = isWhole()
+        ? undefined
+        : push(engine, name, endpoint, AbortSignal.any([signal, ended.signal]));
+      await Promise.race([begun.promise, running]);
+      return { pushed: running };
+    });
+    // No push completes. What has arrived by its end shows whether it has worked.
+    await pushed?.catch(() => signal.throwIfAborted());
     return files.archive([await files.image(files.byDigest.get(id), [])]);
   } catch (error) {
     await files.close();
     throw error;
   } finally {
+    ended.abort();
     endpoint.close();
   }
+}
+
+/**
+ * Docker compresses several layers at once, and an upload does not name its layer. One that begins like a known layer
+ * waits while others run, and so takes no CPU time from them.
+ */
+function newLayersFirst(files: ArchiveFiles, known: KnownLayers): PushTaker['take'] {
+  const heads = new Set([...known.values()].map(({ head }) => head));
+  const urgent = new Set<Promise<void>>();
+  return async (upload, data) => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const giveWay = (): void => {
+      urgent.delete(promise);
+      resolve();
+    };
+    urgent.add(promise);
+    const pace = async (head: string): Promise<void> => {
+      if (!heads.has(head)) return;
+      giveWay();
+      await Promise.all(urgent);
+    };
+    await files.add(upload, data, pace).finally(giveWay);
+  };
 }
 
 /** An engine on another host or in a virtual machine has another loopback. What listens there must not get the image. */
@@ -54,33 +96,34 @@ async function mustReach(engine: Engine, endpoint: LoopbackRegistry, signal: Abo
   if (!endpoint.wasReached()) throw new Error('the engine has another loopback');
 }
 
-async function push(
+/** The image has a name at the endpoint while `use` runs. */
+async function withTag<T>(
   engine: Engine,
   id: string,
   endpoint: LoopbackRegistry,
-  begun: Promise<void>,
-  signal: AbortSignal,
-): Promise<void> {
-  const what = `read image ${id}`;
-  const authconfig = { ...endpoint.login, serveraddress: endpoint.host };
+  use: (name: string) => Promise<T>,
+): Promise<T> {
   const repo = `${endpoint.host}/skep-push`;
   // Ctrl-C must not leave the tag behind.
-  const uninterrupted = { what, signal: new AbortController().signal };
+  const uninterrupted = { what: `read image ${id}`, signal: new AbortController().signal };
   await engine.call(uninterrupted, (docker, abortSignal) =>
     docker.getImage(id).tag({ repo, tag, abortSignal }),
   );
-  const pushed = engine.call({ what, signal, deadlineMs: engineDeadlineMs }, async (docker, abortSignal) => {
-    const how = { tag, authconfig, tlsVerify: false, abortSignal };
-    const progress = await docker.getImage(repo).push(how);
-    await finished((progress as Readable).resume());
-  });
   try {
-    await Promise.race([begun, pushed]);
+    return await use(`${repo}:${tag}`);
   } finally {
     await engine.call(uninterrupted, (docker, abortSignal) =>
       docker.getImage(`${repo}:${tag}`).remove({ noprune: true, abortSignal }),
     );
   }
-  // Each push fails at its manifest. What has arrived by then shows whether it has worked.
-  await pushed.catch(() => signal.throwIfAborted());
+}
+
+function push(engine: Engine, name: string, endpoint: LoopbackRegistry, signal: AbortSignal): Promise<void> {
+  const authconfig = { ...endpoint.login, serveraddress: endpoint.host };
+  const call = { what: `read image ${name}`, signal, deadlineMs: engineDeadlineMs };
+  return engine.call(call, async (docker, abortSignal) => {
+    const how = { tag, authconfig, tlsVerify: false, abortSignal };
+    const progress = await docker.getImage(splitImage(name).name).push(how);
+    await finished((progress as Readable).resume());
+  });
 }

@@ -9,7 +9,10 @@ import { digestSchema } from '../../model/image-content.ts';
 
 const keptMax = 2_000;
 const schema = z.array(
-  z.tuple([digestSchema, z.object({ digest: digestSchema, bytes: z.number().int().min(0) })]),
+  z.tuple([
+    digestSchema,
+    z.object({ digest: digestSchema, bytes: z.number().int().min(0), head: z.string().optional() }),
+  ]),
 );
 
 const path = (): string =>

@@ -12,7 +12,12 @@ const tag = '127.0.0.1:1/pushed:1';
 
 export async function sampleImage(...below: Buffer[]) {
   const top = await tarOf({ file: randomBytes(below.length === 0 ? 30_000 : 100) });
-  const { config, layers, id } = imageOf([...below, top]);
+  return imageWith([...below, top]);
+}
+
+export function imageWith(layers: readonly Buffer[]) {
+  const top = layers.at(-1) ?? Buffer.alloc(0);
+  const { config, id } = imageOf(layers);
   const content = contentOf(config, (_, place) => layers[place]?.length);
   const data = layers.map((layer) => ({
     digest: digestOf(layer),
@@ -73,5 +78,20 @@ export function imageEngineContract(engine: () => ImageEngine): void {
       ),
     ).rejects.toBe(damage);
     expect(await found(names.copyOf, content.id)).toEqual([]);
+  });
+
+  test('nothing is loaded when a transfer is cut while the engine waits for the rest of a layer', async () => {
+    const { top, content, names, data } = await sampleImage();
+    const cut = new AbortController();
+    async function* read() {
+      yield Buffer.from(top.subarray(0, 20_000));
+      cut.abort(new SkepError('Unavailable', 'the connection was lost'));
+      cut.signal.throwIfAborted();
+    }
+    const begun = data.map((layer) => ({ ...layer, read }));
+    await expect(engine().load(content, names, begun, cut.signal)).rejects.toThrow('the connection was lost');
+    expect(await found(names.copyOf, content.id)).toEqual([]);
+    await engine().load(content, names, data, signal);
+    expect(await found(names.copyOf)).toEqual([[digestOf(top)]]);
   });
 }

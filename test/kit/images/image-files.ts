@@ -14,9 +14,9 @@ export interface MadeImage {
 
 export const digestOf = (data: Buffer | string): string => `sha256:${hash('sha256', data)}`;
 
-export function tarOf(files: ArchiveFiles): Promise<Buffer> {
+export function tarOf(files: ArchiveFiles, mtime = new Date()): Promise<Buffer> {
   const tar = pack();
-  for (const [name, data] of Object.entries(files)) tar.entry({ name }, data);
+  for (const [name, data] of Object.entries(files)) tar.entry({ name, mtime }, data);
   tar.finalize();
   return buffer(tar);
 }

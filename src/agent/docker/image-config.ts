@@ -1,0 +1,115 @@
+/**
+ * Asks Docker's builder for the config of an image, as `docker buildx` does. `inspect` does not give its exact bytes, and
+ * `save` and `push` give them only after all layers. BuildKit speaks gRPC. Its two calls here need few fields, so this
+ * writes and reads them itself.
+ */
+import { randomUUID } from 'node:crypto';
+import { request } from 'node:http';
+import { type ClientHttp2Stream, connect } from 'node:http2';
+import type { Duplex } from 'node:stream';
+import { configMaxBytes } from '../../model/image-content.ts';
+import { type Engine, openConnection } from './engine.ts';
+
+const deadlineMs = 5_000;
+/** A message of gRPC begins with a flag and its length. */
+const frameBytes = 5;
+
+/**
+ * The caller must check the hash. Throws when the engine has no BuildKit.
+ * @param name a tag that the engine has. It would ask the registry of any other
+ */
+export function askConfig(engine: Engine, name: string, signal: AbortSignal): Promise<Buffer> {
+  return engine.call({ what: `read the config of image ${name}`, signal, deadlineMs }, async (_, inner) => {
+    const connection = openConnection(engine.address).on('error', () => undefined);
+    const end = (): void => void connection.destroy();
+    inner.addEventListener('abort', end);
+    try {
+      await upgrade(connection);
+      return await resolveConfig(connection, name, inner);
+    } finally {
+      end();
+    }
+  });
+}
+
+function upgrade(connection: Duplex): Promise<void> {
+  const headers = { connection: 'Upgrade', upgrade: 'h2c' };
+  return new Promise((resolve, reject) => {
+    request({ method: 'POST', path: '/grpc', headers, createConnection: () => connection })
+      .on('upgrade', (_answer, _socket, early) => resolve(connection.unshift(early)))
+      .on('response', ({ statusCode }) => reject(new Error(`HTTP status ${statusCode}`)))
+      .on('error', reject)
+      .end();
+  });
+}
+
+async function resolveConfig(connection: Duplex, name: string, signal: AbortSignal): Promise<Buffer> {
+  const session = connect('http://engine', { createConnection: () => connection }).on(
+    'error',
+    () => undefined,
+  );
+  const build = randomUUID();
+  const call = (method: string, ...fields: Buffer[]): ClientHttp2Stream => {
+    const headers = {
+      ':method': 'POST',
+      ':path': method,
+      'content-type': 'application/grpc',
+      te: 'trailers',
+    };
+    const message = Buffer.concat([Buffer.alloc(frameBytes), ...fields]);
+    message.writeUInt32BE(message.length - frameBytes, 1);
+    const stream = session.request({ ...headers, 'buildkit-controlapi-buildid': build }, { signal });
+    return stream.on('error', () => undefined).end(message);
+  };
+  try {
+    // BuildKit answers only during a build. This one is empty and stays out of the history. It ends with the connection.
+    const [ref, noCache, isInternal] = [textField(1, build), textField(8, ''), Buffer.from([11 << 3, 1])];
+    call('/moby.buildkit.v1.Control/Solve', ref, noCache, isInternal);
+    const [image, mode] = [textField(1, name), textField(3, 'local')];
+    const answer = await messageIn(
+      call('/moby.buildkit.v1.frontend.LLBBridge/ResolveImageConfig', image, mode),
+    );
+    return bytesField(answer, 2);
+  } finally {
+    session.destroy();
+  }
+}
+
+/** Empty when the call has failed. */
+async function messageIn(answer: AsyncIterable<Buffer>): Promise<Buffer> {
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  for await (const part of answer) {
+    parts.push(part);
+    bytes += part.length;
+    if (bytes > 2 * configMaxBytes) throw new Error('the answer of the builder is too large');
+  }
+  return Buffer.concat(parts).subarray(frameBytes);
+}
+
+/** Protobuf writes a number with seven bits in each byte, the lowest first. */
+const varint = (value: number): number[] =>
+  value < 128 ? [value] : [(value & 127) | 128, ...varint(value >>> 7)];
+/** The wire type of a field that begins with its length. */
+const withLength = 2;
+
+function textField(number: number, text: string): Buffer {
+  const data = Buffer.from(text);
+  return Buffer.concat([Buffer.from([(number << 3) | withLength, ...varint(data.length)]), data]);
+}
+
+/** All fields up to that one must have a length. */
+function bytesField(message: Buffer, number: number): Buffer {
+  let at = 0;
+  const next = (): number => {
+    const byte = message.readUInt8(at++);
+    return byte < 128 ? byte : byte - 128 + 128 * next();
+  };
+  while (at < message.length) {
+    const [key, length] = [next(), next()];
+    if ((key & 7) !== withLength) break;
+    if (key >>> 3 === number) return message.subarray(at, at + length);
+    at += length;
+  }
+  throw new Error('the builder gave no config');
+}
