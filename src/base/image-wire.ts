@@ -3,8 +3,7 @@
  * layers as compressed pieces. It may want more, and ends with `done`. Each end may send `error` instead.
  */
 import { hash } from 'node:crypto';
-import { promisify } from 'node:util';
-import { constants, zstdCompress, zstdDecompressSync } from 'node:zlib';
+import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { z } from 'zod';
 import {
   bytesOf,
@@ -194,20 +193,31 @@ export const offerOf = ({ config, layers }: ImageContent): WireMessage<'offer'> 
 export const offered = ({ config, sizes }: WireMessage<'offer'>): ImageContent =>
   contentOf(Buffer.from(config, 'base64'), (_, place) => sizes[place]);
 
-/** A whole piece fits, so it takes one turn in the thread pool. */
-const chunkSize = pieceBytes + 1_024;
+/** zstd makes a piece at most a little larger. */
+export const packedMaxBytes = pieceBytes + 2_048;
+/** A whole piece fits, so zstd needs one call and no window of its own. */
+const chunkSize = packedMaxBytes;
 const fastest = { chunkSize, params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-/** It takes less time than the way through the thread pool. */
-export function unpackPiece(packed: Uint8Array, { digest, bytes }: Piece): Uint8Array {
+/** Frees the data. `freeWhole` frees the result. It takes under a millisecond, and twice the CPU time in the thread pool. */
+export function packPiece(data: Uint8Array): Uint8Array {
+  const packed = zstdCompressSync(data, fastest);
+  free(data);
+  return packed;
+}
+
+/** Undefined when it is damaged. `free` frees the result. */
+export function unpackPiece(packed: Uint8Array, { bytes }: Piece): Uint8Array | undefined {
   try {
     const data = zstdDecompressSync(packed, { chunkSize, maxOutputLength: bytes });
-    if (data.length === bytes) return data;
+    return data.length === bytes ? Buffer.from((data.buffer as ArrayBuffer).transfer(bytes)) : undefined;
   } catch {
-    // The error below names the layer.
+    return undefined;
   }
-  throw new SkepError('Unavailable', `a piece of layer ${digest.slice(7, 19)} arrived damaged`);
 }
+
+export const damagedPiece = ({ digest }: Piece): SkepError =>
+  new SkepError('Unavailable', `a piece of layer ${digest.slice(7, 19)} arrived damaged`);
 
 export interface SendWatcher {
   onProgress(bytes: number, bytesTotal: number): void;
@@ -233,9 +243,7 @@ export async function sendImage(
     const total = bytesOf(parts);
     let sent = 0;
     for (const piece of piecesOf(parts)) {
-      const data = await archive.read(piece);
-      const packed = await promisify(zstdCompress)(data, fastest);
-      free(data);
+      const packed = packPiece(await archive.read(piece));
       await wire.send(packed);
       freeWhole(packed);
       sent += piece.bytes;

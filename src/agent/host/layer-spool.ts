@@ -1,10 +1,14 @@
-/** Layers that are on their way to this host: one file for each, named by its hash. */
+/**
+ * Layers that are on their way to this host: one file for each, named by its hash. The pieces stay compressed. Each has a
+ * slot, which begins with its length. The rest of a slot is a hole, and takes neither disk nor memory.
+ */
 import { constants, mkdir, open, readdir, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { formatBytes } from '../../base/core/text.ts';
-import type { Layer } from '../../model/image-content.ts';
+import { packedMaxBytes } from '../../base/image-wire.ts';
+import { type Layer, pieceBytes } from '../../model/image-content.ts';
 import { StartError } from '../core/start-error.ts';
 import type { LayerSpool, SpooledLayer } from '../images/ports.ts';
 
@@ -12,13 +16,17 @@ const mebibyte = 1_048_576;
 /** The store of a server is on the same disk, and grows by 64 MiB at a time. */
 const reserveBytes = 128 * mebibyte;
 
+const lengthBytes = 4;
+/** Whole blocks of the disk. */
+const slotBytes = Math.ceil((lengthBytes + packedMaxBytes) / 4_096) * 4_096;
+
 const diskFull = (said: string) => new StartError('InsufficientResources', said, { code: 'disk-full', said });
 
 export function layerSpool(folder: string, clock: Pick<Clock, 'now'>): LayerSpool {
   return {
     async open(layer) {
       await mkdir(folder, { recursive: true, mode: 0o700 });
-      return await openLayer(join(folder, layer.digest.replace(':', '-')), layer);
+      return await openLayer(join(folder, `${layer.digest.replace(':', '-')}.pieces`), layer);
     },
     async needRoom(bytes) {
       const { bavail, bsize } = await statfs(folder);
@@ -43,24 +51,43 @@ export function layerSpool(folder: string, clock: Pick<Clock, 'now'>): LayerSpoo
 /** The file stays open, so it does no harm when another transfer deletes it. */
 async function openLayer(path: string, { digest, bytes }: Layer): Promise<SpooledLayer> {
   const file = await open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+  /** Spares a read for each piece that this transfer has written. */
+  const lengths = new Map<number, number>();
+  const readAt = async (at: number, length: number): Promise<Buffer> => {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, at);
+    return buffer.fill(0, bytesRead);
+  };
+  const lengthIn = async (slot: number): Promise<number> =>
+    Math.min((await readAt(slot * slotBytes, lengthBytes)).readUInt32BE(), packedMaxBytes);
   return {
     digest,
     bytes,
-    size: async () => (await file.stat()).size,
-    async write(data, at) {
-      await file.write(data, 0, data.length, at).catch((error: unknown) => {
-        throw errnoOf(error) === 'ENOSPC'
-          ? diskFull(`the disk of ${dirname(path)} is full; make room there`)
-          : error;
-      });
+    async size() {
+      const { size } = await file.stat();
+      const last = Math.floor(size / slotBytes);
+      const isWhole = last * slotBytes + lengthBytes + (await lengthIn(last)) <= size;
+      return Math.min(bytes, (last + Number(isWhole)) * pieceBytes);
     },
-    async *read() {
-      for (let at = 0; at < bytes; at += mebibyte) {
-        const data = Buffer.alloc(Math.min(mebibyte, bytes - at));
-        yield (await file.read(data, 0, data.length, at)).buffer;
-      }
+    async write({ at }, packed) {
+      const [slot, length] = [at / pieceBytes, Buffer.alloc(lengthBytes)];
+      length.writeUInt32BE(packed.length);
+      const full = () => diskFull(`the disk of ${dirname(path)} is full; make room there`);
+      const { bytesWritten } = await file
+        .writev([length, packed], slot * slotBytes)
+        .catch((error: unknown) => {
+          throw errnoOf(error) === 'ENOSPC' ? full() : error;
+        });
+      if (bytesWritten < lengthBytes + packed.length) throw full();
+      lengths.set(slot, packed.length);
     },
-    empty: () => file.truncate(),
+    async read({ at }) {
+      const slot = at / pieceBytes;
+      return await readAt(slot * slotBytes + lengthBytes, lengths.get(slot) ?? (await lengthIn(slot)));
+    },
+    async empty() {
+      lengths.clear();
+      await file.truncate();
+    },
     async close(keep) {
       await file.close();
       if (!keep) await rm(path, { force: true });

@@ -1,6 +1,6 @@
 /** What a cell needs to send and receive images. */
 import type { ImageCopies } from '../../api/images/image-copies.ts';
-import type { ImageArchive, ImageContent, Layer } from '../../model/image-content.ts';
+import type { ImageArchive, ImageContent, Layer, Piece } from '../../model/image-content.ts';
 
 /** The image of this host that begins with the most layers of another one. */
 export interface BaseImage {
@@ -37,7 +37,7 @@ export interface ImageEngine {
   name(content: ImageContent, names: ImageNames, signal: AbortSignal): Promise<string | undefined>;
   /**
    * Returns the engine's id.
-   * @param layers those of the base image may be left out, but not every engine accepts that
+   * @param layers may still be arriving. Those of the base image may be left out, but not every engine accepts that
    * @param onTaken runs before the disk is synced, so files that it deletes need never be written
    */
   load(
@@ -49,11 +49,14 @@ export interface ImageEngine {
   ): Promise<string>;
 }
 
-/** A layer on its way. Several transfers may write it at once, because they write the same bytes. */
-export interface SpooledLayer extends LayerData {
-  /** How much of it is here. */
+/** A layer on its way, in compressed pieces. Several transfers may write it at once, because they write the same pieces. */
+export interface SpooledLayer extends Layer {
+  /** How many bytes of the layer its whole pieces hold. */
   size(): Promise<number>;
-  write(data: Uint8Array, at: number): Promise<void>;
+  /** @param packed at most `packedMaxBytes` */
+  write(piece: Piece, packed: Uint8Array): Promise<void>;
+  /** The caller owns the bytes. A power cut may have damaged them. */
+  read(piece: Piece): Promise<Uint8Array>;
   /** Forgets what is here. */
   empty(): Promise<void>;
   /** @param keep for a later transfer */

@@ -1,8 +1,8 @@
-/** Receives the layers of an image that this host lacks, checks their hashes, and gives them to the engine. */
+/** Receives the layers of an image that this host lacks. Meanwhile it checks their hashes and gives them to the engine. */
 import { createHash } from 'node:crypto';
 import { free, freeWhole } from '../../base/buffers.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { type ImageWire, unpackPiece } from '../../base/image-wire.ts';
+import { damagedPiece, type ImageWire, packPiece, unpackPiece } from '../../base/image-wire.ts';
 import type { Log } from '../../base/log.ts';
 import {
   bytesOf,
@@ -11,11 +11,11 @@ import {
   type Layer,
   type LayerPart,
   partsFor,
-  pieceBytes,
   piecesOf,
 } from '../../model/image-content.ts';
 import { causeOf } from '../core/start-error.ts';
 import type { PullProgress } from './core/pull-progress.ts';
+import { Inflow } from './inflow.ts';
 import type { BaseImage, ImageEngine, ImageNames, LayerSpool, SpooledLayer } from './ports.ts';
 
 export interface ArrivalOptions {
@@ -28,7 +28,14 @@ export interface ArrivalOptions {
   readonly onProgress?: ((progress: PullProgress) => void) | undefined;
 }
 
-class DamagedLayer extends SkepError {}
+class DamagedLayer extends SkepError {
+  readonly file: SpooledLayer;
+
+  constructor(file: SpooledLayer, message: string) {
+    super('Unavailable', message);
+    this.file = file;
+  }
+}
 
 /** The engine or the server has gone away. A later try can use what has arrived. */
 export const isInterruption = (error: unknown): boolean =>
@@ -72,15 +79,31 @@ export class Arrival {
 
   /** Tries twice, because a power cut may have damaged what an earlier transfer left. */
   async #fetchAndLoad(layers: readonly Layer[], isLastTry = false): Promise<string> {
-    const { engine, content, names, wire } = this.#options;
-    await this.#fetch(await this.#missing(layers));
-    const files = [...this.#files.values()].map((file) => ({ ...file, read: () => checked(file) }));
+    const inflow = new Inflow(await this.#missing(layers), { ...this.#options, files: this.#files });
     try {
-      return await engine.load(content, names, files, wire.signal, () => this.close(false));
+      return await this.#load(inflow);
     } catch (error) {
-      if (isLastTry || !(error instanceof DamagedLayer)) throw error;
+      if (!(error instanceof DamagedLayer)) throw error;
+      await error.file.empty();
+      if (isLastTry) throw error;
       return await this.#fetchAndLoad(layers, true);
     }
+  }
+
+  /** Ends only after the inflow, and prefers its error. */
+  async #load(inflow: Inflow): Promise<string> {
+    const { engine, content, names, wire } = this.#options;
+    const layers = [...this.#files.values()].map((file) => ({ ...file, read: () => checked(file, inflow) }));
+    const onTaken = () => inflow.ended.then(() => this.close(false));
+    try {
+      return await engine.load(content, names, layers, wire.signal, onTaken);
+    } catch (error) {
+      const wasEarly = !inflow.isWhole;
+      await inflow.ended;
+      if (!wasEarly || error instanceof DamagedLayer) throw error;
+    }
+    // On a slow line, the engine may restart or its deadline may pass before the last piece.
+    return await this.#load(inflow);
   }
 
   async #missing(layers: readonly Layer[]): Promise<LayerPart[]> {
@@ -89,35 +112,11 @@ export class Arrival {
     for (const layer of distinctLayers(layers)) {
       const file = this.#files.get(layer.digest) ?? (await spool.open(layer));
       this.#files.set(layer.digest, file);
-      const size = await file.size();
-      if (size < layer.bytes) options.push({ ...layer, from: size - (size % pieceBytes) });
+      const from = await file.size();
+      if (from < layer.bytes) options.push({ ...layer, from });
     }
     if (options.length > 0) await spool.needRoom(bytesOf(options));
     return partsFor(content, options);
-  }
-
-  async #fetch(parts: LayerPart[]): Promise<void> {
-    if (parts.length === 0) return;
-    const { wire, onProgress } = this.#options;
-    const progress = { layers: parts.length, layersDone: 0, bytes: 0, bytesTotal: bytesOf(parts) };
-    try {
-      await wire.send({ kind: 'want', parts });
-      for (const piece of piecesOf(parts)) {
-        const file = this.#files.get(piece.digest);
-        const packed = await wire.receivePiece();
-        const data = unpackPiece(packed, piece);
-        free(packed);
-        await file?.write(data, piece.at);
-        freeWhole(data);
-        progress.bytes += piece.bytes;
-        if (piece.at + piece.bytes === file?.bytes) progress.layersDone += 1;
-        onProgress?.({ ...progress });
-      }
-    } catch (error) {
-      // More pieces may be on their way, so nothing else can be asked on this connection.
-      wire.fail(error);
-      throw error;
-    }
   }
 
   async #takeFrom({ image, layers }: BaseImage): Promise<void> {
@@ -125,8 +124,11 @@ export class Arrival {
     const parts = await this.#missing(content.layers.slice(0, layers));
     const archive = await engine.save(image, wire.signal);
     try {
-      for (const piece of piecesOf(parts))
-        await this.#files.get(piece.digest)?.write(await archive.read(piece), piece.at);
+      for (const piece of piecesOf(parts)) {
+        const packed = packPiece(await archive.read(piece));
+        await this.#files.get(piece.digest)?.write(piece, packed);
+        freeWhole(packed);
+      }
     } finally {
       await archive.close();
     }
@@ -134,16 +136,18 @@ export class Arrival {
 }
 
 /** Hashes the very bytes that the engine gets. If this throws, the engine never sees the end of the image. */
-async function* checked(file: SpooledLayer): AsyncGenerator<Uint8Array> {
+async function* checked(file: SpooledLayer, inflow: Inflow): AsyncGenerator<Uint8Array> {
+  const { digest, bytes } = file;
   const hash = createHash('sha256');
-  for await (const data of file.read()) {
+  for (const piece of piecesOf([{ digest, bytes, from: 0 }])) {
+    await inflow.until(piece);
+    const packed = await file.read(piece);
+    const data = unpackPiece(packed, piece);
+    if (data === undefined) throw new DamagedLayer(file, damagedPiece(piece).message);
+    free(packed);
     hash.update(data);
     yield data;
   }
-  if (`sha256:${hash.digest('hex')}` === file.digest) return;
-  await file.empty();
-  throw new DamagedLayer(
-    'Unavailable',
-    `layer ${file.digest.slice(7, 19)} does not have the hash that the image names`,
-  );
+  if (`sha256:${hash.digest('hex')}` !== digest)
+    throw new DamagedLayer(file, `layer ${digest.slice(7, 19)} does not have the hash that the image names`);
 }

@@ -20,7 +20,7 @@ const arm = imageOf([Buffer.from('arm')], 'arm64');
 const first = await tarOf(oldLayout(one, 'web:1'));
 const second = await tarOf(oldLayout(two, 'web:1'));
 const oci = await tarOf(ociLayout([arm, one], 'docker.io/library/web:1'));
-const spooled = digestOf(base).replace(':', '-');
+const spooled = digestOf(base).replace(':', '-').concat('.pieces');
 
 /** As pzstd writes it: a skippable frame, then one with a checksum, and so on. */
 function inFrames(data: Buffer): Buffer {
@@ -105,7 +105,9 @@ test('a cell keeps what has arrived when its engine goes away, and asks for no m
     code: 1,
     said: expect.stringContaining('a failed: no engine answers'),
   });
-  expect(away).toHaveBeenCalledOnce();
+  expect(away.mock.calls.flatMap(([, , layers]) => layers.map(({ bytes }) => bytes))).not.toContain(
+    base.length,
+  );
   away.mockRestore();
   expect(await load(second)).toEqual({ code: 0, said: expect.stringContaining('a had all layers') });
 });
