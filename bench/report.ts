@@ -20,6 +20,8 @@ export interface BenchOptions {
   readonly quick: boolean;
   /** The checkout of another release, for a bench that can measure it as a peer. */
   readonly beside?: string | undefined;
+  /** One of the bench's `cases`, which then runs alone. */
+  readonly only?: string | undefined;
   say(line: string): void;
 }
 
@@ -33,6 +35,8 @@ export interface BenchModule {
   readonly ratioOf: RatioOf;
   /** It takes `beside`. */
   readonly takesCheckout?: true;
+  /** The parts that `--case` can choose. */
+  readonly cases?: readonly string[];
   measure(options: BenchOptions): Promise<Measured>;
 }
 

@@ -3,7 +3,8 @@
  * own address and to the address of its service, in turns: how much passes, and how long a new connection takes. Then an
  * instance starts while clients on all hosts try: from ready until the first request from another host is answered. At
  * last one of 5,000 services with 3 instances changes, time and again: processor time of the router and of nft.
- * route-http.ts measures requests through HAProxy, and route-mesh.ts a stream over the mesh.
+ * route-http.ts measures requests through HAProxy, and route-mesh.ts a stream over the mesh. route-up.ts is
+ * `skep up` with 1,000 routes, which `--case up` runs alone.
  */
 
 import { messageOf } from '../src/base/core/errors.ts';
@@ -18,12 +19,15 @@ import { isOnHosts, measureOnHosts, programOnHosts, rigHere } from './hosts/rig.
 import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 import { compareProxies } from './route-http.ts';
 import { compareTunnels } from './route-mesh.ts';
+import { measureUps } from './route-up.ts';
 import { changeCpuMs } from './rule-changes.ts';
 
 export const ratioOf = { figure: 'gbit_per_s', better: 'more' } as const;
+export const cases = ['up'];
 
 const hosts = ['h1', 'h2', 'h3'] as const;
 const meshHosts = ['h4', 'h5'] as const;
+const upHosts = ['h6', 'h7'] as const;
 const port = 7000;
 const limits = () => ({ signal: AbortSignal.timeout(20_000), deadlineMs: 10_000 });
 
@@ -34,7 +38,12 @@ interface Bench {
 }
 
 export async function measure(options: BenchOptions): Promise<Measured> {
-  if (!isOnHosts()) return measureOnHosts('route', hosts.length + meshHosts.length, options);
+  if (options.only === 'up') {
+    if (!isOnHosts()) return measureOnHosts('route', 2, options);
+    return { ours: await measureUps(['h1', 'h2'], options), peers: {}, samples: 1 };
+  }
+  if (!isOnHosts()) return measureOnHosts('route', hosts.length + meshHosts.length + upHosts.length, options);
+  const ups = await measureUps(upHosts, options);
   const rig = rigHere();
   // The other figures need no WireGuard.
   const tunnels = await compareTunnels(meshHosts, options).catch((error: unknown) => {
@@ -65,6 +74,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
       ...service,
       ...http.ours,
       ...tunnels?.ours,
+      ...ups,
     },
     peers: { container, haproxy: http.haproxy, ...(tunnels && { wireguard: tunnels.wireguard }) },
     samples,

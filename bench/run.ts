@@ -1,5 +1,5 @@
 /**
- * `npm run --silent bench -- NAME [--quick] [--json]`: runs bench/NAME.bench.ts and prints a small table, or
+ * `npm run --silent bench -- NAME [--case CASE] [--quick] [--json]`: runs bench/NAME.bench.ts and prints a small table, or
  * with --json one JSON object on the last line (DESIGN.md section 10).
  */
 import { existsSync, readdirSync } from 'node:fs';
@@ -17,6 +17,7 @@ async function main(): Promise<number> {
     options: {
       quick: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
+      case: { type: 'string' },
       beside: { type: 'string' },
     },
   });
@@ -24,7 +25,7 @@ async function main(): Promise<number> {
   const names = readdirSync(folder).flatMap((file) => /^(.*)\.bench\.ts$/.exec(file)?.[1] ?? []);
   if (name === undefined || !existsSync(`${folder}${name}.bench.ts`)) {
     process.stderr.write(
-      `usage: npm run --silent bench -- NAME [--quick] [--json] [--beside CHECKOUT]\nNAME: ${names.join(', ')}\n`,
+      `usage: npm run --silent bench -- NAME [--case CASE] [--quick] [--json] [--beside CHECKOUT]\nNAME: ${names.join(', ')}\n`,
     );
     return 2;
   }
@@ -33,8 +34,19 @@ async function main(): Promise<number> {
     process.stderr.write(`${name} cannot measure another checkout: leave out --beside\n`);
     return 2;
   }
+  if (values.case !== undefined && bench.cases?.includes(values.case) !== true) {
+    process.stderr.write(
+      `${name} has no case ${values.case}. Its cases: ${bench.cases?.join(', ') ?? 'none'}\n`,
+    );
+    return 2;
+  }
   const say = (line: string): boolean => process.stderr.write(`${line}\n`);
-  const measured = await measure(bench, { quick: values.quick, beside: values.beside, say });
+  const measured = await measure(bench, {
+    quick: values.quick,
+    beside: values.beside,
+    only: values.case,
+    say,
+  });
   const report: BenchReport = {
     bench: name,
     ...measured,

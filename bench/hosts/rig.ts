@@ -82,7 +82,11 @@ async function inClient(
 ): Promise<Measured> {
   signal.throwIfAborted();
   const bench = fileURLToPath(new URL('../run.ts', import.meta.url));
-  const flags = ['--json', ...(options.quick ? ['--quick'] : [])];
+  const flags = [
+    '--json',
+    ...(options.quick ? ['--quick'] : []),
+    ...(options.only ? ['--case', options.only] : []),
+  ];
   const network = `--net=${rigHere().networkOf('client')}`;
   const child = spawn('nsenter', [network, process.execPath, bench, name, ...flags], {
     env,

@@ -27,6 +27,7 @@ const programs = {
   'udp-talk': './udp-talk.ts',
   'stream-talk': './stream-talk.ts',
   receiver: './receiver.ts',
+  'socket-echo': '../routes/socket-echo.ts',
   visitors: '../routes/clients.ts',
 };
 type Program = keyof typeof programs;

@@ -1,0 +1,13 @@
+/**
+ * A WebSocket server that sends each message back. It ends when its standard input does.
+ *
+ *     node socket-echo.ts PORT
+ */
+import { text } from 'node:stream/consumers';
+import { WebSocketServer } from 'ws';
+
+new WebSocketServer({ port: Number(process.argv[2]) }).on('connection', (socket) =>
+  socket.on('error', () => undefined).on('message', (data) => socket.send(data)),
+);
+await text(process.stdin);
+process.exit();
