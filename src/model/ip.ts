@@ -6,7 +6,9 @@ import ipaddr from 'ipaddr.js';
 import { z } from 'zod';
 
 /** Four decimal numbers without leading zeros: the form that every program reads alike. */
-export const isIpv4 = (text: string): boolean => ipaddr.IPv4.isValidFourPartDecimal(text);
+export const isIpv4 = (text: string): boolean =>
+  // The package throws and catches an error for each host name, which is slow.
+  /^[\d.]+$/.test(text) && ipaddr.IPv4.isValidFourPartDecimal(text);
 
 /** Without a zone such as `%eth0`, which means nothing on another host. */
 export const isIpv6 = (text: string): boolean =>
