@@ -1,5 +1,11 @@
 /** Brings the newest list of routes to the proxy of this host, and its metrics to all servers. */
-import { type EdgeMessage, isNewerList, needsProxy, type TrafficMessage } from '../api/routes/edge-shapes.ts';
+import {
+  type EdgeMessage,
+  isNewerList,
+  type ListMark,
+  needsProxy,
+  type TrafficMessage,
+} from '../api/routes/edge-shapes.ts';
 import { type Clock, type Timer, toNextBeat, within } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Metrics } from '../base/core/metrics.ts';
@@ -26,6 +32,10 @@ interface Options {
 export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }: Options): void {
   if (edge === undefined) return;
   let newest: EdgeMessage | undefined;
+  /** The list that the proxy has tried last. Lists may come faster than it loads them, and a command waits only for its own. */
+  let tried: ListMark | undefined;
+  /** The list that the proxy has got last. `newest` has the same content. */
+  let shared: ListMark | undefined;
   let timer: Timer | undefined;
   let isAsking = false;
   let isDue = false;
@@ -47,8 +57,9 @@ export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }:
     timer?.cancel();
     while (isDue && !signal.aborted) {
       isDue = false;
-      const holds = newest?.mark;
       const told = await metrics();
+      const isNewest = !hasRoutes() || tried === undefined || tried === shared;
+      const holds = isNewest ? newest?.mark : tried;
       links.tellTraffic({ type: 'traffic', holds, ...told, gaps: hasRoutes() ? edge.gaps() : [] });
     }
     isAsking = false;
@@ -60,7 +71,14 @@ export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }:
     if (!isNewerList(message.mark, newest?.mark)) return;
     const isOther = message.mark.digest !== newest?.mark.digest;
     newest = message;
-    if (isOther) shareList(message.list, edge, addresses);
+    const onTried = (): void => {
+      tried = message.mark;
+      if (hasRoutes()) void report();
+    };
+    if (isOther) {
+      shared = message.mark;
+      shareList(message.list, edge, addresses, onTried);
+    }
     void report();
   };
   edge.onWaiting(() => void report());

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { breakSync } from '../../test/kit/install/broken-sync.ts';
-import { syncTree, writeDurably, writeDurablySync } from './durable.ts';
+import { syncTree, writeDurably, writeDurablySync, writeManyDurably } from './durable.ts';
 
 /** The syncs and renames that reached the kernel, in their order. */
 const calls: string[] = [];
@@ -104,6 +104,21 @@ it('lets writes of one file take turns, and keeps the old file when a check fail
     'rejected',
   ]);
   expect([readFileSync(path, 'utf8'), readdirSync(folder)]).toEqual(['last', ['file']]);
+});
+
+it('syncs each of many files and then their directory, and replaces only the chosen ones', async () => {
+  await writeManyDurably(
+    folder,
+    new Map([
+      ['a', '1'],
+      ['b', '2'],
+    ]),
+    async () => ['b'],
+  );
+  expect(calls.filter((call) => call.startsWith('sync'))).toEqual(
+    [`${folder}/a.new`, `${folder}/b.new`, folder].map((one) => `sync ${one}`),
+  );
+  expect([readdirSync(folder), readFileSync(join(folder, 'b'), 'utf8')]).toEqual([['b'], '2']);
 });
 
 describe('syncTree', () => {

@@ -13,7 +13,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { access, open, opendir, rename, rm, writeFile } from 'node:fs/promises';
+import { access, type FileHandle, open, opendir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { errnoOf } from './core/errno.ts';
@@ -59,14 +59,7 @@ async function write(
 ): Promise<void> {
   const file = await open(draft, isNew ? 'wx' : 'w', mode);
   try {
-    try {
-      // Some file systems, such as that of a USB stick, refuse every chmod.
-      if (mode !== ownerOnly) await file.chmod(mode);
-      await writeFile(file, content);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await fill(file, content, mode);
     await check?.(draft);
     if (!isNew) await rename(draft, path);
   } catch (error) {
@@ -76,7 +69,42 @@ async function write(
   await syncDirectory(dirname(path));
 }
 
-/** The same for commands and for rare writes. The process stands still while a busy disk makes it wait. */
+async function fill(
+  file: FileHandle,
+  content: Content | AsyncIterable<Content>,
+  mode: number,
+): Promise<void> {
+  try {
+    // Some file systems, such as that of a USB stick, refuse every chmod.
+    if (mode !== ownerOnly) await file.chmod(mode);
+    await writeFile(file, content);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+/**
+ * Many files of one directory, which is synced once. A cut may leave some of them old. Nobody else may write them meanwhile.
+ * @param choose sees every whole draft as `NAME.new`, and returns the names that shall be replaced
+ */
+export async function writeManyDurably(
+  folder: string,
+  files: ReadonlyMap<string, Content>,
+  choose: () => Promise<readonly string[]>,
+): Promise<void> {
+  const draftOf = (name: string): string => join(folder, `${name}.new`);
+  try {
+    for (const [name, content] of files)
+      await fill(await open(draftOf(name), 'w', ownerOnly), content, ownerOnly);
+    for (const name of await choose()) await rename(draftOf(name), join(folder, name));
+    await syncDirectory(folder);
+  } finally {
+    for (const name of files.keys()) await rm(draftOf(name), { force: true }).catch(() => undefined);
+  }
+}
+
+/** The same as `writeDurably`, for commands and for rare writes. The process stands still while a busy disk makes it wait. */
 export function writeDurablySync(
   path: string,
   content: Content,

@@ -149,6 +149,19 @@ test('a command waits for a slow edge host, but not for ever', async () => {
   );
 });
 
+test('a command waits for its own change, and not for those that come after it', async () => {
+  // The host is never current, and serves what was stored three looks ago.
+  const seen = [0, 0, 0].map(() => api.replica.state.revision);
+  report = () => {
+    seen.push(api.replica.state.revision);
+    return { ...well, isCurrent: false, revision: seen.shift() };
+  };
+  expect(await skep('route add new.test web')).toMatch(/^0: new.test routes to web/);
+  const { revision } = api.replica.state;
+  report = () => ({ ...well, isCurrent: false, revision });
+  expect(await skep('route add next.test web')).toMatch(/^6: /);
+});
+
 test('an edge host that is away may go on without the new guard, but holds up no new route', async () => {
   await api.seed({ puts: [edge(first, 'gone')] });
   expect(await skep('route add new.test web')).toMatch(/^0: .*gone: its agent is away/s);

@@ -51,16 +51,28 @@ export interface SettledEdge extends RouteList {
   readonly lacks: readonly Lack[];
 }
 
-/** @param changeOf picks what must be in force from the routes of `query` */
-export const settleEdge = (
+/**
+ * Waits for what is stored at the first look. Later changes, such as the certificates of other names, do not hold it up.
+ * @param changeOf picks what must be in force from the routes of `query`
+ */
+export function settleEdge(
   cli: Cli,
   changeOf: (rows: RouteList['rows']) => EdgeChange,
   query: { readonly name?: string } = {},
-): Promise<SettledEdge> =>
-  settle(cli, 'skep routes', async () => {
-    const list = await cli.client.call('listRoutes', { query }, { signal: cli.signal });
+): Promise<SettledEdge> {
+  let since: number | undefined;
+  const look = (more: { readonly since?: number }) =>
+    cli.client.call('listRoutes', { query: { ...query, ...more } }, { signal: cli.signal });
+  return settle(cli, 'skep routes', async () => {
+    const list = await look(since === undefined ? {} : { since }).catch((error: unknown) => {
+      // During an upgrade, the next server may be an older one.
+      if (error instanceof SkepError && error.field === 'since') return look({});
+      throw error;
+    });
+    since ??= list.revision;
     return { ...list, lacks: edgeLacks(list.edge, changeOf(list.rows)) };
   });
+}
 
 /** Returns the exit status. */
 export const edgeInForce = async (cli: Cli, change: EdgeChange): Promise<number> =>

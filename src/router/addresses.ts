@@ -20,8 +20,10 @@ export function shareList(
   { addresses: duties = [], ...list }: EdgeList,
   edge: Pick<Edge, 'take'>,
   addresses: Pick<Addresses, 'take'> | undefined,
+  onTried: () => void,
 ): void {
   const keepsRoutes = duties.some((duty) => duty.keepsRoutes);
-  if (!keepsRoutes) edge.take({ ...list, routes: list.routes.map(reopened) });
+  if (keepsRoutes) onTried();
+  else edge.take({ ...list, routes: list.routes.map(reopened) }, onTried);
   addresses?.take(duties, keepsRoutes ? undefined : proxyUseOf(list));
 }

@@ -13,13 +13,16 @@ export interface RouteGate {
 }
 
 export interface Edge {
-  /** Only the newest list comes here. Until the first one, the host keeps what it has. */
-  take(list: EdgeList): void;
+  /**
+   * Only the newest list comes here. Until the first one, the host keeps what it has.
+   * @param onTried called when the list is in force, except for the `gaps`. A list that the next one overtakes gets no call
+   */
+  take(list: EdgeList, onTried: () => void): void;
   /** Rejects when the proxy does not work. Operators see the message. */
   traffic(): Promise<EdgeTraffic>;
   /** Rejects when it cannot tell. It reads all connections, so call it only when somebody asks. */
   requests(): Promise<OpenRequests>;
-  /** What it does not serve of the newest list. */
+  /** What it does not serve of the list that it has tried last. */
   gaps(): EdgeGap[];
   /** Calls back when a request waits for a target without instances. */
   onWaiting(changed: () => void): void;

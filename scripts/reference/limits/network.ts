@@ -12,10 +12,11 @@ import {
 } from '../../../src/router/routes/core/haproxy-login.ts';
 import { checksIn10s } from '../../../src/router/routes/core/haproxy-passwords.ts';
 import { mostSteps, rewrittenMaxBytes } from '../../../src/router/routes/core/haproxy-rewrite.ts';
+import { routeGathering } from '../../../src/server/applications/steps.ts';
 import { lateAfterMs } from '../../../src/server/dispatcher/routing-cells.ts';
 import { deadlinesMs } from '../../../src/server/routes/acme/dns-command.ts';
-import { routesMaxChars } from '../../../src/server/routes/handlers.ts';
 import { usualWaitMs } from '../../../src/server/routes/https/advice.ts';
+import { routesMaxChars } from '../../../src/server/routes/save.ts';
 import { count, size, type Topic, time } from './topic.ts';
 
 export const networkTopics: readonly Topic[] = [
@@ -32,6 +33,10 @@ export const networkTopics: readonly Topic[] = [
     page: 'routes.md',
     rows: [
       ['all routes together, as JSON', `${count(routesMaxChars)} characters`],
+      [
+        `\`skep up\` gathers new routes, while more than ${routeGathering.above} others wait for their services, for`,
+        time(routeGathering.ms),
+      ],
       [
         'headers of a request. More get 431. Above 80 KB or 1100 lines it may be 400, or a reset',
         headerLimit,

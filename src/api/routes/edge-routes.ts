@@ -105,7 +105,12 @@ const edgeViewSchema = z.object({
 });
 export type EdgeView = Readonly<z.infer<typeof edgeViewSchema>>;
 
-const listSchema = z.object({ rows: z.array(routeViewSchema), edge: edgeViewSchema });
+const listSchema = z.object({
+  rows: z.array(routeViewSchema),
+  edge: edgeViewSchema,
+  /** Of the state that it shows. Absent: the server is older, and knows no `since`. */
+  revision: z.number().optional(),
+});
 export type RouteList = Readonly<z.infer<typeof listSchema>>;
 
 const notes = z.array(z.string());
@@ -119,6 +124,8 @@ export const edgeRoutes = {
       name: name.optional(),
       /** Only the routes to this LRP. */
       guid: processGuidSchema.optional(),
+      /** An edge host counts as `current` once it serves the changes up to this revision. Default: the newest. */
+      since: z.coerce.number().int().min(0).optional(),
     }),
     response: listSchema,
   },

@@ -90,7 +90,10 @@ export const edgeGapSchema = z.object({
   isUnderWay: z.boolean().optional(),
 });
 export type EdgeGap = Readonly<z.infer<typeof edgeGapSchema>>;
+/** The gaps of certificates come last, in the order of the list. Those beyond this number are left out. */
 export const edgeGapsMax = 500;
+
+export const notShownYet = (name: string): string => `HAProxy does not have the certificate ${name} yet`;
 
 /** Names a list. `epoch` is the time of the last restore, after which revisions began again. */
 const markSchema = z.object({ epoch: z.number(), revision: z.number(), digest: z.string().max(64) });
@@ -111,7 +114,7 @@ export type EdgeMessage = Readonly<z.infer<typeof edgeMessageSchema>>;
 
 export const trafficMessageSchema = z.object({
   type: z.literal('traffic'),
-  /** The list that the host has. */
+  /** The list that the host serves. It may be loading a newer one. */
   holds: markSchema.optional(),
   rows: edgeTrafficSchema,
   /** Why the proxy does not work. */

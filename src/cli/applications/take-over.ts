@@ -266,7 +266,7 @@ class TakeOver {
     );
     if (obstacle !== '') return false;
     // The servers have the certificate before the edge hosts do.
-    await settleEdge(cli, () => ({}));
+    await settleEdge(cli, () => ({ certificates: this.#spec.routes.flatMap(({ host }) => host ?? []) }));
     return true;
   }
 

@@ -37,7 +37,7 @@ async function skep(line: string): Promise<string> {
 function served(): EdgeList['routes'] {
   const taken: EdgeList[] = [];
   const list = edgeListSchema.parse(edgeListOf(api.replica.state, edge));
-  shareList(list, { take: (one) => taken.push(one) }, undefined);
+  shareList(list, { take: (one) => taken.push(one) }, undefined, () => undefined);
   return taken.flatMap(({ routes }) => routes);
 }
 

@@ -16,8 +16,9 @@ import { recallUpdate } from '../updates/steer-update.ts';
 import { directoriesWithData } from '../volumes/image-data.ts';
 import { put, putEvent, write } from '../write.ts';
 import { afterReturns, afterSteps, failureOf } from './after-steps.ts';
-import { announceVolumes, beginStep, guardEarly } from './begin-step.ts';
+import { announceVolumes, beginStep } from './begin-step.ts';
 import { type Applying, guidOf, isApplying, ownLrp, readRevision } from './records.ts';
+import { changeRoutes, guardEarly } from './route-steps.ts';
 import { applySchedules } from './schedules.ts';
 import { nextSteps } from './steps.ts';
 import { settleCovers } from './volumes.ts';
@@ -95,7 +96,8 @@ async function advance(
     await guardEarly(context, applying(), later, call);
     await announceVolumes(context, applying(), later, call);
   }
-  for (const step of due) {
+  const { route: routes = [], service: services = [] } = Object.groupBy(due, ({ kind }) => kind);
+  for (const step of services) {
     const place = steps.indexOf(step);
     try {
       steps[place] = await beginStep(context, applying(), step, call);
@@ -103,6 +105,12 @@ async function advance(
       call.signal.throwIfAborted();
       refused.set(place, error);
     }
+  }
+  const failures = await changeRoutes(context, applying(), routes, call);
+  for (const step of routes) {
+    const { text: _refusal, ...rest } = step;
+    if (failures.has(step)) refused.set(steps.indexOf(step), failures.get(step));
+    else steps[steps.indexOf(step)] = { ...rest, state: 'done', since: clock.now() };
   }
   const mayFree = steps.some(({ state }) => state === 'going');
   for (const [place, error] of refused)

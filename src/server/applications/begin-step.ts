@@ -1,24 +1,18 @@
-/** Begins one step of an apply, through the same functions as the commands that people type. */
+/** Begins the step of a service, through the same functions as the commands that people type. */
 
-import { targetsText } from '../../api/routes/route-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Step } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { needsConsent } from '../../model/one-shot.ts';
-import { isGuarded, type RouteSpec, routeName, routeSpecSchema, servingRoute } from '../../model/route.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import { historyOf } from '../../store/core/definitions.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { retireInstance } from '../lrps/instances.ts';
 import { createLrp, removeLrp, updateLrp } from '../lrps/lrps.ts';
-import { admitRoute, removeRoute, saveRoute } from '../routes/handlers.ts';
-import { sortedRoutes } from '../routes/list.ts';
 import { beginUpdate } from '../updates/updates.ts';
-import { checkedRoute } from './compare-routes.ts';
 import { hasOtherNotes } from './compare-services.ts';
-import { withImagePorts } from './image-ports.ts';
-import { type Applying, guidOf, isOwnRoute, ownLrp } from './records.ts';
+import { type Applying, guidOf, ownLrp } from './records.ts';
 import { stuckIndexes, updateFor } from './service-change.ts';
 
 /** Returns the step as it is afterwards. It may be called again, because it first looks at what is there. */
@@ -30,10 +24,6 @@ export async function beginStep(
 ): Promise<Step> {
   const { state, application, revision, now } = applying;
   const { text: _refusal, ...rest } = step;
-  if (step.kind === 'route') {
-    await changeRoute(context, applying, step, call);
-    return { ...rest, state: 'done', since: now };
-  }
   const service =
     step.action === 'remove' ? undefined : revision.services.find(({ name }) => name === step.name);
   if (service !== undefined) {
@@ -67,39 +57,6 @@ export async function announceVolumes(
     await createLrp(context, { ...rest, instances: 0 }, async () => revision.digests[lrp.guid], call).catch(
       unlessRefused,
     );
-  }
-}
-
-/**
- * A route waits until its new targets are healthy. Meanwhile another route, or its own old record, would lead to the new
- * instances without its guard. So the guard comes first, with the targets that get these requests now.
- */
-export async function guardEarly(
-  context: ApiContext,
-  { state, application, revision }: Applying,
-  waiting: readonly Step[],
-  call: Call,
-): Promise<void> {
-  const guids = new Set<string>(application.services.map(({ guid }) => guid));
-  for (const route of revision.routes.filter(isGuarded)) {
-    const name = routeName(route);
-    if (!waiting.some((step) => step.kind === 'route' && step.name === name && step.action !== 'remove'))
-      continue;
-    const live = servingRoute(sortedRoutes(state), route);
-    if (live === undefined || !isOwnRoute(live, true, guids)) continue;
-    const isSame = routeName(live) === name;
-    if (!isSame && !live.targets.some((one) => route.targets.some(({ guid }) => guid === one.guid))) continue;
-    const guards = ({ users, allowFrom, forwardAuth, trustedProxies }: RouteSpec) => ({
-      users,
-      allowFrom,
-      forwardAuth,
-      trustedProxies,
-    });
-    if (isSame && JSON.stringify(guards(live)) === JSON.stringify(guards(route))) continue;
-    const early = isSame
-      ? { ...routeSpecSchema.parse(live), ...guards(route) }
-      : { ...route, targets: live.targets };
-    await saveRoute(context, call, route, () => early).catch(unlessRefused);
   }
 }
 
@@ -160,29 +117,4 @@ async function repeat(
   const until = needsConsent(desired) ? appliedAt : Infinity;
   for (const index of stuckIndexes(context.replica.state, desired, until))
     await retireInstance(context, { params: { guid: desired.guid, index } }, call);
-}
-
-async function changeRoute(
-  context: ApiContext,
-  { state, application, revision }: Applying,
-  { name }: Step,
-  call: Call,
-): Promise<void> {
-  const guids = new Set<string>(application.services.map(({ guid }) => guid));
-  const route = revision.routes.find((one) => routeName(one) === name);
-  if (route === undefined || application.apply.kind === 'down') {
-    const stored = state.edge.routes.get(name)?.value;
-    if (stored !== undefined && isOwnRoute(stored, true, guids))
-      await removeRoute(context, { query: { name } }, call);
-    return;
-  }
-  const wanted = withImagePorts(state, route);
-  await admitRoute(context, route, call.signal);
-  await saveRoute(context, call, route, (before, portsOf) => {
-    if (before === undefined || isOwnRoute(before, true, guids)) return checkedRoute(wanted, portsOf);
-    throw new SkepError(
-      'InvalidStateTransition',
-      `somebody has taken it meanwhile: it routes to ${targetsText(before)}`,
-    );
-  });
 }

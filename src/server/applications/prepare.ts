@@ -16,8 +16,9 @@ import { type ApiContext, currentState, type HandlerInput } from '../context.ts'
 import { pinImage } from '../images/images.ts';
 import { pushedId } from '../images/pushed.ts';
 import { asPinnedByUp } from '../images/sidecars.ts';
-import { admitRoute, refuseSameServerName } from '../routes/handlers.ts';
+import { admissionOf, admitRoute } from '../routes/handlers.ts';
 import { refuseForeignLogins } from '../routes/logins.ts';
+import { refuseSameServerName } from '../routes/save.ts';
 import { applyPasswordWarnings } from '../secrets/database-password.ts';
 import { admitService } from '../services/admit-service.ts';
 import { mountNotes } from '../volumes/notes.ts';
@@ -310,10 +311,9 @@ async function admitPorts(
     return [...(admitted.notes ?? []), ...mountNotes(after, before, next)];
   });
   const { edge } = context.replica.state;
-  for (const route of target.routes) refuseSameServerName(after, route);
+  for (const route of target.routes) refuseSameServerName(after.edge.routes, route);
   const fresh = target.routes.filter((route) => !edge.routes.has(routeName(route)));
-  // One question is enough for all routes with the same ports.
-  const asked = new Map(fresh.map((route) => [`${route.listen} ${route.host === undefined}`, route]));
+  const asked = new Map(fresh.map((route) => [admissionOf(route), route]));
   const ofRoutes = [...asked.values()].map((route) =>
     admitRoute(seeing(withParts(after, { edge })), route, signal),
   );

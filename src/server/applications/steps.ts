@@ -3,7 +3,7 @@
 import { spanOf } from '../../base/core/words.ts';
 import type { Step } from '../../model/application-record.ts';
 import { defaults } from '../../model/defaults.ts';
-import { imagePort, routeName } from '../../model/route.ts';
+import { imagePort, isGuarded, routeName } from '../../model/route.ts';
 import { stopTimeMs } from '../../model/sidecar-use.ts';
 import { isOver } from './after-steps.ts';
 import { handoversOf, waitsFor } from './handover.ts';
@@ -44,7 +44,26 @@ export function nextSteps(applying: Applying): NextSteps {
     if (obstacle === undefined) due.push(step);
     else if (obstacle.isFinal) steps[place] = { ...step, state: 'skipped', text: obstacle.text };
   }
-  return { steps, due, recalls: [...recalls.values()].filter(({ rollout }) => !rollout.change?.back) };
+  return {
+    steps,
+    due: withoutGathered(applying, steps, due),
+    recalls: [...recalls.values()].filter(({ rollout }) => !rollout.change?.back),
+  };
+}
+
+/** New routes gather for `ms`, while more than `above` others wait for their services. */
+export const routeGathering = { above: 10, ms: 10_000 } as const;
+
+/** Many services become healthy one after the other, and each write of routes reloads HAProxy. A guard never waits. */
+function withoutGathered({ revision, now }: Applying, steps: readonly Step[], due: Step[]): Step[] {
+  const fresh = steps.filter(({ kind, action }) => kind === 'route' && action === 'create');
+  const coming = fresh.filter((step) => step.state === 'waiting' && !due.includes(step));
+  const hasJustStored = fresh.some(
+    ({ state, since = 0 }) => state === 'done' && Math.abs(now - since) < routeGathering.ms,
+  );
+  if (!hasJustStored || coming.length <= routeGathering.above) return due;
+  const guarded = revision.routes.filter(isGuarded).map(routeName);
+  return due.filter((step) => !fresh.includes(step) || guarded.includes(step.name));
 }
 
 function judged({ state, application, revision, now }: Applying, step: Step): Step {

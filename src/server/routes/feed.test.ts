@@ -4,12 +4,13 @@ import { buildCell } from '../../../test/kit/builders.ts';
 import { stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { type EdgeLinks, followEdge } from '../../agent/cell-edge.ts';
-import type { EdgeMessage } from '../../api/routes/edge-shapes.ts';
+import { type EdgeGap, type EdgeMessage, edgeGapsMax } from '../../api/routes/edge-shapes.ts';
 import { serviceAddresses } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
 import { edgeSettingsSchema, routeSchema } from '../../model/route.ts';
-import { edgeSettingsKey, presenceKey, routeKey } from '../../store/core/keys.ts';
-import { EdgeFeed } from './feed.ts';
+import { routeCertificateSchema } from '../../model/route-certificate.ts';
+import { edgeSettingsKey, presenceKey, routeCertificateKey, routeKey } from '../../store/core/keys.ts';
+import { EdgeFeed, reportsSince } from './feed.ts';
 
 const cellId = 'a' as CellId;
 const chosen = (host: string) => ({ [edgeSettingsKey]: edgeSettingsSchema.parse({ v: 1, hosts: [host] }) });
@@ -36,7 +37,15 @@ async function start(edgeHost: string) {
     return { replica, feed, send: async (message: EdgeMessage) => links.onEdge?.(message) };
   };
   const [one, two] = [serve(), serve()];
-  const cell = { taken: [] as unknown[], reports: 0, isBroken: false, stop: new AbortController() };
+  const cell = {
+    taken: [] as unknown[],
+    reports: 0,
+    isBroken: false,
+    /** While it is defined, the proxy loads no list until the test calls one of these. */
+    loading: undefined as (() => void)[] | undefined,
+    gaps: [] as EdgeGap[],
+    stop: new AbortController(),
+  };
   const links: EdgeLinks = {
     onEdge: undefined,
     tellTraffic(message) {
@@ -48,9 +57,13 @@ async function start(edgeHost: string) {
     clock,
     signal: cell.stop.signal,
     edge: {
-      take: ({ routes }) => void cell.taken.push(routes[0]?.targets[0]?.guid),
+      take({ routes }, onTried) {
+        cell.taken.push(routes[0]?.targets[0]?.guid);
+        if (cell.loading === undefined) onTried();
+        else cell.loading.push(onTried);
+      },
       traffic: () => (cell.isBroken ? new Promise(() => undefined) : Promise.resolve([])),
-      gaps: () => [],
+      gaps: () => cell.gaps,
       requests: async () => ({ open: [] }),
       onWaiting: () => undefined,
       onCounted: () => undefined,
@@ -97,4 +110,48 @@ test('servers hear of a proxy that hangs, and forget the figures of a silent hos
   cell.stop.abort();
   await clock.advance(20_000);
   expect(two.feed.reports().size).toBe(0);
+});
+
+test('a host has a change as soon as it has loaded it, although newer lists keep coming', async () => {
+  const { clock, one, cell } = await start('a');
+  const isCurrent = (since?: number) => reportsSince(one.feed.reports(), since).get(cellId)?.isCurrent;
+  cell.loading = [];
+  one.replica.write(to('green'));
+  const own = one.replica.state.revision;
+  await clock.advance(100);
+  one.replica.write(to('red'));
+  await clock.advance(100);
+  expect(isCurrent(own)).toBe(false);
+  cell.loading[0]?.();
+  await clock.advance(1);
+  expect([isCurrent(own), isCurrent(own + 1), isCurrent()]).toEqual([true, false, false]);
+});
+
+test('a change back is not in force while the host loads the list in between', async () => {
+  const { clock, one, cell } = await start('a');
+  cell.loading = [];
+  for (const guid of ['green', 'blue']) {
+    one.replica.write(to(guid));
+    await clock.advance(100);
+  }
+  expect(one.feed.reports().get(cellId)?.isCurrent).toBe(false);
+  cell.loading[1]?.();
+  await clock.advance(1);
+  expect(one.feed.reports().get(cellId)?.isCurrent).toBe(true);
+});
+
+test('a certificate for which a report has no room counts as missing', async () => {
+  const { clock, one, cell } = await start('a');
+  const [name, facts] = [
+    'x.test',
+    { source: 'internal', fingerprint: 'f', issuer: 'CA', notBefore: 0, notAfter: 1 },
+  ];
+  const held = { ...facts, hosts: [name] };
+  one.replica.write({ [routeCertificateKey(name)]: routeCertificateSchema.parse({ v: 1, name, held }) });
+  const lastWith = async (count: number) => {
+    cell.gaps = Array.from({ length: count }, () => ({ certificate: 'a.test', reason: 'not yet' }));
+    await clock.advance(5_000);
+    return one.feed.reports().get(cellId)?.gaps?.at(-1)?.certificate;
+  };
+  expect([await lastWith(edgeGapsMax - 1), await lastWith(edgeGapsMax)]).toEqual(['a.test', name]);
 });

@@ -7,8 +7,10 @@ import {
   type EdgeGap,
   type EdgeMessage,
   type EdgeTraffic,
+  edgeGapsMax,
   isNewerList,
   type ListMark,
+  notShownYet,
   type TrafficMessage,
 } from '../../api/routes/edge-shapes.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
@@ -30,6 +32,15 @@ export interface EdgeReport {
   readonly gaps?: readonly EdgeGap[] | undefined;
   /** It has the list that this server would send. */
   readonly isCurrent: boolean;
+  /** Its list has all changes up to this revision. Absent: the list is from before a restore of the store. */
+  readonly revision?: number | undefined;
+}
+
+/** For a command that waits for its own change: a host that has it counts as current, whatever has changed since. */
+export function reportsSince(reports: ReadonlyMap<CellId, EdgeReport> | undefined, since = Infinity) {
+  const judged = (one: EdgeReport): EdgeReport =>
+    (one.revision ?? -1) >= since ? { ...one, isCurrent: true } : one;
+  return new Map([...(reports ?? [])].map(([cellId, one]) => [cellId, judged(one)]));
 }
 
 export interface EdgeReports {
@@ -93,10 +104,14 @@ export class EdgeFeed implements EdgeReports {
   reports(): ReadonlyMap<CellId, EdgeReport> {
     const reports = new Map<CellId, EdgeReport>();
     for (const cellId of chosenEdgeHosts(this.#replica.state)) {
-      const { said, at = 0 } = this.#followers.get(cellId) ?? {};
+      const { said, sent, at = 0 } = this.#followers.get(cellId) ?? {};
       if (said?.holds === undefined || this.#clock.monotonic() - at > reportLifeMs) continue;
-      const isCurrent = said.holds.digest === this.#listOf(cellId).digest;
-      reports.set(cellId, { rows: said.rows, problem: said.problem, gaps: said.gaps, isCurrent });
+      const { holds, rows, problem, gaps } = said;
+      const { list, digest } = this.#listOf(cellId);
+      // After a change and its reverse, the host may still be loading the list in between.
+      const isCurrent = holds.digest === digest && (sent === undefined || !isNewerList(sent, holds));
+      const revision = holds.epoch === epochOf(this.#replica.state) ? holds.revision : undefined;
+      reports.set(cellId, { rows, problem, gaps: gaps && withUntold(gaps, list), isCurrent, revision });
     }
     return reports;
   }
@@ -122,7 +137,7 @@ export class EdgeFeed implements EdgeReports {
     // An agent that has just started has no service addresses yet. Its proxy must keep the routes that it has.
     if (!canBeEdge(state, cellId) && chosenEdgeHosts(state).includes(cellId)) return;
     const { list, digest } = this.#listOf(cellId);
-    const mark = { digest, revision: state.revision, epoch: state.restored?.value.at ?? 0 };
+    const mark = { digest, revision: state.revision, epoch: epochOf(state) };
     const { sent, said } = follower;
     const has = sent !== undefined && isNewerList(sent, said.holds) ? sent : said.holds;
     if (has?.digest === digest || !isNewerList(mark, has)) return;
@@ -133,6 +148,19 @@ export class EdgeFeed implements EdgeReports {
       this.#tell(cellId);
     });
   }
+}
+
+const epochOf = (state: ClusterState): number => state.restored?.value.at ?? 0;
+
+/** A report has room for only so many gaps. Nobody knows about the certificates after the last one, so they count as missing. */
+function withUntold(gaps: readonly EdgeGap[], { certificates }: Made['list']): readonly EdgeGap[] {
+  if (gaps.length < edgeGapsMax) return gaps;
+  const last = gaps.at(-1)?.certificate ?? '';
+  const untold = certificates.filter(({ name }) => name > last);
+  return [
+    ...gaps,
+    ...untold.map(({ name }) => ({ certificate: name, reason: notShownYet(name), isUnderWay: true })),
+  ];
 }
 
 function concerns(touched: Touched, state: ClusterState): boolean {

@@ -1,38 +1,28 @@
 /** Adds, lists, changes and removes routes, and chooses the edge hosts. */
 
-import { routeWithoutValues } from '../../api/lrps/hidden-values.ts';
 import type { RouteChange } from '../../api/routes/edge-routes.ts';
-import { changedRoute, type PortsOf, type RoutePlace } from '../../api/routes/route-change.ts';
-import { settingsOf, targetsText } from '../../api/routes/route-text.ts';
+import { changedRoute, type RoutePlace } from '../../api/routes/route-change.ts';
+import { targetsText } from '../../api/routes/route-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { whyReserved } from '../../model/reserved-ports.ts';
-import {
-  type EdgeSettings,
-  hasLaterFields,
-  needsCertificate,
-  type Route,
-  type RouteSpec,
-  routeName,
-} from '../../model/route.ts';
+import { type EdgeSettings, needsCertificate, type Route, routeName } from '../../model/route.ts';
 import { sourceFor } from '../../model/route-certificate.ts';
 import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
-import { edgeSettingsKey, routeKey } from '../../store/core/keys.ts';
+import { edgeSettingsKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
-import { refuseRemoved } from '../lrps/lrps.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
+import { reportsSince } from './feed.ts';
 import { sortedRoutes } from './list.ts';
 import { noSuchRoute, parseRouteName } from './name.ts';
-import { containerPortsOf, hostPortsOf, refuseLrpPorts, refuseTaken, routedPorts } from './ports.ts';
+import { newPorts, refuseLrpPorts, refuseTaken, routedPorts } from './ports.ts';
+import { type RouteRequest, refuseSameServerName, saveRoutes } from './save.ts';
 import { edgeNeeds, edgeView, routeViewer } from './view.ts';
-
-/** An edge host gets all routes in one message. */
-export const routesMaxChars = 2_000_000;
 
 const listRoutes: Handler<'listRoutes'> = async (context, { query }, call) => {
   const state = await currentState(context, call.signal);
@@ -41,8 +31,9 @@ const listRoutes: Handler<'listRoutes'> = async (context, { query }, call) => {
   const routes = sortedRoutes(state)
     .filter((route) => name === undefined || routeName(route) === name)
     .filter(({ targets }) => query.guid === undefined || targets.some(({ guid }) => guid === query.guid));
-  const reports = context.dispatcher.edge?.reports();
+  const reports = reportsSince(context.dispatcher.edge?.reports(), query.since);
   return {
+    revision: state.revision,
     rows: routes.map(routeViewer(state, context.clock.now(), reports)),
     edge: edgeView(state, reports),
   };
@@ -53,7 +44,8 @@ const checkRoute: Handler<'checkRoute'> = async (context, { query }, call) => {
   const name = routeName(place);
   await admitRoute(context, place, call.signal);
   const before = context.replica.state.edge.routes.get(name)?.value;
-  if (before === undefined) refuseSameServerName(context.replica.state, { ...place, https: 'redirect' });
+  if (before === undefined)
+    refuseSameServerName(context.replica.state.edge.routes, { ...place, https: 'redirect' });
   else refuseOwned(before, [query]);
   return { name };
 };
@@ -81,10 +73,8 @@ const changeRoute: Handler<'changeRoute'> = async (context, { body }, call) => {
   });
 };
 
-function newPorts(state: ClusterState, place: RoutePlace): number[] {
-  const routed = routedPorts(state);
-  return hostPortsOf(place).filter((port) => !routed.has(port));
-}
+/** Routes with the same text get the same answer from `admitRoute`, so one question is enough for them. */
+export const admissionOf = ({ listen, host }: RoutePlace): string => `${listen} ${host === undefined}`;
 
 export async function admitRoute(
   context: ApiContext,
@@ -97,7 +87,7 @@ export async function admitRoute(
   const isWeb = listen === 80 || (listen === 443 && host === undefined);
   const why = isWeb ? 'HTTP routes use it' : whyReserved(listen);
   if (why === undefined) {
-    const notes = await refuseTaken(context, newPorts(state, place), edgeHosts(state), signal);
+    const notes = await refuseTaken(context, newPorts(routedPorts(state), place), edgeHosts(state), signal);
     return isEphemeral(listen) ? [...notes, ephemeralNote(listen)] : notes;
   }
   const hint = isWeb
@@ -126,73 +116,27 @@ function refuseOwned(route: Route, named: readonly { readonly guid: string }[]):
   });
 }
 
-/** On port 443, the edge hosts either answer TLS for a name or pass it on. */
-export function refuseSameServerName(
-  state: ClusterState,
-  route: RoutePlace & Pick<RouteSpec, 'https'>,
-): void {
-  const hasTls = ({ listen, https }: typeof route): boolean =>
-    listen === undefined ? https !== 'off' : listen === 443;
-  for (const [name, { value: other }] of hasTls(route) ? state.edge.routes : []) {
-    if (other.host !== route.host || other.protocol === route.protocol || !hasTls(other)) continue;
-    throw new SkepError('ResourceExists', `port 443 of ${route.host} is taken by the route ${name}`, {
-      field: 'name',
-      hint: 'remove that route, or give the HTTP route --https off',
-    });
-  }
+async function saveOne(context: ApiContext, call: Call, request: RouteRequest) {
+  const { revision, result } = await saveRoutes(context, call, [request]);
+  const [outcome] = result;
+  if (outcome instanceof SkepError) throw outcome;
+  return { revision, stored: outcome };
 }
 
-function refuseTooMany(state: ClusterState, route: Route): void {
-  const others = sortedRoutes(state).filter((one) => routeName(one) !== routeName(route));
-  if (JSON.stringify([...others, route]).length <= routesMaxChars) return;
-  throw new SkepError('InvalidRequest', `all routes together would be over ${routesMaxChars / 1e6} MB`, {
-    hint: 'remove routes that nobody needs, or use a wildcard such as *.example.com',
-  });
-}
-
-const save = (
+async function save(
   context: ApiContext,
   call: Call,
   place: RoutePlace,
   changeOf: (before: Route | undefined) => RouteChange,
-) =>
-  saveRoute(context, call, place, (before, portsOf) =>
-    changedRoute(place, before, changeOf(before), portsOf),
-  );
-
-export async function saveRoute(
-  context: ApiContext,
-  call: Call,
-  place: RoutePlace,
-  specOf: (before: Route | undefined, portsOf: PortsOf) => RouteSpec,
 ) {
-  const name = routeName(place);
   const { state } = context.replica;
-  // Only a first route takes ports, so the others need not wait for each other.
-  const uniques = [place.host ?? name, ...newPorts(state, place).map((port) => `${port}/tcp`)].map(
-    (unique) => ({ unique }),
-  );
-  const { revision, result } = await write(context, call, [routeKey(name), ...uniques], ([record]) => {
-    const before = decodeRecord('route', record);
-    const spec = specOf(before, (guid) =>
-      containerPortsOf(state, refuseRemoved(state, guid, state.desired.get(guid)?.value)),
-    );
-    if (hasLaterFields(spec)) refuseOlderHosts(state, capabilities.routeOptions);
-    const route: Route = { v: 1, ...spec, at: context.clock.now(), by: call.actor };
-    refuseLrpPorts(state, newPorts(state, place), edgeHosts(state));
-    refuseSameServerName(state, route);
-    refuseTooMany(state, route);
-    const settings = settingsOf({ ...routeWithoutValues(spec), users: spec.users?.map((user) => user.name) });
-    const was =
-      before === undefined || targetsText(before) === targetsText(spec)
-        ? ''
-        : ` (before: ${targetsText(before)})`;
-    const message = [`routes to ${targetsText(spec)}${was}`, ...settings].join('; ');
-    const line = putEvent(context, call, { type: 'route.set', subject: name, message });
-    return { puts: [put(routeKey(name), route), line], result: route };
+  const { revision, stored } = await saveOne(context, call, {
+    place,
+    specOf: (before, portsOf) => changedRoute(place, before, changeOf(before), portsOf),
   });
-  const route = routeViewer(state, context.clock.now(), context.dispatcher.edge?.reports())(result);
-  return { revision, route, notes: notesOf(state, result) };
+  if (stored === undefined) throw noSuchRoute(state, routeName(place));
+  const route = routeViewer(state, context.clock.now(), context.dispatcher.edge?.reports())(stored);
+  return { revision, route, notes: notesOf(state, stored) };
 }
 
 function notesOf(state: ClusterState, route: Route): string[] {
@@ -212,14 +156,14 @@ function notesOf(state: ClusterState, route: Route): string[] {
   ].filter((note) => typeof note === 'string');
 }
 
-export const removeRoute: Handler<'removeRoute'> = async (context, { query }, call) => {
-  const name = routeName(parseRouteName(query.name));
-  const { revision } = await write(context, call, [routeKey(name)], ([record]) => {
-    const route = decodeRecord('route', record);
-    if (route === undefined) throw noSuchRoute(context.replica.state, name);
-    const message = `it routed to ${targetsText(route)}`;
-    const line = putEvent(context, call, { type: 'route.removed', subject: name, message });
-    return { puts: [line], deletes: [routeKey(name)], result: undefined };
+const removeRoute: Handler<'removeRoute'> = async (context, { query }, call) => {
+  const place = parseRouteName(query.name);
+  const { revision } = await saveOne(context, call, {
+    place,
+    specOf(before) {
+      if (before === undefined) throw noSuchRoute(context.replica.state, routeName(place));
+      return undefined;
+    },
   });
   return { revision };
 };

@@ -25,6 +25,10 @@ export const routedPorts = ({ edge }: ClusterState): Map<number, string> =>
       .flatMap(([name, { value }]) => hostPortsOf(value).map((port) => [port, name] as const)),
   );
 
+/** @param routed as `routedPorts` gives them */
+export const newPorts = (routed: ReadonlyMap<number, string>, place: RoutePlace): number[] =>
+  hostPortsOf(place).filter((port) => !routed.has(port));
+
 export const instancesOf = (state: ClusterState, guid: ProcessGuid) =>
   [...(state.actual.get(guid)?.values() ?? [])].flatMap((slots) => recordsOf(slots));
 

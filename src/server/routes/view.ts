@@ -94,7 +94,7 @@ export function routeViewer(
     return [cellId, all.filter(({ certificate }) => certificate === undefined)] as const;
   });
   const certificates = new Map(
-    certificateViews(state, now).flatMap((view) => view.hosts.map((host) => [host, view] as const)),
+    certificateViews(state, now, reports).flatMap((view) => view.hosts.map((host) => [host, view] as const)),
   );
   return (route) => {
     const { v: _v, users, ...fields } = route;

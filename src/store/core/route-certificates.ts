@@ -18,28 +18,41 @@ export interface CertificateUse {
   readonly hosts: string[];
 }
 
-/** By name. An operator's certificate comes before Skep's, and among these the one that lasts longest. */
+/** By name. */
 export function certificateUses(state: ClusterState): ReadonlyMap<string, CertificateUse> {
   const uses = new Map<string, CertificateUse>();
-  const own = new Map<string, CertificateUse[]>();
-  for (const { value: certificate } of state.edge.certificates.values()) {
-    const use = { certificate, hosts: [] };
-    uses.set(certificate.name, use);
-    if (certificate.held?.source !== 'own') continue;
-    for (const host of certificate.held.hosts) own.set(host, [...(own.get(host) ?? []), use]);
-  }
+  for (const { value: certificate } of state.edge.certificates.values())
+    uses.set(certificate.name, { certificate, hosts: [] });
+  const choose = chooser(state);
   for (const host of httpsHosts(state)) {
-    const [brought] = namesFor(host)
-      .flatMap((name) => own.get(name) ?? [])
-      .sort((a, b) => endOf(b) - endOf(a) || (a.certificate.name < b.certificate.name ? -1 : 1));
-    const use: CertificateUse = brought ?? uses.get(host) ?? { certificate: { v: 1, name: host }, hosts: [] };
+    const name = choose(host);
+    const use = uses.get(name) ?? { certificate: { v: 1, name }, hosts: [] };
     use.hosts.push(host);
-    uses.set(use.certificate.name, use);
+    uses.set(name, use);
   }
   return uses;
 }
 
-const endOf = ({ certificate }: CertificateUse): number => certificate.held?.notAfter ?? 0;
+/** The name of the certificate for one host, without working out all others. Undefined: no route needs one. */
+export function certificateOfHost(state: ClusterState, host: string): string | undefined {
+  for (const { value } of state.edge.routes.values())
+    if (value.host === host && needsCertificate(value)) return chooser(state)(host);
+  return undefined;
+}
+
+/** An operator's certificate comes before Skep's, and among these the one that lasts longest. */
+function chooser(state: ClusterState): (host: string) => string {
+  const own = new Map<string, RouteCertificate[]>();
+  for (const { value } of state.edge.certificates.values())
+    if (value.held?.source === 'own')
+      for (const host of value.held.hosts) own.set(host, [...(own.get(host) ?? []), value]);
+  return (host) =>
+    namesFor(host)
+      .flatMap((name) => own.get(name) ?? [])
+      .sort((a, b) => endOf(b) - endOf(a) || (a.name < b.name ? -1 : 1))[0]?.name ?? host;
+}
+
+const endOf = ({ held }: RouteCertificate): number => held?.notAfter ?? 0;
 
 function httpsHosts(state: ClusterState): string[] {
   const hosts = [...state.edge.routes.values()].flatMap(({ value }) =>

@@ -50,7 +50,10 @@ export const route = (host: string | undefined, guid: string, more = {}) => ({
 
 export async function take(routes: readonly object[], more = {}): Promise<void> {
   await ask('take', { routes, certificates: [], proxyFrom: [], ...more });
-  await soon(() => ask('traffic'));
+  await soon(async () => {
+    await ask('traffic');
+    expect(await ask('isTried')).toBe(true);
+  });
 }
 
 export function service(guid: string, place: number, indexes = [0]) {

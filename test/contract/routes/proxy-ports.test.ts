@@ -123,6 +123,19 @@ describe('in front of an old proxy', () => {
     expect(await visit('blog.test:7455')).toBe('exit 7');
   });
 
+  it('takes HTTPS for a name from the old proxy when its certificate comes, without a reload', async () => {
+    const all = [...routes, route('*.bare.test', 'b')];
+    await take(all, front);
+    const { pid } = await ask('state');
+    const met = () => Promise.all(['bare.test', 'x.bare.test'].map((name) => who(`https://${name}`)));
+    expect(await met()).toEqual(['old-tls', 'old-tls']);
+    const certificates = [{ name: 'shop', hosts: ['bare.test', '*.bare.test'], serial: 'bare' }];
+    await take(all, { ...front, certificates });
+    await soon(async () => expect(await met()).toEqual(['a', 'b']));
+    await take(all, front);
+    expect([await met(), (await ask('state')).pid]).toEqual([['old-tls', 'old-tls'], pid]);
+  });
+
   it('comes back after a flush, and steps aside', async () => {
     await sh('nft flush ruleset');
     await soon(async () => expect(await who('bare.test')).toBe('a'));

@@ -41,6 +41,7 @@ const haproxy = new HaproxyProcess(common);
 const servers = new Map<string, Server>();
 let agent = new AbortController();
 let proxy: HostProxy;
+let taken = { isTried: false };
 let waiting = 0;
 let deaths = 0;
 let revision = 0;
@@ -91,7 +92,17 @@ const actions = {
     proxy = new HostProxy({ ...common, signal: agent.signal, services, kernel, certificate, holdMs });
     proxy.onWaiting(() => waiting++);
   },
-  take: (list: unknown) => proxy.take(edgeListSchema.parse(list)),
+  take(list: unknown) {
+    const own = { isTried: false };
+    taken = own;
+    proxy.take(edgeListSchema.parse(list), () => {
+      own.isTried = true;
+    });
+  },
+  isTried: () => taken.isTried,
+  tell: (command: string) => haproxy.tell([command]),
+  /** As systemd does. */
+  start: () => haproxy.start(),
   /** Returns whether the proxy holds the new revision back. */
   services(listed: unknown) {
     const cells = [{ cell: 'h1', address: '127.0.0.9' }];

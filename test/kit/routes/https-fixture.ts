@@ -66,9 +66,11 @@ export function httpsFixture(acme: () => Acme) {
     state,
     record,
     skep: (line: string) => scene.skep(line.split(' ')),
-    route: (host: string) => {
-      const route = routeSchema.parse({ v: 1, host, targets: [{ guid: 'web', port: 80 }], at: 0, by: 'ann' });
-      return scene.api.seed({ puts: [put(routeKey(host), route)] });
+    route: (...hosts: string[]) => {
+      const rest = { v: 1, targets: [{ guid: 'web', port: 80 }], at: 0, by: 'ann' };
+      return scene.api.seed({
+        puts: hosts.map((host) => put(routeKey(host), routeSchema.parse({ ...rest, host }))),
+      });
     },
     /** Waits for a certificate other than `old`, and returns its fingerprint. */
     issued: (name: string, old?: string) =>

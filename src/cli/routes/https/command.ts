@@ -66,6 +66,8 @@ const rowsOf = async ({ client, signal }: Cli): Promise<RouteCertificateView[]> 
 const dateOf = (at: number | undefined): string =>
   at === undefined ? '-' : new Date(at).toISOString().slice(0, 10);
 
+const pendingToldMax = 3;
+
 async function list(cli: Cli): Promise<undefined> {
   const rows = await rowsOf(cli);
   const now = cli.io.clock.now();
@@ -87,9 +89,12 @@ async function list(cli: Cli): Promise<undefined> {
     nameOf: (row) => row.name,
     none: 'No certificates. Skep gets one for each route: skep route add HOST LRP',
   });
-  for (const row of isData(cli) ? [] : rows)
-    if (row.reason !== undefined)
-      cli.warn(escapeText(`The certificate of ${row.name} ${certificateText(row, now)}`));
+  const told = isData(cli) ? [] : rows.filter(({ reason }) => reason !== undefined);
+  // Hundreds may be on their way to the edge hosts at once.
+  const untold = new Set(told.filter(({ state }) => state === 'pending').slice(pendingToldMax));
+  for (const row of told)
+    if (!untold.has(row)) cli.warn(escapeText(`The certificate of ${row.name} ${certificateText(row, now)}`));
+  if (untold.size > 0) cli.warn(`And ${untold.size} more. For the reason of each: skep https ls -o json`);
 }
 
 async function save(cli: Cli, paths: readonly string[], force: boolean): Promise<number> {
@@ -115,9 +120,10 @@ async function save(cli: Cli, paths: readonly string[], force: boolean): Promise
     cli.warn(
       'The certificate of its issuer is missing, so clients may refuse it. If you have a chain file, add all files again.',
     );
-  if ((await rowsOf(cli)).some(({ name, state }) => name === saved.name && state === 'unused'))
-    cli.note('No route uses it now: skep https ls -o wide');
-  return await edgeInForce(cli, { certificates: [saved.name] });
+  const row = (await rowsOf(cli)).find(({ name }) => name === saved.name);
+  if (row?.state === 'unused') cli.note('No route uses it now: skep https ls -o wide');
+  // An edge host knows a certificate by the hosts of the routes that it serves.
+  return await edgeInForce(cli, { certificates: row?.hosts ?? [] });
 }
 
 async function askAgain(cli: Cli, name: string): Promise<undefined> {

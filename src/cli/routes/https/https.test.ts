@@ -148,3 +148,11 @@ test.each([
   expect((await skep(`https set ${flags}`)).err).toContain(words);
   expect(state().edge.https).toBeUndefined();
 });
+
+test('the certificates of routes that came together are stored together', async () => {
+  const hosts = ['a.test', 'b.test', 'c.test'];
+  await route(...hosts);
+  for (const host of hosts) await issued(host);
+  expect(new Set([...state().edge.certificates.values()].map(({ revision }) => revision)).size).toBe(1);
+  expect(journal('certificate.issued').length).toBe(3);
+});

@@ -1,5 +1,6 @@
 /** The sections of HAProxy's configuration that belong to one route: who gets in, and how a request is passed on. */
-import { barePath, type RouteSpec, routeName } from '../../../model/route.ts';
+import { anyHost, barePath, type RouteSpec, routeName } from '../../../model/route.ts';
+import { type CertificateFiles, isSecured } from './haproxy-certificates.ts';
 import { headerLimit, silenceRules } from './haproxy-limits.ts';
 import { loginHeaderRemovals, loginRules } from './haproxy-login.ts';
 import { passwordRules, passwordSections } from './haproxy-passwords.ts';
@@ -44,7 +45,7 @@ export const closedSection = (route: RouteSpec, why: string): string =>
 export function targetSection(
   target: Target,
   slots: number,
-  hasHttps: boolean,
+  certificates: CertificateFiles,
   logins: readonly RouteSpec[],
 ): string {
   const { route } = target;
@@ -53,7 +54,7 @@ export function targetSection(
       ? tcpRules(route)
       : [
           ...trustRules(route),
-          ...guards(route, hasHttps),
+          ...guards(route, certificates),
           ...loginHeaderRemovals(target, logins),
           ...loginRules(route),
           redirecting(route),
@@ -84,15 +85,15 @@ function tcpRules(route: RouteSpec): Line[] {
 }
 
 /** The password is last: nobody shall send it without TLS, or guess faster than the limit. */
-function guards(route: RouteSpec, hasHttps: boolean): Line[] {
-  const { allowFrom, rateLimit, https } = route;
+function guards(route: RouteSpec, certificates: CertificateFiles): Line[] {
+  const { allowFrom, rateLimit, https, host = anyHost } = route;
   const id = routeId(route);
   return [
     allowFrom !== undefined &&
       `http-request deny status 403 ${page('Your address may not visit this page.')} unless guest`,
-    hasHttps &&
+    host !== anyHost &&
       https === 'redirect' &&
-      'http-request redirect prefix https://%[req.fhdr(host),host_only] code 308 unless { req.hdr(x-forwarded-proto) -m str https }',
+      `http-request redirect prefix https://%[req.fhdr(host),host_only] code 308 if !{ req.hdr(x-forwarded-proto) -m str https } ${isSecured(`str(${host})`, certificates)}`,
     rateLimit !== undefined && `http-request track-sc0 src table ${id}:rate`,
     rateLimit !== undefined &&
       `http-request deny status 429 hdr retry-after 1 ${page('You send too many requests.')} if { sc0_http_req_rate gt ${rateLimit} }`,

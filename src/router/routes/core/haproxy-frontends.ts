@@ -11,6 +11,7 @@ import {
   type RouteSpec,
 } from '../../../model/route.ts';
 import { cookieName } from './haproxy-backends.ts';
+import { type CertificateFiles, certificateAcls, isSecured, wildcardOf } from './haproxy-certificates.ts';
 import { noteAddress, oldProxy, oldProxySections, restoreAddress } from './haproxy-front.ts';
 import { headerRule } from './haproxy-limits.ts';
 import { byPath, type GuardedPath } from './haproxy-paths.ts';
@@ -25,19 +26,15 @@ export interface Entrance {
   readonly open: ReadonlyMap<RouteSpec, readonly Target[]>;
   readonly ports: readonly number[];
   readonly hasIpv6: boolean;
-  /** The host names that have a certificate here. */
-  readonly secured: ReadonlySet<string>;
   /** Where connections to an old proxy come from. */
   readonly source: string;
   readonly folder: string;
-  /** The file that lists the certificates. */
-  readonly certificates: string;
+  readonly certificates: CertificateFiles;
   /** Returns the name of a file with these lines. */
   readonly file: (lines: readonly string[]) => string;
 }
 
 export const frontendName = (port: number): string => `port-${port}`;
-export const wildcardOf = (host: string): string => host.replace(/^[^.]+/, '*');
 const hostName = 'req.fhdr(host),host_only,rtrim(.)';
 const tlsName = (port: number | undefined): string => `tls-${port}`;
 const isHttp = ({ protocol }: RouteSpec): boolean => protocol === 'http';
@@ -68,20 +65,14 @@ export function frontends(entrance: Entrance): string[] {
     ...rules(scheme),
   ];
   // With strict-sni nobody sees the certificate of another host.
-  const tls = ` ssl crt-list ${certificates} strict-sni alpn h2,http/1.1`;
+  const tls = ` ssl crt-list ${certificates.list} strict-sni alpn h2,http/1.1`;
   const inner = quoted(`unix@${folder}/https.sock`);
   const onPort = (port: number): Line[] => {
     if (port === frontPorts[80]) return [...listen(port, '', entrance), ...serve('http')];
     const asked = port === frontPorts[443] ? 443 : port;
     const streams = list.routes.filter((route) => !isHttp(route) && route.listen === asked);
-    if (asked !== port) {
-      const stream = findStream(
-        streams,
-        web.filter((route) => isSecured(route, entrance)),
-        entrance,
-      );
-      return ['mode tcp', ...listen(port, '', entrance), ...stream, `default_backend ${oldProxy.tls}`];
-    }
+    if (asked !== port)
+      return ['mode tcp', ...listen(port, '', entrance), ...findInFront(streams, web, entrance)];
     const isWeb = web.some((route) => edgePortsOf(route).includes(port));
     if (port === 80 && (isWeb || streams.length === 0))
       return [...listen(port, '', entrance), ...serve('http')];
@@ -92,7 +83,11 @@ export function frontends(entrance: Entrance): string[] {
     ...ports.map((port) => section(`frontend ${frontendName(port)}`, onPort(port))),
     // HTTPS takes this way when it shares its port with TCP routes.
     section('backend to-https', ['mode tcp', `server https ${inner} send-proxy-v2`]),
-    section('frontend https', [`bind ${inner} user haproxy mode 600 accept-proxy${tls}`, ...serve('https')]),
+    section('frontend https', [
+      `bind ${inner} user haproxy mode 600 accept-proxy${tls}`,
+      ...certificateAcls(certificates),
+      ...serve('https'),
+    ]),
     ...(['http', 'https'] as const).flatMap((scheme) =>
       relaySections(scheme, folder, [noteClient, ...rules(scheme)]),
     ),
@@ -115,7 +110,7 @@ function tlsEnds(entrance: Entrance): string[] {
       section(`backend to-${name}`, ['mode tcp', `server tls ${inner} send-proxy-v2`]),
       section(`frontend ${name}`, [
         'mode tcp',
-        `bind ${inner} user haproxy mode 600 accept-proxy ssl crt-list ${certificates} strict-sni`,
+        `bind ${inner} user haproxy mode 600 accept-proxy ssl crt-list ${certificates.list} strict-sni`,
         ...byHost('ssl_fc_sni,lower', hosts, entrance).map((action) => `tcp-request content ${action}`),
         ...routes.flatMap((route) => byWeight(route, entrance)),
         'use_backend %[var(txn.route)]',
@@ -123,10 +118,6 @@ function tlsEnds(entrance: Entrance): string[] {
     ];
   });
 }
-
-/** Without a certificate here, the old proxy is the only one that can answer. */
-const isSecured = ({ host = '', https }: RouteSpec, { secured }: Entrance): boolean =>
-  https !== 'off' && (secured.has(host) || secured.has(wildcardOf(host)));
 
 function listen(port: number, options: string, { hasIpv6, list, ports }: Entrance): Line[] {
   const isInFront = ports.includes(frontPorts[80]);
@@ -257,31 +248,46 @@ function findRoute(routes: readonly RouteSpec[], entrance: Entrance): Line[] {
   ];
 }
 
+const streamBackend = (route: RouteSpec, entrance: Entrance): string =>
+  route.endsTls ? `to-${tlsName(route.listen)}` : lastBackend(route, entrance);
+
+const serverName = 'req.ssl_sni,lower';
+const inspect = 'tcp-request inspect-delay 5s';
+/** A condition waits for the client's first message. An action alone does not. */
+const afterHello = (action: string): string => `tcp-request content ${action} if { req.ssl_hello_type 1 }`;
+
 /** @param web the HTTP routes that share the port */
 function findStream(routes: readonly RouteSpec[], web: readonly RouteSpec[], entrance: Entrance): Line[] {
   const hosts = new Map([
     ...web.flatMap(({ host = '' }) => (host === anyHost ? [] : [[host, 'to-https'] as const])),
-    ...routes.map(
-      (route) =>
-        [
-          route.host ?? '',
-          route.endsTls ? `to-${tlsName(route.listen)}` : lastBackend(route, entrance),
-        ] as const,
-    ),
+    ...routes.map((route) => [route.host ?? '', streamBackend(route, entrance)] as const),
   ]);
   const others = hosts.get('');
   hosts.delete('');
-  const byName = (): Line[] => [
-    'tcp-request inspect-delay 5s',
-    // A condition waits for the client's first message. An action alone does not.
-    ...byHost('req.ssl_sni,lower', hosts, entrance).map(
-      (action) => `tcp-request content ${action} if { req.ssl_hello_type 1 }`,
-    ),
-  ];
   return [
     others !== undefined && `tcp-request content set-var(txn.route) str(${others})`,
-    ...(hosts.size === 0 ? [] : byName()),
+    ...(hosts.size === 0 ? [] : [inspect, ...byHost(serverName, hosts, entrance).map(afterHello)]),
     ...routes.flatMap((route) => byWeight(route, entrance)),
     'use_backend %[var(txn.route)]',
+  ];
+}
+
+/** For port 443 in front of an old proxy. Without a certificate here, the old proxy is the only one that can answer. */
+function findInFront(routes: readonly RouteSpec[], web: readonly RouteSpec[], entrance: Entrance): Line[] {
+  const { file, certificates } = entrance;
+  const streams = new Map(routes.map((route) => [route.host ?? '', streamBackend(route, entrance)]));
+  const sites = new Set(
+    web.flatMap(({ host = '', https }) => (https === 'off' || streams.has(host) ? [] : host)),
+  );
+  const toHttps = (name: string): string =>
+    `${afterHello('set-var(txn.route) str(to-https)')} { ${name} -m str -f ${file([...sites])} } ${isSecured(name, certificates)}`;
+  const toStreams = byHost(serverName, streams, entrance).map(afterHello);
+  // The last rule that fits wins, so the wildcards of both kinds come before the names themselves.
+  const byName = [inspect, toHttps(`${serverName},regsub(^[^.]+,*)`), ...toStreams, toHttps(serverName)];
+  return [
+    ...(streams.size + sites.size === 0 ? [] : byName),
+    ...routes.flatMap((route) => byWeight(route, entrance)),
+    'use_backend %[var(txn.route)]',
+    `default_backend ${oldProxy.tls}`,
   ];
 }

@@ -1,8 +1,14 @@
 /** The whole configuration of HAProxy on an edge host, as text. It needs HAProxy 2.6 or later. */
 import type { EdgeList } from '../../../api/routes/edge-shapes.ts';
-import { frontPorts, headerBytes, type RouteSpec } from '../../../model/route.ts';
+import { anyHost, frontPorts, headerBytes, type RouteSpec } from '../../../model/route.ts';
 import { closedSection, sharedSections, targetSection } from './haproxy-backends.ts';
-import { frontends, wildcardOf } from './haproxy-frontends.ts';
+import {
+  type Certificates,
+  certificatesFor,
+  certificateTexts,
+  type HeldCertificate,
+} from './haproxy-certificates.ts';
+import { frontends } from './haproxy-frontends.ts';
 import { bufferSizes, silenceDefaults } from './haproxy-limits.ts';
 import { loginFrontend, loginHeaderBytes, loginScript, loginSection } from './haproxy-login.ts';
 import { apr1Script, needsApr1 } from './haproxy-passwords.ts';
@@ -12,14 +18,6 @@ import type { Stats } from './haproxy-stats.ts';
 import { routeId, slotCount, type Target } from './haproxy-targets.ts';
 import { quoted, section } from './haproxy-text.ts';
 import { unansweredScript } from './haproxy-unanswered.ts';
-
-/** A certificate that is on this host. */
-export interface HeldCertificate {
-  /** From the directory of the configuration. */
-  readonly file: string;
-  readonly serial: string;
-  readonly hosts: readonly string[];
-}
 
 export interface ProxyFacts {
   readonly list: EdgeList;
@@ -42,17 +40,21 @@ export interface ProxyFacts {
 
 export interface ProxyConfig {
   readonly text: string;
-  /** What the text refers to. Each is named by its content, so a new configuration changes no file of the old one. */
+  /** What the text refers to. All but those of the certificates are named by their content, so a new configuration changes no file of the old one. */
   readonly files: ReadonlyMap<string, string>;
+  /** They do not count for the mark. */
+  readonly certificates: Certificates;
   /** Changes when HAProxy must reload. HAProxy tells it as its description. */
   readonly mark: string;
 }
 
+const textOf = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join('');
+
 export function proxyConfig(facts: ProxyFacts): ProxyConfig {
-  const { list, targets, certificates, refused, ports, stats, digest } = facts;
+  const { list, targets, refused, ports, stats, digest } = facts;
   const files = new Map<string, string>();
   const file = (lines: readonly string[]): string => {
-    const text = lines.map((line) => `${line}\n`).join('');
+    const text = textOf(lines);
     const name = `lists/${digest(text)}`;
     files.set(name, text);
     return name;
@@ -62,22 +64,19 @@ export function proxyConfig(facts: ProxyFacts): ProxyConfig {
     ({ route }) => route,
   );
   const hasTls = ports.includes(443) || ports.includes(frontPorts[443]);
-  const secured = new Set(hasTls ? certificates.flatMap(({ hosts }) => hosts) : []);
+  const hosts = new Set(list.routes.flatMap(({ host = anyHost }) => (host === anyHost ? [] : host)));
+  const certificates = certificatesFor([...hosts], facts.certificates, hasTls, digest);
+  for (const [name, lines] of certificateTexts(certificates)) files.set(name, textOf(lines));
   const logins = list.routes.filter(({ forwardAuth }) => forwardAuth !== undefined);
   const backends = list.routes.flatMap((route) => {
     const own = open.get(route);
     if (refused.has(routeId(route))) return [closedSection(route, 'the proxy refuses its settings')];
     if (own === undefined) return [closedSection(route, 'all its targets have the weight 0')];
-    const { host = '' } = route;
-    const hasHttps = secured.has(host) || secured.has(wildcardOf(host));
     const sections = own.map((one) =>
-      targetSection(one, slotCount(one, stats?.get(one.backend)), hasHttps, logins),
+      targetSection(one, slotCount(one, stats?.get(one.backend)), certificates.files, logins),
     );
     return [...sharedSections(route), loginSection(own[0]), ...sections].filter((one) => one !== false);
   });
-  const listed = file(
-    certificates.flatMap((one) => [`# ${digest(one.serial)}`, [one.file, ...one.hosts].join(' ')]),
-  );
   const scripts = [
     unansweredScript,
     ...(list.routes.some(needsApr1) ? [apr1Script] : []),
@@ -86,13 +85,18 @@ export function proxyConfig(facts: ProxyFacts): ProxyConfig {
   const body = [
     global(facts, file(scripts)),
     defaults(facts),
-    ...frontends({ ...facts, open, secured, file, certificates: listed }),
+    ...frontends({ ...facts, open, file, certificates: certificates.files }),
     ...(logins.length > 0 ? [loginFrontend(facts.folder)] : []),
     ...backends,
   ].join('\n');
   const mark = digest(body.replace(/^( {2}server \w+) [\d.:]+( disabled)?/gm, '$1'));
   const head = '# The agent of Skep writes this file. To change it, use: skep route';
-  return { text: `${head}\n${body.replace('global\n', `global\n  description ${mark}\n`)}`, files, mark };
+  return {
+    text: `${head}\n${body.replace('global\n', `global\n  description ${mark}\n`)}`,
+    files,
+    certificates,
+    mark,
+  };
 }
 
 /** What the edge may add to a request whose body has filled the rest of the buffer. */

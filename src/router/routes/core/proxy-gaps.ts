@@ -1,5 +1,5 @@
 /** What HAProxy does not serve on this host: whole for the commands that wait, and in short for the host's presence. */
-import { type EdgeGap, edgeGapsMax } from '../../../api/routes/edge-shapes.ts';
+import { type EdgeGap, edgeGapsMax, notShownYet } from '../../../api/routes/edge-shapes.ts';
 import { hostProblemText } from '../../../api/status/status-text.ts';
 import type { HostProblem } from '../../../model/host-problem.ts';
 
@@ -45,10 +45,10 @@ export function gapsOf(
     failure ?? (closed.length > edgeGapsMax ? `over ${edgeGapsMax} routes are closed` : undefined);
   const unshown = missing.map((certificate) => ({
     certificate,
-    reason: certificates.get(certificate) ?? `HAProxy does not have the certificate ${certificate} yet`,
+    reason: certificates.get(certificate) ?? notShownYet(certificate),
     isUnderWay: !certificates.has(certificate),
   }));
-  return (whole === undefined ? [...closed, ...unshown] : [{ reason: whole }])
+  return [...(whole === undefined ? closed : [{ reason: whole }]), ...unshown]
     .slice(0, edgeGapsMax)
     .map((gap) => ({ ...gap, reason: gap.reason.slice(0, 500) }));
 }

@@ -1,12 +1,13 @@
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { systemClock } from '../../../base/node/system-clock.ts';
-import { HaproxyProcess } from './haproxy-process.ts';
+import { HaproxyProcess, howItEnded } from './haproxy-process.ts';
 
 test('a master that is silent after a reload has not ended', async ({ signal }) => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-haproxy-'));
@@ -96,4 +97,24 @@ test('a reload that fails is told as that', async ({ signal }) => {
   }
   const haproxy = new HaproxyProcess({ folder, unit: undefined, clock: systemClock, signal });
   await expect(haproxy.load('new')).rejects.toThrow('could not load the new routes');
+});
+
+test.for([
+  ['kill -KILL $$', 'was killed. This host may lack memory: journalctl -k'],
+  ['echo no library >&2; exit 127', 'has ended with status 127: no library'],
+])('a check that ends by `%s` says so', async ([script, told], { signal }) => {
+  const folder = mkdtempSync(join(tmpdir(), 'skep-haproxy-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'haproxy'), `#!/bin/sh\necho '[NOTICE] (1) : version' >&2; ${script}\n`, {
+    mode: 0o755,
+  });
+  vi.stubEnv('PATH', `${folder}:${process.env['PATH']}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const haproxy = new HaproxyProcess({ folder, unit: undefined, clock: systemClock, signal });
+  await expect(haproxy.check('any.cfg')).rejects.toThrow(`the check by HAProxy ${told}`);
+});
+
+test('a time limit is named as the cause', async () => {
+  const late = promisify(execFile)('sleep', ['100'], { timeout: 1 });
+  expect(await late.catch(howItEnded)).toMatch(/^did not end within 20 s/);
 });

@@ -152,16 +152,20 @@ export class HaproxyProcess {
     if (complaint !== undefined) throw new Error(`HAProxy does not start: ${complaint}`);
   }
 
-  /** Starts or reloads HAProxy, and waits until the configuration with this mark is in force. */
-  async load(mark: string): Promise<void> {
+  /**
+   * Starts or reloads HAProxy, and waits until the configuration with this mark is in force.
+   * @param outdated the pid of a worker that must go, although it may have the mark
+   */
+  async load(mark: string, outdated?: number): Promise<void> {
     const { clock, signal } = this.#options;
+    const isRight = (worker: Worker | undefined): boolean => worker?.mark === mark && worker.pid !== outdated;
     if ((await this.worker()) === undefined) await this.start();
-    if ((await this.worker())?.mark === mark) return;
+    if (isRight(await this.worker())) return;
     const failures = failedReloads(await this.#processes());
     // The master may hang up in place of an answer.
     await this.#ask('master', 'reload').catch(() => undefined);
     const until = clock.monotonic() + startMs;
-    for (let looks = 1; (await this.worker().catch(() => undefined))?.mark !== mark; looks++) {
+    for (let looks = 1; !isRight(await this.worker().catch(() => undefined)); looks++) {
       if (looks % looksPerFailure === 0 && failedReloads(await this.#processes()) > failures)
         throw new Error('HAProxy could not load the new routes. See why: journalctl -u skep-proxy');
       if (clock.monotonic() > until || !(await pause(clock, pollMs, signal)))
@@ -200,12 +204,18 @@ export class HaproxyProcess {
       await this.#execute(args);
       return undefined;
     } catch (error) {
-      const { code, stderr = '' } = error as { readonly code?: unknown; readonly stderr?: string };
+      const ended = error as Ended;
+      const { code, stderr = '' } = ended;
       if (code === 'ENOENT')
         throw new Error('haproxy is not installed: apt-get install haproxy', { cause: error });
       const complaint = /^\[ALERT\].*? : (?:config : )?(.*)/m.exec(stderr)?.[1];
-      if (complaint === undefined) throw error;
-      return complaint;
+      if (complaint !== undefined) return complaint;
+      // It has not run at all, or the agent stops.
+      if (typeof code === 'string') throw error;
+      throw new Error(
+        `${args.includes('-c') ? 'the check by HAProxy' : 'the start of HAProxy'} ${howItEnded(ended)}`,
+        { cause: error },
+      );
     }
   }
 
@@ -227,6 +237,23 @@ export class HaproxyProcess {
       socket.write(whom === 'master' ? `${line};quit\n` : `${line}\n`);
     });
   }
+}
+
+/** What `execFile` tells about a program that has failed. */
+interface Ended {
+  readonly code?: unknown;
+  readonly signal?: string | null;
+  /** By its time limit. */
+  readonly killed?: boolean;
+  readonly stderr?: string;
+}
+
+/** For a HAProxy that has failed without an alert. */
+export function howItEnded({ code, signal, killed, stderr = '' }: Ended): string {
+  if (killed === true) return `did not end within ${startMs / 1_000} s. This host may be too busy: uptime`;
+  if (signal === 'SIGKILL') return 'was killed. This host may lack memory: journalctl -k';
+  const last = stderr.split('\n').findLast((line) => line.trim() !== '' && !line.startsWith('[NOTICE]'));
+  return `has ended with ${signal ?? `status ${String(code)}`}${last === undefined ? '' : `: ${last}`}`;
 }
 
 function pidIn(info: string): number | undefined {

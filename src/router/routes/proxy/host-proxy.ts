@@ -1,6 +1,7 @@
 /** Keeps HAProxy on this host as the routes and the list of services say. Nothing runs here before the first route. */
 
 import { existsSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import {
   type EdgeGap,
   type EdgeList,
@@ -29,8 +30,10 @@ import { hasClosedPorts, hasMark, portsIn, withClosedPorts } from '../core/hapro
 import type { Stats } from '../core/haproxy-stats.ts';
 import { hasSlots, routeId, serverCommands, type Target, targetsOf } from '../core/haproxy-targets.ts';
 import { gapsOf, type ProxyFaults, proxyProblems } from '../core/proxy-gaps.ts';
+import { fetchCertificates } from './certificate-fetch.ts';
 import { Front } from './front.ts';
 import { HaproxyProcess, type ProcessOptions, type Worker } from './haproxy-process.ts';
+import { showCertificates } from './live-certificates.ts';
 import { digest, ProxyDirectory } from './proxy-directory.ts';
 import { takenPorts } from './taken-ports.ts';
 import { TrafficMeter } from './traffic-meter.ts';
@@ -65,6 +68,7 @@ export class HostProxy implements Edge, ProxyState {
   #loops: { readonly proxy: Loop; readonly certificates: Loop; readonly end: AbortController } | undefined;
   #list: EdgeList | undefined;
   #takenAt = 0;
+  #onTried = (): void => undefined;
   /** The list of the last pass that has ended. */
   #tried: EdgeList | undefined;
   /** The LRPs of the routes. True: HAProxy knows their instances. */
@@ -73,8 +77,8 @@ export class HostProxy implements Edge, ProxyState {
   #isStale = true;
   /** Of the worker that was right after the last pass. */
   #pid: number | undefined;
-  /** The names of the routes of this list that HAProxy refuses, by their ids. */
-  #refused = new Map<string, string>();
+  /** The names of those among these routes that HAProxy refuses, by their ids. */
+  #refused: { readonly among: EdgeList['routes']; readonly names: ReadonlyMap<string, string> } | undefined;
   /** Who has each port that routes need. */
   #takenPorts: ReadonlyMap<number, string> = new Map();
   #failure: string | undefined;
@@ -96,10 +100,10 @@ export class HostProxy implements Edge, ProxyState {
     if (this.#folder.hasConfig) this.#wake();
   }
 
-  take(list: EdgeList): void {
+  take(list: EdgeList, onTried: () => void): void {
     this.#list = list;
+    this.#onTried = onTried;
     this.#takenAt = this.#options.clock.monotonic();
-    this.#refused = new Map();
     this.#guids.clear();
     for (const route of list.routes)
       for (const { guid } of route.targets)
@@ -112,30 +116,32 @@ export class HostProxy implements Edge, ProxyState {
   }
 
   gaps(): EdgeGap[] {
-    if (this.#loops !== undefined && this.#tried !== this.#list)
-      return [{ reason: stillLoading, isUnderWay: true }];
-    const missing = this.#list?.certificates.filter(({ name, serial }) => this.#shown.get(name) !== serial);
+    if (this.#isStarting()) return [{ reason: stillLoading, isUnderWay: true }];
+    const missing = this.#tried?.certificates.filter(({ name, serial }) => this.#shown.get(name) !== serial);
     const own = gapsOf(this.#faults(), missing?.map(({ name }) => name) ?? []);
     return [...(this.#options.gate?.gaps() ?? []), ...own].slice(0, edgeGapsMax);
+  }
+
+  #isStarting(): boolean {
+    return this.#loops !== undefined && (this.#tried === undefined || !needsProxy(this.#tried));
   }
 
   #faults(): ProxyFaults {
     return {
       failure: this.#failure,
-      refused: [...this.#refused.values()],
+      refused: [...(this.#refused?.names.values() ?? [])],
       ports: this.#takenPorts,
       certificates: this.#certificateFailures,
     };
   }
 
-  /** Servers take an answer as the word that the newest list is in force, except for the `gaps`. */
   async traffic(): Promise<EdgeTraffic> {
     const { clock, signal } = this.#options;
-    const until = clock.monotonic() + settleMs;
-    while (this.#loops !== undefined && this.#tried !== this.#list) {
-      if (clock.monotonic() > until || !(await pause(clock, pollMs, signal)))
-        throw new SkepError('Unavailable', this.#failure ?? stillLoading);
-    }
+    const [until, before] = [clock.monotonic() + settleMs, this.#tried];
+    // A reload may be near, and the master loses questions in it. Lists that keep coming must not hold the metrics up.
+    while (this.#loops !== undefined && this.#tried === before && before !== this.#list)
+      if (clock.monotonic() > until || !(await pause(clock, pollMs, signal))) break;
+    if (this.#isStarting()) throw new SkepError('Unavailable', this.#failure ?? stillLoading);
     const rows = await this.#meter.read().finally(() => {
       if (!this.#isSeenWell()) this.#loops?.proxy.wake();
     });
@@ -205,19 +211,12 @@ export class HostProxy implements Edge, ProxyState {
   /** Apart from the routes, so that a slow server does not hold them up. */
   async #fetch(): Promise<void> {
     const { certificate, signal } = this.#options;
-    const failures = new Map<string, string>();
-    let isNew = false;
-    for (const one of this.#list?.certificates ?? []) {
-      try {
-        if (await this.#folder.has(one)) continue;
-        await this.#folder.putCertificate(one, await certificate(one.name, { signal }));
-        isNew = true;
-      } catch (error) {
-        failures.set(one.name, `the certificate ${one.name} is not in use: ${messageOf(error)}`);
-      }
-    }
+    const failures = await fetchCertificates(this.#list?.certificates ?? [], {
+      folder: this.#folder,
+      fetch: (name) => certificate(name, { signal }),
+      onNew: () => this.#wake(),
+    });
     this.#certificateFailures = failures;
-    if (isNew) this.#wake();
     this.#report();
     const [failure] = failures.values();
     if (failure !== undefined) throw new Error(failure);
@@ -225,7 +224,7 @@ export class HostProxy implements Edge, ProxyState {
 
   async #pass(): Promise<void> {
     const { services, log, signal } = this.#options;
-    const [list, known, isStale] = [this.#list, services.current, this.#isStale];
+    const [list, onTried, known, isStale] = [this.#list, this.#onTried, services.current, this.#isStale];
     if (!isStale && this.#takenPorts.size === 0 && list?.front === undefined && this.#isSeenWell()) return;
     this.#isStale = false;
     try {
@@ -244,7 +243,10 @@ export class HostProxy implements Edge, ProxyState {
       this.#pid = undefined;
       await this.#keepFront(list, known).catch(() => undefined);
     }
-    if (known !== undefined) this.#tried = list;
+    if (known !== undefined && this.#tried !== list) {
+      this.#tried = list;
+      onTried();
+    }
     this.#report();
     if (this.behind === undefined) return;
     // Also after a failure: a broken proxy must not hold up every update.
@@ -290,7 +292,7 @@ export class HostProxy implements Edge, ProxyState {
 
   /** False: it must be done again. */
   async #apply(list: EdgeList, known: KnownServices, worker: Worker | undefined): Promise<boolean> {
-    const { folder, holdMs, log } = this.#options;
+    const { folder, holdMs } = this.#options;
     const targets = targetsOf(list.routes, known);
     this.#meter.follow(targets);
     const stats = worker && (await this.#moveServers(targets, worker));
@@ -301,20 +303,40 @@ export class HostProxy implements Edge, ProxyState {
     const certificates = await this.#folder.held(list.certificates);
     const hasIpv6 = existsSync('/proc/net/if_inet6');
     const [source] = nameServers(known.range);
-    const config = await this.#write(
+    const { config, refused } = await this.#write(
       { list, targets, certificates, ports, stats, folder, hasIpv6, source, holdMs, digest },
       worker,
     );
-    if (config.mark === worker?.mark) this.#pid = worker.pid;
-    else {
-      await this.#haproxy.load(config.mark);
-      log.info('proxy.loaded', { routes: list.routes.length, certificates: certificates.length });
+    if (await this.#bringInForce(config, list.routes.length, worker))
       await this.#folder.sweep(config, [...list.certificates, ...(this.#list?.certificates ?? [])]);
-    }
+    this.#refused = { among: list.routes, names: refused };
     this.#shown = shown;
     // A port that another program has stays closed: it may be that of sshd or of a database.
     const needed = list.routes.flatMap(edgePortsOf);
     this.#options.gate?.open(ports.filter((port) => needed.includes(port)));
+    return true;
+  }
+
+  /** Only a change of the routes needs a reload. Returns whether files may be left over. */
+  async #bringInForce(
+    { mark, certificates }: ProxyConfig,
+    routes: number,
+    worker: Worker | undefined,
+  ): Promise<boolean> {
+    const { log, signal } = this.#options;
+    if (mark === worker?.mark) {
+      try {
+        const isNew =
+          (await showCertificates(certificates, this.#haproxy, this.#folder)) || this.#pid !== worker.pid;
+        this.#pid = worker.pid;
+        return isNew;
+      } catch (error) {
+        signal.throwIfAborted();
+        log.warn('proxy.certificates_need_reload', { reason: messageOf(error) });
+      }
+    }
+    await this.#haproxy.load(mark, worker?.pid);
+    log.info('proxy.loaded', { routes, certificates: certificates.held.length });
     return true;
   }
 
@@ -347,12 +369,13 @@ export class HostProxy implements Edge, ProxyState {
   }
 
   /** A route that HAProxy refuses is closed, so that the others can still change. */
-  async #write(facts: Omit<ProxyFacts, 'refused'>, worker: Worker | undefined): Promise<ProxyConfig> {
-    const refused = facts.list === this.#list ? this.#refused : new Map<string, string>();
+  async #write(facts: Omit<ProxyFacts, 'refused'>, worker: Worker | undefined) {
+    const { among, names } = this.#refused ?? {};
+    const refused = new Map(names?.size && isDeepStrictEqual(among, facts.list.routes) ? names : []);
     for (;;) {
       const config = proxyConfig({ ...facts, refused: new Set(refused.keys()) });
       const complaint = await this.#folder.putConfig(config, facts.ports, config.mark !== worker?.mark);
-      if (complaint === undefined) return config;
+      if (complaint === undefined) return { config, refused };
       const route = blamedRoute(facts.list.routes, config.text, complaint);
       if (route === undefined || refused.has(routeId(route)))
         throw new Error(`HAProxy refuses the new routes: ${complaint.replace(/^.*?\] ?: /, '')}`);
@@ -376,6 +399,7 @@ export class HostProxy implements Edge, ProxyState {
     await this.#folder.remove();
     if (list !== this.#list) return this.#loops?.certificates.wake();
     this.#meter.follow([]);
+    this.#refused = undefined;
     this.#takenPorts = new Map();
     this.#certificateFailures = new Map();
     this.#loops?.end.abort();

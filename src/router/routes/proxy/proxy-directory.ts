@@ -3,14 +3,16 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, mkdir, readdir, readFile, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { EdgeList } from '../../../api/routes/edge-shapes.ts';
-import { writeDurably } from '../../../base/durable.ts';
-import { type HeldCertificate, type ProxyConfig, pauseRules } from '../core/haproxy.ts';
+import { writeDurably, writeManyDurably } from '../../../base/durable.ts';
+import { type ProxyConfig, pauseRules } from '../core/haproxy.ts';
+import type { HeldCertificate } from '../core/haproxy-certificates.ts';
 
 export const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 32);
 
 type Listed = EdgeList['certificates'][number];
+export type Fetched = Listed & { readonly pem: string };
 /** Returns what HAProxy has against a file. */
 type Check = (path: string) => Promise<string | undefined>;
 
@@ -34,7 +36,11 @@ export class ProxyDirectory {
 
   /** The configuration on the disk. */
   lastConfig(): Promise<string> {
-    return readFile(join(this.#folder, 'haproxy.cfg'), 'utf8');
+    return this.read('haproxy.cfg');
+  }
+
+  read(file: string): Promise<string> {
+    return readFile(join(this.#folder, file), 'utf8');
   }
 
   /** For a change of `lastConfig` that needs no other file. */
@@ -58,7 +64,7 @@ export class ProxyDirectory {
     const all: HeldCertificate[] = [];
     for (const one of listed) {
       const serial = await this.#serial(fileOf(one));
-      if (serial !== undefined) all.push({ file: fileOf(one), serial, hosts: one.hosts });
+      if (serial !== undefined) all.push({ file: fileOf(one), serial: digest(serial), hosts: one.hosts });
     }
     return all;
   }
@@ -67,17 +73,37 @@ export class ProxyDirectory {
     return (await this.#serial(fileOf(one))) === firstLine(one);
   }
 
-  /** Each is checked alone, so that a bad one holds up no other. */
-  async putCertificate(one: Listed, pem: string): Promise<void> {
-    const file = fileOf(one);
-    await this.#put(
-      'trial.cfg',
-      `global\n  default-path config\nfrontend trial\n  bind :443 ssl crt ${file}.new\n`,
-    );
-    const check = () => this.#check(join(this.#folder, 'trial.cfg'));
-    const complaint = await this.#put(file, `${firstLine(one)}\n${pem}\n`, check);
-    if (complaint !== undefined) throw new Error(`HAProxy refuses it: ${complaint.split(' : ').at(-1)}`);
-    this.#serials.set(file, firstLine(one));
+  /** Returns why HAProxy refuses some of them, by their names. A bad one holds up no other. */
+  async putCertificates(all: readonly Fetched[]): Promise<Map<string, string>> {
+    const folder = join(this.#folder, 'certificates');
+    const nameOf = (one: Listed): string => basename(fileOf(one));
+    const texts = new Map(all.map((one) => [nameOf(one), `${firstLine(one)}\n${one.pem}\n`]));
+    let refused = new Map<string, string>();
+    const good = (): Listed[] => all.filter(({ name }) => !refused.has(name));
+    await this.#prepare(folder);
+    await writeManyDurably(folder, texts, async () => {
+      refused = await this.#refusals(all);
+      return good().map(nameOf);
+    });
+    for (const one of good()) this.#serials.set(fileOf(one), firstLine(one));
+    return refused;
+  }
+
+  /** One check is enough for good certificates. After a complaint, each half gets its own. */
+  async #refusals(all: readonly Listed[]): Promise<Map<string, string>> {
+    const [first] = all;
+    if (first === undefined) return new Map();
+    const binds = all.map((one) => `  bind :443 ssl crt ${fileOf(one)}.new\n`).join('');
+    await this.#put('trial.cfg', `global\n  default-path config\nfrontend trial\n${binds}`);
+    const complaint = await this.#check(join(this.#folder, 'trial.cfg'));
+    if (complaint === undefined) return new Map();
+    if (all.length === 1)
+      return new Map([[first.name, `HAProxy refuses it: ${complaint.split(' : ').at(-1)}`]]);
+    const half = all.length >> 1;
+    return new Map([
+      ...(await this.#refusals(all.slice(0, half))),
+      ...(await this.#refusals(all.slice(half))),
+    ]);
   }
 
   /** Removes what neither the configuration in force nor these certificates need. */
@@ -106,12 +132,16 @@ export class ProxyDirectory {
     return this.#serials.get(file);
   }
 
+  async #prepare(folder: string): Promise<void> {
+    await mkdir(folder, { recursive: true, mode: 0o700 });
+    // The workers are no root, and connect to a socket here. The data directory is open for the name servers already.
+    await chmod(this.#folder, 0o711);
+  }
+
   async #put(name: string, text: string, check?: Check): Promise<string | undefined> {
     const path = join(this.#folder, name);
     if ((await readFile(path, 'utf8').catch(() => undefined)) === text) return await check?.(path);
-    await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-    // The workers are no root, and connect to a socket here. The data directory is open for the name servers already.
-    await chmod(this.#folder, 0o711);
+    await this.#prepare(dirname(path));
     let complaint: string | undefined;
     await writeDurably(path, text, {
       async check(draft) {

@@ -33,7 +33,11 @@ const notFound = (message: string): SkepError =>
   new SkepError('ResourceNotFound', message, { hint: '`skep https ls` lists the certificates' });
 
 const listRouteCertificates: Handler<'listRouteCertificates'> = async (context, _input, call) => ({
-  rows: certificateViews(await currentState(context, call.signal), context.clock.now()),
+  rows: certificateViews(
+    await currentState(context, call.signal),
+    context.clock.now(),
+    context.dispatcher.edge?.reports(),
+  ),
 });
 
 const addRouteCertificate: Handler<'addRouteCertificate'> = async (context, { body }, call) => {

@@ -6,7 +6,6 @@
 import {
   attemptOf,
   borrows,
-  type CertificateStep,
   certificateStep,
   dueAt,
   type Failure,
@@ -14,8 +13,7 @@ import {
   ordering,
 } from '../../../api/routes/certificate-step.ts';
 import { certificateText, certificateView } from '../../../api/routes/certificate-view.ts';
-import { messageOf, SkepError } from '../../../base/core/errors.ts';
-import type { EventType } from '../../../model/event.ts';
+import { messageOf } from '../../../base/core/errors.ts';
 import type { Millis } from '../../../model/ids.ts';
 import {
   type HttpsSettings,
@@ -28,14 +26,15 @@ import { httpsSettingsKey, routeCertificateKey, sealedKey } from '../../../store
 import { certificateUses, httpsSettingsOf } from '../../../store/core/route-certificates.ts';
 import type { Call } from '../../context.ts';
 import { leaderLoop, type Term } from '../../leader-loop.ts';
-import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { RenewalAdvice } from './advice.ts';
 import { type Chain, readChain } from './chain.ts';
 import { type Issuing, planOrder, prepareAccount, prepareRoot, signInternal } from './obtain.ts';
-import { openSealed, sealedPut } from './sealed.ts';
+import { openSealed } from './sealed.ts';
+import { type CertificateChange, storeChanges, storeIssued } from './store.ts';
 
 const ordersMax = 4;
-const storeTries = 30;
+/** So many certificates of Skep's own CA share one write. */
+const signedTogetherMax = 100;
 
 export const certificateKeeper = leaderLoop<Issuing>({
   name: 'certificates',
@@ -72,6 +71,7 @@ class Keeper {
     // The defaults would send private names to a public CA.
     if (state.corrupt.has(httpsSettingsKey)) return Infinity;
     let nextAt = Infinity;
+    const internal: Job[] = [];
     for (const [name, { hosts }] of certificateUses(state)) {
       if (this.#orders.has(domainOf(name)) || state.corrupt.has(routeCertificateKey(name))) continue;
       const job = new Job(this.#context, this.#term.call, name);
@@ -83,9 +83,21 @@ class Keeper {
       const step = certificateStep(job.certificate, hosts.length > 0, httpsSettingsOf(state));
       if (step === undefined) continue;
       if (step.at > clock.now()) nextAt = Math.min(nextAt, step.at);
-      else await this.#take(step, job);
+      else if (step.deed !== 'obtain') await job[step.deed]();
+      else if (sourceFor(name, httpsSettingsOf(state)) === 'internal') internal.push(job);
+      else this.#order(job);
     }
+    while (internal.length > 0) await this.#obtain(internal.splice(0, signedTogetherMax));
     return nextAt;
+  }
+
+  async #obtain(jobs: readonly Job[]): Promise<void> {
+    const issued: CertificateChange[] = [];
+    try {
+      for (const job of jobs) issued.push(...(await job.obtain()));
+    } finally {
+      await storeIssued(this.#context, this.#term.call, issued);
+    }
   }
 
   /** The CA may want a certificate renewed before its time, as when it has revoked it. */
@@ -97,15 +109,13 @@ class Keeper {
     if (advice !== undefined && advice.at <= now) await job.renewEarly(advice.explanation);
   }
 
-  async #take({ deed }: CertificateStep, job: Job): Promise<void> {
-    if (deed !== 'obtain') return await job[deed]();
+  #order(job: Job): void {
     const { name } = job.certificate;
-    const { replica, log } = this.#context;
-    if (sourceFor(name, httpsSettingsOf(replica.state)) === 'internal') return await job.obtain();
+    const { log } = this.#context;
     if (this.#orders.size >= ordersMax) return;
     // In the background, so that a slow CA holds up nothing else.
     this.#orders.add(domainOf(name));
-    void job.obtain().then(
+    void this.#obtain([job]).then(
       () => {
         this.#orders.delete(domainOf(name));
         this.#term.wake();
@@ -180,16 +190,18 @@ class Job {
     ]);
   }
 
-  async obtain(): Promise<void> {
+  /** Returns the new certificate for the caller to store, or stores why there is none. */
+  async obtain(): Promise<CertificateChange[]> {
     const { clock, replica } = this.#context;
     const settings = httpsSettingsOf(replica.state);
     const before = attemptOf(this.certificate, settings);
     this.certificate = { ...this.certificate, attempt: before };
     const outcome = await this.#ask(settings);
-    if ('held' in outcome) return await this.#keep(outcome, settings);
+    if ('held' in outcome) return [this.#issued(outcome, settings)];
     const attempt = failed(before, outcome, clock.now());
     const line = ['certificate.failed', `got no certificate: ${attempt.reason}`] as const;
     await this.#save({ ...this.certificate, attempt }, attempt.reason === before.reason ? undefined : line);
+    return [];
   }
 
   async #ask(before: HttpsSettings): Promise<Chain | Failure> {
@@ -218,50 +230,29 @@ class Job {
     }
   }
 
-  /** Waits for a store that is away, because CAs sign one name only a few times a week. */
-  async #keep({ held, pem }: Chain, settings: HttpsSettings): Promise<void> {
-    const { clock } = this.#context;
+  #issued({ held, pem }: Chain, settings: HttpsSettings): CertificateChange {
+    const { name } = this.certificate;
     // With a wrong clock the new one is due at once. The wait then stays, or Skep would order without end.
-    const attempt = renewsAt(held) <= clock.now() ? attemptOf(this.certificate, settings) : undefined;
+    const attempt =
+      renewsAt(held) <= this.#context.clock.now() ? attemptOf(this.certificate, settings) : undefined;
     const message = `got a certificate from ${held.issuer}, valid until ${new Date(held.notAfter).toISOString().slice(0, 10)}`;
-    for (let tries = 1; ; tries++) {
-      try {
-        return await this.#save(
-          { v: 1, name: this.certificate.name, held, attempt },
-          ['certificate.issued', message],
-          pem,
-        );
-      } catch (error) {
-        if (tries === storeTries || !(error instanceof SkepError && error.code === 'Unavailable'))
-          throw error;
-        await clock.sleep(2_000, this.#call.signal);
-      }
-    }
+    return {
+      name,
+      revision: this.#revision,
+      next: { v: 1, name, held, attempt },
+      line: ['certificate.issued', message],
+      pem,
+    };
   }
 
   async #save(
     next: RouteCertificate | undefined,
-    line?: readonly [EventType, string],
+    line?: CertificateChange['line'],
     pem?: string,
   ): Promise<void> {
-    const [context, call] = [this.#context, this.#call];
     const { name } = this.certificate;
-    const key = routeCertificateKey(name);
-    const more = pem === undefined ? [] : [await sealedPut(context, this.#sealedKey, pem, call.signal)];
-    if (line !== undefined)
-      more.push(putEvent(context, call, { type: line[0], subject: name, message: line[1] }));
-    const { revision } = await write(context, call, [key], ([record]) => {
-      // A new certificate is too dear to drop because an operator has asked for one meanwhile.
-      const isNew = pem !== undefined && next?.held?.source !== 'imported';
-      const isWelcome = isNew && decodeRecord('routeCertificate', record)?.held?.source !== 'own';
-      if (record?.revision !== this.#revision && !isWelcome)
-        throw new SkepError('ResourceConflict', `the certificate of ${name} changed meanwhile`);
-      return {
-        ...(next ? { puts: [put(key, next), ...more] } : { deletes: [key, this.#sealedKey] }),
-        result: undefined,
-      };
-    });
-    this.#revision = revision;
+    const change = { name, revision: this.#revision, next, line, pem };
+    this.#revision = await storeChanges(this.#context, this.#call, [change]);
     this.certificate = next ?? { v: 1, name };
   }
 }

@@ -2,7 +2,7 @@
 import { SkepError } from '../../../base/core/errors.ts';
 import { chosenEdgeHosts } from '../../../store/core/edge-hosts.ts';
 import { sealedKey, turnKey } from '../../../store/core/keys.ts';
-import { certificateUses } from '../../../store/core/route-certificates.ts';
+import { certificateOfHost } from '../../../store/core/route-certificates.ts';
 import type { CellContext } from '../../cell-report.ts';
 import { replicaDeadlineMs } from '../../context.ts';
 
@@ -35,8 +35,8 @@ export async function certificateForCell(context: CellContext, { name }: { reado
   // The cell would keep an old certificate as the new one.
   const [turn] = (await bbs.read([turnKey(choiceOfCertificates.unique)], { signal })).records;
   await replica.waitFor(turn?.revision ?? 0, replicaDeadlineMs, signal);
-  const use = [...certificateUses(replica.state).values()].find(({ hosts }) => hosts.includes(name));
-  const pem = use && (await openSealed(context, sealedKey('certificate', use.certificate.name), signal));
+  const used = certificateOfHost(replica.state, name);
+  const pem = used && (await openSealed(context, sealedKey('certificate', used), signal));
   if (pem !== undefined) return { pem };
   throw new SkepError('Unavailable', `this server has no key for the certificate of ${name}`);
 }

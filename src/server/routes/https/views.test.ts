@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
 import { stateReplica } from '../../../../test/kit/store/state-replica.ts';
+import type { CellId } from '../../../model/ids.ts';
 import { routeSchema } from '../../../model/route.ts';
 import { dayMs, routeCertificateSchema } from '../../../model/route-certificate.ts';
 import { routeCertificateKey, routeKey } from '../../../store/core/keys.ts';
+import type { EdgeReport } from '../feed.ts';
 import { certificateViews } from './views.ts';
 
 test('a name whose own order fails says that the wildcard serves it, while that is valid', () => {
@@ -34,4 +36,32 @@ test('a name whose own order fails says that the wildcard serves it, while that 
     certificateViews(replica.state, now).find(({ name }) => name === 'y.a.test')?.reason;
   expect(reasonAt(dayMs)).toBe('clients get that of *.a.test meanwhile; no answer');
   expect(reasonAt(91 * dayMs)).toBe('no answer');
+});
+
+test('a certificate is valid only when the edge hosts show it', () => {
+  const replica = stateReplica({});
+  const [name, host] = ['*.a.test', 'x.a.test'];
+  const held = {
+    source: 'own',
+    hosts: [name],
+    fingerprint: 'f',
+    issuer: 'CA',
+    notBefore: 0,
+    notAfter: 90 * dayMs,
+  };
+  replica.write({
+    [routeKey(host)]: routeSchema.parse({ v: 1, host, targets: [{ guid: 'web', port: 80 }], at: 0, by: '' }),
+    [routeCertificateKey(name)]: routeCertificateSchema.parse({ v: 1, name, held }),
+  });
+  const { revision } = replica.state;
+  const told = (report: Partial<EdgeReport>): string => {
+    const reports = new Map([['h1' as CellId, { rows: [], isCurrent: false, revision, ...report }]]);
+    const [view] = certificateViews(replica.state, dayMs, reports);
+    return `${view?.state}: ${view?.reason}`;
+  };
+  expect(told({ gaps: [{ certificate: 'other.test', reason: 'no' }] })).toBe('valid: undefined');
+  expect(told({ gaps: [{ certificate: host, reason: 'it refuses' }] })).toBe(
+    'pending: edge host h1: it refuses',
+  );
+  expect(told({ revision: revision - 1 })).toMatch(/^pending: edge host h1: HAProxy does not have/);
 });

@@ -1,9 +1,14 @@
 /** The certificates of routes, for lists and for `skep status`. */
 
 import { certificateView, type RouteCertificateView } from '../../../api/routes/certificate-view.ts';
+import { notShownYet } from '../../../api/routes/edge-shapes.ts';
+import type { CellId } from '../../../model/ids.ts';
 import { namesFor } from '../../../model/route-certificate.ts';
 import { certificateUses, httpsSettingsOf } from '../../../store/core/route-certificates.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import type { EdgeReport } from '../feed.ts';
+
+type Reports = ReadonlyMap<CellId, EdgeReport>;
 
 const worstFirst = ['expired', 'failed', 'expiring', 'pending', 'valid', 'unused'];
 
@@ -16,11 +21,45 @@ function withWildcard({ edge }: ClusterState, view: RouteCertificateView, now: n
   return isShown ? { ...view, reason: `clients get that of ${name} meanwhile; ${view.reason}` } : view;
 }
 
-/** The worst come first. Each host of a route with HTTPS is in the `hosts` of exactly one. */
-export function certificateViews(state: ClusterState, now: number): RouteCertificateView[] {
+/** Returns why an edge host does not show a certificate yet. A host that does not report says nothing about that. */
+function lackFinder(
+  state: ClusterState,
+  reports: Reports,
+): (view: RouteCertificateView) => string | undefined {
+  const edges = [...reports].map(([cellId, report]) => ({
+    ...report,
+    cellId,
+    reasons: new Map(report.gaps?.map(({ certificate, reason }) => [certificate, reason])),
+  }));
+  return ({ name, hosts }) => {
+    const storedAt = state.edge.certificates.get(name)?.revision ?? 0;
+    for (const { cellId, isCurrent, revision = -1, reasons } of edges) {
+      const host = hosts.find((one) => reasons.has(one));
+      const isLate = !isCurrent && revision < storedAt;
+      if (host !== undefined || isLate)
+        return `edge host ${cellId}: ${isLate ? notShownYet(name) : reasons.get(host)}`;
+    }
+    return undefined;
+  };
+}
+
+/**
+ * The worst come first. Each host of a route with HTTPS is in the `hosts` of exactly one.
+ * @param reports with them, a certificate is `valid` only when the edge hosts show it
+ */
+export function certificateViews(
+  state: ClusterState,
+  now: number,
+  reports: Reports = new Map(),
+): RouteCertificateView[] {
+  const lackOf = lackFinder(state, reports);
+  const asShown = (view: RouteCertificateView): RouteCertificateView => {
+    const reason = view.state === 'valid' ? lackOf(view) : undefined;
+    return reason === undefined ? view : { ...view, state: 'pending', reason };
+  };
   const settings = httpsSettingsOf(state);
   return [...certificateUses(state).values()]
     .map(({ certificate, hosts }) => certificateView(certificate, hosts, settings, now))
-    .map((view) => withWildcard(state, view, now))
+    .map((view) => asShown(withWildcard(state, view, now)))
     .sort((a, b) => worstFirst.indexOf(a.state) - worstFirst.indexOf(b.state) || (a.name < b.name ? -1 : 1));
 }

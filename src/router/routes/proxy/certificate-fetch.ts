@@ -1,0 +1,45 @@
+/** Brings the certificates of a list to the disk of this host. */
+import type { EdgeList } from '../../../api/routes/edge-shapes.ts';
+import { messageOf } from '../../../base/core/errors.ts';
+import type { Fetched, ProxyDirectory } from './proxy-directory.ts';
+
+/** So many share one check by HAProxy, and come into force together. */
+const togetherMax = 100;
+/** So many questions go to the servers at once. */
+const questionsMax = 10;
+
+interface Fetching {
+  readonly folder: Pick<ProxyDirectory, 'has' | 'putCertificates'>;
+  /** Returns chain and key as PEM. */
+  readonly fetch: (name: string) => Promise<string>;
+  /** Called when new ones are on the disk. */
+  readonly onNew: () => void;
+}
+
+/** Returns why certificates are not here, by their names. */
+export async function fetchCertificates(
+  listed: EdgeList['certificates'],
+  { folder, fetch, onNew }: Fetching,
+): Promise<Map<string, string>> {
+  const failures = new Map<string, string>();
+  const fail = (name: string, why: string) =>
+    failures.set(name, `the certificate ${name} is not in use: ${why}`);
+  const missing: EdgeList['certificates'] = [];
+  for (const one of listed) if (!(await folder.has(one).catch(() => false))) missing.push(one);
+  while (missing.length > 0) {
+    const [waiting, fetched] = [missing.splice(0, togetherMax), [] as Fetched[]];
+    const fetchOne = (one: Omit<Fetched, 'pem'>) =>
+      fetch(one.name).then(
+        (pem) => fetched.push({ ...one, pem }),
+        (error: unknown) => fail(one.name, messageOf(error)),
+      );
+    while (waiting.length > 0) await Promise.all(waiting.splice(0, questionsMax).map(fetchOne));
+    if (fetched.length === 0) continue;
+    const refused = await folder
+      .putCertificates(fetched)
+      .catch((error: unknown) => new Map(fetched.map(({ name }) => [name, messageOf(error)])));
+    for (const [name, why] of refused) fail(name, why);
+    if (refused.size < fetched.length) onNew();
+  }
+  return failures;
+}

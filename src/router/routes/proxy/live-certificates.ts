@@ -1,0 +1,34 @@
+/** Changes the certificates of a running HAProxy. */
+import {
+  type Certificates,
+  certificateCommands,
+  readAcl,
+  withPayload,
+} from '../core/haproxy-certificates.ts';
+import type { HaproxyProcess } from './haproxy-process.ts';
+import type { ProxyDirectory } from './proxy-directory.ts';
+
+/**
+ * Returns whether anything has changed. Throws why the worker needs a reload in place of that. The files must be on the
+ * disk already.
+ */
+export async function showCertificates(
+  wanted: Certificates,
+  haproxy: Pick<HaproxyProcess, 'tell'>,
+  folder: Pick<ProxyDirectory, 'read'>,
+): Promise<boolean> {
+  const linesOf = async (file: string): Promise<string[]> => {
+    const lines = readAcl(await haproxy.tell([`show acl ${file}`]));
+    if (lines === undefined) throw new Error('HAProxy does not tell which certificates it has');
+    return lines;
+  };
+  const has = { secured: await linesOf(wanted.files.secured), stamps: await linesOf(wanted.files.stamps) };
+  const commands = certificateCommands(wanted, has);
+  if (commands === undefined) throw new Error('a change was cut short, or a certificate has other hosts');
+  for (const { line, payload, success } of commands) {
+    const text = payload && ('text' in payload ? payload.text : await folder.read(payload.file));
+    const said = await haproxy.tell([text === undefined ? line : withPayload(line, text)]);
+    if (!success.test(said)) throw new Error(`${line}: ${said.trim().split('\n', 1)[0] || 'no answer'}`);
+  }
+  return commands.length > 0;
+}

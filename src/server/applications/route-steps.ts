@@ -1,0 +1,104 @@
+/** Carries out the steps of routes. Those that are due together are stored together, so HAProxy reloads once. */
+
+import { targetsText } from '../../api/routes/route-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Step } from '../../model/application-record.ts';
+import { isGuarded, type RouteSpec, routeName, routeSpecSchema, servingRoute } from '../../model/route.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { admissionOf, admitRoute } from '../routes/handlers.ts';
+import { sortedRoutes } from '../routes/list.ts';
+import { type RouteRequest, saveRoutes } from '../routes/save.ts';
+import { checkedRoute } from './compare-routes.ts';
+import { withImagePorts } from './image-ports.ts';
+import { type Applying, isOwnRoute } from './records.ts';
+
+/** Returns why some have failed. The others are done. It may be called again, because it first looks at what is there. */
+export async function changeRoutes(
+  context: ApiContext,
+  { state, application, revision }: Applying,
+  steps: readonly Step[],
+  call: Call,
+): Promise<Map<Step, unknown>> {
+  const guids = new Set<string>(application.services.map(({ guid }) => guid));
+  const inFile = new Map(
+    application.apply.kind === 'down' ? [] : revision.routes.map((one) => [routeName(one), one]),
+  );
+  const admissions = new Map<string, Promise<unknown>>();
+  const requestOf = async ({ name }: Step): Promise<RouteRequest | undefined> => {
+    const route = inFile.get(name);
+    if (route === undefined) {
+      const stored = state.edge.routes.get(name)?.value;
+      if (stored === undefined || !isOwnRoute(stored, true, guids)) return undefined;
+      return { place: stored, specOf: () => undefined };
+    }
+    const wanted = withImagePorts(state, route);
+    const admission = admissions.get(admissionOf(route)) ?? admitRoute(context, route, call.signal);
+    admissions.set(admissionOf(route), admission);
+    await admission;
+    return {
+      place: route,
+      specOf(before, portsOf) {
+        if (before === undefined || isOwnRoute(before, true, guids)) return checkedRoute(wanted, portsOf);
+        const message = `somebody has taken it meanwhile: it routes to ${targetsText(before)}`;
+        throw new SkepError('InvalidStateTransition', message);
+      },
+    };
+  };
+  const refused = new Map<Step, unknown>();
+  const requests = new Map<Step, RouteRequest>();
+  for (const step of steps) {
+    const request = await requestOf(step).catch((error: unknown) => void refused.set(step, error));
+    if (request !== undefined) requests.set(step, request);
+  }
+  try {
+    const outcomes =
+      requests.size === 0 ? [] : (await saveRoutes(context, call, [...requests.values()])).result;
+    for (const [at, step] of [...requests.keys()].entries())
+      if (outcomes[at] instanceof SkepError) refused.set(step, outcomes[at]);
+  } catch (error) {
+    for (const step of requests.keys()) refused.set(step, error);
+  }
+  call.signal.throwIfAborted();
+  return refused;
+}
+
+const guardsOf = ({ users, allowFrom, forwardAuth, trustedProxies }: RouteSpec) => ({
+  users,
+  allowFrom,
+  forwardAuth,
+  trustedProxies,
+});
+
+/**
+ * A route waits until its new targets are healthy. Meanwhile another route, or its own old record, would lead to the new
+ * instances without its guard. So the guard comes first, with the targets that get these requests now.
+ */
+export async function guardEarly(
+  context: ApiContext,
+  { state, application, revision }: Applying,
+  waiting: readonly Step[],
+  call: Call,
+): Promise<void> {
+  const guids = new Set<string>(application.services.map(({ guid }) => guid));
+  const names = new Set(
+    waiting.flatMap(({ kind, name, action }) => (kind === 'route' && action !== 'remove' ? name : [])),
+  );
+  const guarded = revision.routes.filter((route) => isGuarded(route) && names.has(routeName(route)));
+  const all = guarded.length === 0 ? [] : sortedRoutes(state);
+  const requests = guarded.flatMap((route): RouteRequest[] => {
+    const live = servingRoute(all, route);
+    if (live === undefined || !isOwnRoute(live, true, guids)) return [];
+    const isSame = routeName(live) === routeName(route);
+    if (!isSame && !live.targets.some((one) => route.targets.some(({ guid }) => guid === one.guid)))
+      return [];
+    if (isSame && JSON.stringify(guardsOf(live)) === JSON.stringify(guardsOf(route))) return [];
+    const early = isSame
+      ? { ...routeSpecSchema.parse(live), ...guardsOf(route) }
+      : { ...route, targets: live.targets };
+    return [{ place: route, specOf: () => early }];
+  });
+  if (requests.length === 0) return;
+  // The step itself meets the same refusal, and tells it.
+  for (const outcome of (await saveRoutes(context, call, requests)).result)
+    if (outcome instanceof SkepError && outcome.retryable) throw outcome;
+}

@@ -1,0 +1,75 @@
+/** Stores what the keeper has decided about certificates. Each write makes a new list for the edge hosts, so many share one. */
+
+import { SkepError } from '../../../base/core/errors.ts';
+import type { EventType } from '../../../model/event.ts';
+import type { RouteCertificate } from '../../../model/route-certificate.ts';
+import type { Put } from '../../../store/bbs.ts';
+import { routeCertificateKey, sealedKey } from '../../../store/core/keys.ts';
+import type { ApiContext, Call } from '../../context.ts';
+import { decodeRecord, put, putEvent, write } from '../../write.ts';
+import { sealedPut } from './sealed.ts';
+
+const storeTries = 30;
+
+export interface CertificateChange {
+  readonly name: string;
+  /** Of the record that the change was made from. */
+  readonly revision: number | undefined;
+  /** Undefined: the record and its key go. */
+  readonly next: RouteCertificate | undefined;
+  readonly line?: readonly [EventType, string] | undefined;
+  readonly pem?: string | undefined;
+}
+
+async function putsOf(context: ApiContext, call: Call, { name, next, line, pem }: CertificateChange) {
+  if (next === undefined) return [];
+  const puts: Put[] = [put(routeCertificateKey(name), next)];
+  if (pem !== undefined)
+    puts.push(await sealedPut(context, sealedKey('certificate', name), pem, call.signal));
+  if (line !== undefined)
+    puts.push(putEvent(context, call, { type: line[0], subject: name, message: line[1] }));
+  return puts;
+}
+
+/** Returns the revision. Throws `ResourceConflict` if a record has changed meanwhile; the others are stored even then. */
+export async function storeChanges(
+  context: ApiContext,
+  call: Call,
+  changes: readonly CertificateChange[],
+): Promise<number> {
+  const all = await Promise.all(
+    changes.map(async (one) => ({ ...one, puts: await putsOf(context, call, one) })),
+  );
+  const keys = all.map(({ name }) => routeCertificateKey(name));
+  const { revision, result: late } = await write(context, call, keys, (records) => {
+    const { good = [], stale = [] } = Object.groupBy(all, ({ revision: known, next, pem }, at) => {
+      // A new certificate is too dear to drop because an operator has asked for one meanwhile.
+      const isNew = pem !== undefined && next?.held?.source !== 'imported';
+      const isWelcome = isNew && decodeRecord('routeCertificate', records[at])?.held?.source !== 'own';
+      return records[at]?.revision === known || isWelcome ? 'good' : 'stale';
+    });
+    const deletes = good.flatMap(({ name, next }) =>
+      next ? [] : [routeCertificateKey(name), sealedKey('certificate', name)],
+    );
+    return { puts: good.flatMap(({ puts }) => puts), deletes, result: stale[0] };
+  });
+  if (late === undefined) return revision;
+  throw new SkepError('ResourceConflict', `the certificate of ${late.name} changed meanwhile`);
+}
+
+/** Waits for a store that is away, because CAs sign one name only a few times a week. */
+export async function storeIssued(
+  context: ApiContext,
+  call: Call,
+  changes: readonly CertificateChange[],
+): Promise<void> {
+  for (let tries = 1; changes.length > 0; tries++) {
+    try {
+      await storeChanges(context, call, changes);
+      return;
+    } catch (error) {
+      if (tries === storeTries || !(error instanceof SkepError && error.code === 'Unavailable')) throw error;
+      await context.clock.sleep(2_000, call.signal);
+    }
+  }
+}
