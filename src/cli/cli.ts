@@ -84,7 +84,7 @@ export async function runCli(
   const onStale = (reason: string): void => {
     if (isToldStale) return;
     isToldStale = true;
-    io.stderr.write(`skep: this answer may be old: ${escapeLines(reason)}\n`);
+    io.stderr.write(`Warning: this answer may be old: ${escapeLines(reason)}\n`);
     io.stderr.write(
       "  hint: the server is busy or cut off; 'skep status' says which. If there are others, ask one with --server HOST:PORT\n",
     );

@@ -17,7 +17,7 @@ test('what a server without quorum answers is said to be old, once, on standard 
   try {
     const { code, out, err } = await skep(['ps', 'web']);
     expect({ code, lines: out.split('\n').length }).toEqual({ code: 0, lines: 3 });
-    expect(err.match(/this answer may be old/g)).toHaveLength(1);
+    expect(err.match(/^Warning: this answer may be old/gm)).toHaveLength(1);
     const status = await skep(['status']);
     expect(status.err).toBe('');
     expect(status.out.match(/may be old/g)).toHaveLength(1);

@@ -23,6 +23,7 @@ export function statusNotes(
   away: readonly AwayCell[],
   now: Millis,
   notices: readonly FoundProblem[],
+  first: readonly string[],
 ): Pick<Status, 'notes' | 'strays'> {
   const strays = straysOf(state, now).map((stray) =>
     state.cells.has(stray.cellId) ? stray : { ...stray, isAway: true },
@@ -37,6 +38,7 @@ export function statusNotes(
       .filter(({ cellId }) => state.cells.has(cellId))
       .map(({ guid, index }) => ({ guid, index, isWanted: state.desired.has(guid as ProcessGuid) })),
   });
+  notes.unshift(...first);
   notes.push(...oldCopyNotes(state), ...imageDataNotes(state));
   const lists = Map.groupBy(notices, ({ code }) =>
     code.startsWith('certificate.') ? 'cert ls' : 'image watched',

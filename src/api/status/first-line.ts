@@ -1,7 +1,7 @@
 /** The first line of `skep status` and of the terminal UI, printed from the list of problems. It decides nothing. */
 
 import { plural } from '../../base/core/text.ts';
-import { countOf } from './problem.ts';
+import { countOf, type FoundProblem, lineOf } from './problem.ts';
 import { kindOfCode, problemKinds } from './problem-codes.ts';
 import type { Headline, Problem, Status } from './status-shapes.ts';
 
@@ -22,8 +22,8 @@ function isCovered(one: Problem, all: readonly Problem[]): boolean {
   );
 }
 
-/** @param calm what the line says while there is no problem */
-export function firstLine(problems: readonly Problem[], calm: readonly string[]): Headline {
+/** By the words of the first line. Kinds with the same words are counted together. */
+function groupsOf<P extends Problem>(problems: readonly P[]): Map<string, P[]> {
   const shown = problems
     .filter((one) => !isCovered(one, problems))
     .sort(
@@ -31,9 +31,25 @@ export function firstLine(problems: readonly Problem[], calm: readonly string[])
         Number(b.severity === 'error') - Number(a.severity === 'error') ||
         (ranks.get(a.code) ?? 0) - (ranks.get(b.code) ?? 0),
     );
-  // Kinds with the same words are counted together.
-  const groups = Map.groupBy(shown, ({ code, severity }) => kindOfCode(code)?.[severity] || code);
-  const troubles = [...groups].flatMap(([words, group]) => itemOf(words, group));
+  return Map.groupBy(shown, ({ code, severity }) => kindOfCode(code)?.[severity] || code);
+}
+
+const notedMax = 3;
+
+/** A problem without a PROBLEM line relies on the first line. Where that only counts several, these notes name them. */
+export function countedNotes(found: readonly FoundProblem[]): string[] {
+  return [...groupsOf(found)].flatMap(([words, group]) => {
+    if (new Set(group.map(ownerOf)).size < 2) return [];
+    const untold = group.filter(({ lines }) => lines.length === 0);
+    const named = untold.filter(({ count }) => count === undefined).slice(0, notedMax);
+    const hasMore = named.length > 0 && untold.length > named.length;
+    return [...named.map(lineOf), ...(hasMore ? [`more ${words}: skep ui`] : [])];
+  });
+}
+
+/** @param calm what the line says while there is no problem */
+export function firstLine(problems: readonly Problem[], calm: readonly string[]): Headline {
+  const troubles = [...groupsOf(problems)].flatMap(([words, group]) => itemOf(words, group));
   const items = troubles.length > 0 ? troubles : calm.map((text): Item => ({ level: 'ok', text }));
   const of = (name: string) => levelOf(items.filter(({ list }) => list === name));
   return {

@@ -320,6 +320,14 @@ test('the first line counts several', async () => {
   ]);
 });
 
+test('what the first line only counts, and no PROBLEM line tells, is named in the notes', async () => {
+  const shaken = [{ ...running, crashCount: 1, since: builtAt }];
+  const [one, two] = [await ask(lrps({ p: shaken })), await ask(lrps({ p: shaken, q: shaken }))];
+  expect([line(one), one.notes]).toEqual([['! p needs a look'], []]);
+  expect([line(two), two.problems]).toEqual([['! 2 LRPs need a look'], []]);
+  expect(two.notes).toEqual([expect.stringMatching(/^p .*why p$/), expect.stringMatching(/^q .*why q$/)]);
+});
+
 test('a disk that fills up needs only the first line', async () => {
   const answer = await ask({ cells: ['c', 'd'] }, metrics({ c: 85, d: 84 }));
   expect([line(answer), tabs(answer), answer.problems]).toEqual([['! c disk 85%'], '+!+', []]);

@@ -3,7 +3,7 @@
  */
 
 import { isAsleep } from '../../api/lrps/autoscale-text.ts';
-import { firstLine } from '../../api/status/first-line.ts';
+import { countedNotes, firstLine } from '../../api/status/first-line.ts';
 import { problemLines, problemList } from '../../api/status/problem.ts';
 import { problemKinds } from '../../api/status/problem-codes.ts';
 import type { Headline, Problem, Status } from '../../api/status/status-shapes.ts';
@@ -69,7 +69,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
     problems: problemLines(found),
     problemList: problems,
     singleProblems: singleLines(found, problems),
-    ...statusNotes(real, away, now, notices),
+    ...statusNotes(real, away, now, notices, countedNotes(found)),
   };
 };
 
