@@ -44,9 +44,16 @@ export async function readBytes(repository: FileRepository, id: string, file: st
 export const readText = async (repository: FileRepository, id: string, file: string): Promise<string> =>
   (await readBytes(repository, id, file)).toString();
 
-/** Makes this the owner of the target. Whoever owned it before then writes and removes nothing. */
-export async function claimTarget(store: FileRepository, who: Omit<Owner, 'generation'>): Promise<void> {
-  const before = ownerIn(await store.snapshots());
+/**
+ * Makes this the owner of the target. Whoever owned it before then writes and removes nothing.
+ * @param seen its snapshots, if the caller has just listed them
+ */
+export async function claimTarget(
+  store: FileRepository,
+  who: Omit<Owner, 'generation'>,
+  seen?: readonly Tagged[],
+): Promise<void> {
+  const before = ownerIn(seen ?? (await store.snapshots()));
   if (before?.id === who.id) return;
   const owner = { ...who, generation: (before?.generation ?? 0) + 1 };
   await store.write({ 'owner.json': Buffer.from(`${JSON.stringify(owner)}\n`) }, ownerTags(owner));

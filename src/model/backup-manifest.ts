@@ -137,9 +137,12 @@ export const clusterTag = 'skep-cluster';
 export const imageTag = 'skep-image';
 const ownerTag = 'skep-owner';
 
-/** The backups in `TARGET/store`, the newest first. */
+/** The backups in `TARGET/store`, the newest first. Each has the time at which its store was read, and not that of restic. */
 export const backupsIn = (snapshots: readonly Tagged[]): Tagged[] =>
-  snapshots.filter(({ tags }) => tags.includes(clusterTag)).sort((a, b) => b.at - a.at);
+  snapshots
+    .filter(({ tags }) => tags.includes(clusterTag))
+    .map((one) => ({ ...one, at: Number(tagValue(one, 'at')) || one.at }))
+    .sort((a, b) => b.at - a.at);
 
 /** Who may write to a target. A restored cluster has the id of the old one, so `id` is drawn for each owner. */
 export interface Owner {

@@ -40,7 +40,13 @@ export interface Backups {
   /** Throws `ResourceNotFound` when there is no such backup. */
   remove(name: string): Promise<void>;
   /** Makes a backup for the caller and does not keep it. Throws when it cannot finish. */
-  stream(options: { readonly signal: AbortSignal }): AsyncIterable<Uint8Array>;
+  stream(options: Streaming): AsyncIterable<Uint8Array>;
+}
+
+interface Streaming {
+  readonly signal: AbortSignal;
+  /** The time in its header. Default: now. */
+  readonly at?: number;
 }
 
 export interface BackupKeeperOptions {
@@ -205,7 +211,7 @@ export class BackupKeeper implements Backups {
     await rm(join(this.#options.folder, name));
   }
 
-  async *stream({ signal }: { readonly signal: AbortSignal }): AsyncIterable<Uint8Array> {
+  async *stream({ signal, at }: Streaming): AsyncIterable<Uint8Array> {
     const { server, clock } = this.#options;
     if (this.#streams >= maxStreams) {
       throw new SkepError('Busy', `server ${server} is already sending ${this.#streams} backups`, {
@@ -214,7 +220,7 @@ export class BackupKeeper implements Backups {
     }
     this.#streams += 1;
     try {
-      yield* this.#bytes(clock.now(), signal);
+      yield* this.#bytes(at ?? clock.now(), signal);
     } finally {
       this.#streams -= 1;
     }

@@ -23,6 +23,7 @@ import { parseManifest } from '../../api/backups/parse-manifest.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { manifestText } from '../../model/backup-manifest.ts';
 import type { CellId } from '../../model/ids.ts';
+import { noOwner } from '../../model/recovery.ts';
 import { scheduleSpecSchema } from '../../model/schedule.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';
 import { actualKey, clusterBackupKey, definitionKey, recoveryKey, root } from '../../store/core/keys.ts';
@@ -364,4 +365,32 @@ test('a cluster that comes back on new hosts begins no backup until it has start
   await world.put(recoveryKey, { ...recovery, startedAt: 2 });
   await world.clock.advance(hour);
   expect(last()).not.toBe(before);
+});
+
+test.each([
+  ['an earlier backup makes a new one when it has started', 1, 3],
+  ['the newest backup makes none', 0, 2],
+])('a cluster that comes back from %s', async (_name, place, count) => {
+  const world = await backedUp({ schedule: 'never', keep: { last: 5 } });
+  await world.backUpNow();
+  const rows = async () => (await world.call('listClusterBackups', {})).rows;
+  const recovery = { v: 1, at: 1, asOf: 1, heirs: {}, snapshot: (await rows())[place]?.id } as const;
+  await world.put(recoveryKey, recovery);
+  await world.put(clusterBackupKey, { ...world.record, owner: noOwner } as never);
+  await world.backUpTo({ takeOver: true });
+  await world.clock.advance(120_000);
+  expect(await rows()).toHaveLength(2);
+  await world.put(recoveryKey, { ...recovery, startedAt: 2 });
+  await world.clock.advance(120_000);
+  expect(await rows()).toHaveLength(count);
+});
+
+test('a backup has one time, however long it takes to write', async () => {
+  const world = await shop();
+  await runLrp(world, { guid: 'web', image: await push(world, 'app:1', 'a') });
+  world.beforeAsk = () => world.clock.sleep(5_000, world.server.life.signal);
+  await world.backUpTo();
+  await world.backUpNow();
+  const [row] = (await world.call('listClusterBackups', {})).rows;
+  expect([row?.at, world.record?.last?.at]).toEqual(Array(2).fill((await world.manifests())[0]?.at));
 });

@@ -1,17 +1,19 @@
 /** Begins the backups of the cluster, and takes each through its steps. The volume jobs back the volumes up. */
 
 import { sizeText } from '../../api/volumes/volume-text.ts';
+import { backoffMs } from '../../base/core/backoff.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { plural } from '../../base/core/text.ts';
 import { isFailure } from '../../model/backup-manifest.ts';
 import type { BackupRun, ClusterBackup } from '../../model/cluster-backup.ts';
+import { noOwner } from '../../model/recovery.ts';
 import { clipReason } from '../../model/workload.ts';
 import { isRecovering } from '../../store/core/recovery.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type LeaderLoop, leaderLoop } from '../leader-loop.ts';
-import { awaitedVolumes, dueRun, isCheckDue } from './core/run.ts';
-import { changeClusterBackup, checkOwner, storedTarget } from './target.ts';
+import { awaitedVolumes, awaitsRestore, dueRun, isCheckDue } from './core/run.ts';
+import { changeClusterBackup, checkOwner, ForeignTarget, storedTarget } from './target.ts';
 import { checkNewest, removeOld } from './tidy.ts';
 import { writeBackup } from './write-backup.ts';
 
@@ -23,14 +25,38 @@ export const clusterBackups: LeaderLoop = leaderLoop({
   isNeeded: ({ clusterBackup }) => clusterBackup !== undefined,
   wakesOn: ({ clusterBackup, volumes, cells }, state) =>
     clusterBackup || (state.clusterBackup?.value.run?.step === 'volumes' && volumes.size + cells.size > 0),
-  begin:
-    (context, { call }) =>
-    async () => {
+  begin(context, { call }) {
+    const lookAtOwner = ownerLook(context, call);
+    return async () => {
       const backup = context.replica.state.clusterBackup?.value;
-      if (backup?.run !== undefined) return await advance(context, call, backup, backup.run);
-      return backup && (await beginIfDue(context, call, backup));
-    },
+      if (backup === undefined) return undefined;
+      if (backup.run !== undefined) return await advance(context, call, backup, backup.run);
+      await lookAtOwner(backup);
+      return await beginIfDue(context, call, backup);
+    };
+  },
 });
+
+const lookBackoff = { firstMs: 30_000, maxMs: 3_600_000 };
+
+/** Once in each term. So old hosts that start again say at once that a restore has taken their target. */
+function ownerLook(context: ApiContext, call: Call): (backup: ClusterBackup) => Promise<void> {
+  const { clock, rng, log } = context;
+  let [dueAt, failures] = [-Infinity, 0];
+  return async ({ owner }) => {
+    if (clock.monotonic() < dueAt) return;
+    dueAt = Infinity;
+    // The restore is about to take the target.
+    if (owner === noOwner) return;
+    try {
+      await checkOwner(context, call, await storedTarget(context, call.signal));
+    } catch (error) {
+      if (error instanceof ForeignTarget || call.signal.aborted) return;
+      log.warn('backup.owner_unknown', { reason: messageOf(error) });
+      dueAt = clock.monotonic() + backoffMs(lookBackoff, ++failures, rng);
+    }
+  };
+}
 
 /** Returns when the next run is due. */
 async function beginIfDue(
@@ -90,6 +116,7 @@ async function step(
   run: BackupRun,
 ): Promise<Outcome | undefined> {
   const { replica, clock } = context;
+  if (awaitsRestore(replica.state, run)) return undefined;
   if (run.step === 'volumes')
     return awaitedVolumes(replica.state, run, clock.now()).length === 0 ? { next: 'store' } : undefined;
   const target = await storedTarget(context, call.signal);

@@ -12,6 +12,7 @@ import {
   store,
 } from '../../../test/kit/volumes/backed-up-shop.ts';
 import { BackupWorld, login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import { claimTarget } from '../../base/file-repository.ts';
 import { repositoryAt } from '../../model/backup-manifest.ts';
 import { keyringKey } from '../../store/core/keys.ts';
@@ -42,6 +43,20 @@ describe('another owner', () => {
     await world.backUpTo({ takeOver: true });
     expect(await world.backUpNow()).toBeUndefined();
     expect(codes(world)).toEqual([]);
+  });
+
+  test('is noticed when the old cluster starts again, also if the target answers only later', async () => {
+    const world = await backedUp({ schedule: 'never' });
+    await restore(world);
+    world.target.trouble = () => {
+      throw new SkepError('Unavailable', 'no route to host');
+    };
+    await world.elect();
+    await world.clock.advance(1_000);
+    expect(codes(world)).toEqual([]);
+    world.target.trouble = () => undefined;
+    await world.clock.advance(120_000);
+    expect(codes(world)).toEqual(['backup.foreign']);
   });
 
   test('who comes in the middle of a run gets no manifest and loses no backup', async () => {

@@ -8,6 +8,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { claimTarget } from '../../base/file-repository.ts';
 import {
+  backupsIn,
   imagesPath,
   ownerIn,
   repositoryAt,
@@ -18,6 +19,7 @@ import {
 import { parseTarget, targetKey } from '../../model/backup-target.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { ClusterBackup, ClusterBackupKeys } from '../../model/cluster-backup.ts';
+import { noOwner } from '../../model/recovery.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
@@ -253,7 +255,7 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
   const keys = await makeKeys(context, call, found, options.passphrase);
   const target = { ...keys, target: options.target };
   await withRepository(context, repositoryIn(target, storePath), signal, (store) =>
-    claimTarget(store, { id: owner, clusterId }),
+    claimTarget(store, { id: owner, clusterId }, snapshots),
   );
   await ensureRepository(context, repositoryIn(target, imagesPath), signal);
   if (lock !== undefined)
@@ -266,11 +268,15 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
       throw new SkepError('ResourceConflict', 'somebody else has just changed the backups', {
         hint: 'try again',
       });
+    const [runId, since] = [randomName(context.rng), context.clock.now()];
     const next = {
       v: 1,
       ...pastOf(now, { repository, owner, ...settings }),
+      ...(isBehind(context.replica.state, now, snapshots) && {
+        run: { id: runId, since, step: 'open' as const },
+      }),
       ...settings,
-      since: context.clock.now(),
+      since,
       owner,
       repository,
       localTo,
@@ -281,6 +287,16 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
     const line = putEvent(context, call, { type: 'backup.changed', subject: 'backups', message });
     return { puts: [put(clusterBackupKey, next), sealed, line], result: undefined };
   });
+}
+
+/** The cluster is just back from an earlier backup. Without a new one, the next restore would bring the data that was left. */
+function isBehind(
+  { recovery }: ClusterState,
+  old: ClusterBackup | undefined,
+  snapshots: readonly Tagged[],
+): boolean {
+  const restored = recovery?.value.snapshot;
+  return old?.owner === noOwner && restored !== undefined && restored !== backupsIn(snapshots)[0]?.id;
 }
 
 /** What stays true of the runs so far. */

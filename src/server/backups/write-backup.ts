@@ -30,7 +30,7 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
   const [newest] = backupsIn(await checkOwner(context, call, target));
   // The store comes first, so the manifest knows every volume and image that it names.
   const at = context.clock.now();
-  const store = await buffer(backupsOf(context).stream({ signal }));
+  const store = await buffer(backupsOf(context).stream({ signal, at }));
   const state = await latestState(context, signal);
   const [hosts, gaps] = [hostsOf(state), lastingGaps(state)];
   const needed = await neededImages(context, signal);

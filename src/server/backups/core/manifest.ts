@@ -61,6 +61,7 @@ const bytesIn = ({ volumes, images }: Contents): number =>
 /** So a list of the backups needs no manifest. */
 export const tagsOf = (contents: Contents): string[] => [
   clusterTag,
+  `at=${contents.at}`,
   `volumes=${contents.volumes.length}`,
   `images=${contents.images.length}`,
   `bytes=${bytesIn(contents)}`,

@@ -7,6 +7,7 @@ import type { BackupRun, ClusterBackup } from '../../../model/cluster-backup.ts'
 import type { Volume } from '../../../model/volume.ts';
 import { jobLabels } from '../../../model/volume-job.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { isRecovering } from '../../../store/core/recovery.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { linkedVolumes, volumeOf } from '../../../store/core/volumes.ts';
 import { coveredVolumes, isCovered } from './coverage.ts';
@@ -26,6 +27,10 @@ export function dueRun(backup: ClusterBackup): { at: number; repeats?: number } 
     ? { at: ended.at + retryMs, repeats: ended.since }
     : { at };
 }
+
+/** It follows the restore of an earlier backup, whose data is still on its way. */
+export const awaitsRestore = (state: ClusterState, { step, by }: BackupRun): boolean =>
+  step === 'open' && by === undefined && isRecovering(state);
 
 /** A nightly run does not end at the same minute each time, so a few hours less than a week are enough. */
 export const isCheckDue = ({ checked, run }: ClusterBackup, now: number): boolean =>
@@ -92,7 +97,7 @@ export function failureOf(state: ClusterState, run: BackupRun, volume: Volume): 
 export function activityText(state: ClusterState, run: BackupRun, now: number): string {
   switch (run.step) {
     case 'open':
-      return 'opens the target';
+      return awaitsRestore(state, run) ? 'waits for the end of the restore' : 'opens the target';
     case 'volumes': {
       const texts = awaitedVolumes(state, run, now).map((volume) => {
         const doing = obstacleOf(state, run, volume) ?? volume.job?.progress?.text ?? 'queued';
