@@ -33,6 +33,8 @@ export const recoveryViewSchema = z.object({
       /** `waiting`: it has no data, and needs an order or a person. */
       state: z.enum(['ready', 'restoring', 'waiting']),
       home: z.string().optional(),
+      /** `true`: it is ready only because somebody has let it begin empty. */
+      beganEmpty: z.boolean().optional(),
       text: z.string(),
     }),
   ),

@@ -58,7 +58,12 @@ export const volumeCopyRoutes = {
   cancelVolumeJob: {
     ...paths.cancelVolumeJob,
     params: volumeParams,
-    response: z.object({ job: z.string(), text: z.string() }),
+    response: z.object({
+      job: z.string(),
+      text: z.string(),
+      /** `true`: no job ran. The volume has waited for data, and now begins without. */
+      beginsEmpty: z.boolean().optional(),
+    }),
   },
   /** How long the refresh of a standby copy would pause the containers. It changes nothing. */
   planStandby: {

@@ -6,7 +6,6 @@ import { backupPath } from '../../api/paths.ts';
 import type { BackupView } from '../../api/status/doctor-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
-import { loadHostConfig } from '../../daemon/agent-config-file.ts';
 import {
   type BackupSecrets,
   secretsIn,
@@ -14,7 +13,6 @@ import {
   unlock,
 } from '../../daemon/backup-secrets.ts';
 import { namesText } from '../../daemon/core/sealed-values.ts';
-import { restore } from '../../daemon/restore.ts';
 import { verifyBackup, writeBackupFile } from '../../store/backup-file.ts';
 import { nowCommand, offCommand, showCommand } from '../backups/commands.ts';
 import { type Cli, printData, printListing, runCli } from '../cli.ts';
@@ -232,7 +230,9 @@ const restoreSteps =
 
 async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<number> {
   const { force = false, skipCorrupt = false, withoutSecrets = false } = flags;
+  const { loadHostConfig } = await import('../../daemon/agent-config-file.ts');
   const config = loadHostConfig(flags, restoreSteps);
+  const { restore } = await import('../../daemon/restore.ts');
   const done = await restore({
     config,
     file,

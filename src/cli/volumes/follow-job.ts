@@ -59,7 +59,7 @@ export function volumeCancelCommand(host: Host): Command {
   const command: Command = new Command('cancel')
     .summary('end the move, copy or other job of a volume')
     .description(
-      'Ends the job that runs on a volume. Its data stays where it was, and its instances run again.',
+      'Ends the job that runs on a volume. Its data stays where it was, and its instances run again. A volume that still waits for its lost data begins empty.',
     )
     .argument(...volumeArgument)
     .action((text: string) => runCli(host, command, (cli) => cancel(cli, parseVolume(text))));
@@ -67,10 +67,15 @@ export function volumeCancelCommand(host: Host): Command {
 }
 
 async function cancel(cli: Cli, params: VolumeId): Promise<number> {
-  const { job, text } = await cli.client.call('cancelVolumeJob', { params }, { signal: cli.signal });
+  const { job, text, beginsEmpty } = await cli.client.call(
+    'cancelVolumeJob',
+    { params },
+    { signal: cli.signal },
+  );
   const end = await followJob(cli, params, job);
   const subject = `The ${escapeText(text)} of ${volumeText(params)}`;
   if (isData(cli)) await printData(cli, end);
+  else if (beginsEmpty) cli.print(`Volume ${volumeText(params)} begins empty. What mounts it may start now.`);
   else if (end.outcome === 'cancelled') cli.print(`${subject} is cancelled.`);
   else cli.print(`${subject} had ended already: ${escapeText(end.text)}`);
   return end.outcome === 'done' ? exitCodes.failed : exitCodes.done;

@@ -6,6 +6,9 @@ import { buildVolume, mountOf, nfs, volumeCell, volumeTexts } from '../../../tes
 import { withoutValues } from '../../api/lrps/hidden-values.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
+import { encode } from '../../store/core/codec.ts';
+import { volumeKey } from '../../store/core/keys.ts';
+import { onNewHosts } from '../../store/core/new-hosts.ts';
 
 const fixture = cliFixture();
 const skep = (line: string) => fixture.skep(line.split(' '));
@@ -276,4 +279,14 @@ test('a drain lists the volumes, and is refused while their instances would stay
   expect((await skep('plan drain a')).out).toMatch(/\n.*--move-volumes moves 1 of these with its volume/);
   await refused('cell drain a -d', 'VOLUME TO MOVE', '--move-volumes moves their volumes first');
   expect(state().cellSpecs.size).toBe(0);
+});
+
+test('cancel says that a volume without its data begins empty, and speaks of no restore', async () => {
+  const volume = buildVolume('data', 'old');
+  const put = { key: volumeKey(volume), value: encode('volume', volume) };
+  const lost = onNewHosts(put, { heirs: {}, labels: {}, renames: {} }, 1);
+  await fixture.seed({ raw: { [put.key]: lost?.value ?? '' } });
+  const { code, out } = await skep('volume cancel data');
+  expect([code, out]).toEqual([0, 'Volume data begins empty. What mounts it may start now.\n']);
+  expect((await skep('events')).out).toMatch(/data: let it begin empty/);
 });

@@ -58,6 +58,9 @@ test('an order restores a volume that waits, once, and never one that has data o
   for (const name of ['data', 'back', 'queue']) await order(name, true);
   await expect.poll(async () => (await show()).recovery?.startedAt).toBeDefined();
   expect(['data', 'back', 'queue'].map((name) => volume(name).job)).toEqual([job, undefined, undefined]);
+  expect((await show()).volumes.flatMap(({ volume: name, beganEmpty }) => (beganEmpty ? name : []))).toEqual([
+    'queue',
+  ]);
 });
 
 test('a volume that waits for a person is a problem, and its service is not on its way', async () => {

@@ -23,10 +23,13 @@ import { decodeRecord, latestState, put, write } from '../write.ts';
 
 const shownMax = 1_000;
 
-function volumeView(volume: Volume): RecoveryView['volumes'][number] {
-  const { job, hold, isNew, home, ended } = volume;
+function volumeView({ recovery }: ClusterState, volume: Volume): RecoveryView['volumes'][number] {
+  const { job, hold, isNew, home, ended, restored } = volume;
   const name = volumeText(volume);
-  if (isNew !== true || hold === undefined) return { volume: name, state: 'ready', home, text: '' };
+  const beganEmpty =
+    ended?.['restore']?.outcome === 'cancelled' && (restored?.at ?? 0) < (recovery?.value.at ?? 0);
+  if (isNew !== true || hold === undefined)
+    return { volume: name, state: 'ready', home, text: '', ...(beganEmpty && { beganEmpty }) };
   if (job?.kind === 'restore' || job?.kind === 'import')
     return { volume: name, state: 'restoring', home: job.to, text: job.progress?.text ?? '' };
   return { volume: name, state: 'waiting', text: ended?.['restore']?.text ?? hold.text };
@@ -68,7 +71,7 @@ const showRecovery: Handler<'showRecovery'> = async (context, _input, call) => {
     cells: [...cells.keys()],
     isEmpty: [desired, tasks, secrets, schedules, volumes.all, edge.routes].every(({ size }) => size === 0),
     ownsTarget: (state.clusterBackup?.value.owner ?? noOwner) !== noOwner,
-    volumes: [...volumes.all.values()].map(({ value }) => volumeView(value)),
+    volumes: [...volumes.all.values()].map(({ value }) => volumeView(state, value)),
     lrps,
   };
 };
@@ -76,7 +79,7 @@ const showRecovery: Handler<'showRecovery'> = async (context, _input, call) => {
 async function orderRestore(context: ApiContext, order: VolumeOrder, call: Call): Promise<void> {
   const { state } = context.replica;
   const volume = volumeOf(state, order);
-  if (volume === undefined || volumeView(volume).state !== 'waiting') return;
+  if (volume === undefined || volumeView(state, volume).state !== 'waiting') return;
   const job = {
     kind: 'restore',
     id: randomName(context.rng),

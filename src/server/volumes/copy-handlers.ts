@@ -113,11 +113,11 @@ const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, 
     },
     line: ({ job }) => ({
       type: 'volume.changed',
-      message: `its ${jobLabels[job?.kind ?? 'restore']} is to be cancelled`,
+      message: job === undefined ? 'let it begin empty' : `its ${jobLabels[job.kind]} is to be cancelled`,
     }),
   });
   const { id = '', kind = 'restore' } = volume?.job ?? { id: volume?.ended?.['restore']?.id };
-  return { job: id, text: jobLabels[kind] };
+  return { job: id, text: jobLabels[kind], ...(volume?.job === undefined && { beginsEmpty: true }) };
 };
 
 const onText = ({ everyMs }: { everyMs: number }) => `gets a standby copy every ${spanOf(everyMs)}`;

@@ -11,6 +11,7 @@ import type { CellId } from '../../model/ids.ts';
 import { placementSchema } from '../../model/placement.ts';
 import type { Move } from '../../model/recovery.ts';
 import type { Volume } from '../../model/volume.ts';
+import { backupDefaults } from '../../model/volume-backup.ts';
 import { decode, encode } from './codec.ts';
 import { certificatePrefix, edgeSettingsKey, hostPrefix, keyOf, volumeKey } from './keys.ts';
 import type { Kind, RecordOf } from './kinds.ts';
@@ -113,4 +114,16 @@ test('the names of old hosts are free, and the certificates of users stay', () =
   expect(kept(`${hostPrefix}x`, ['cell'])).toBe(false);
   expect(kept(`${certificatePrefix}1`, ['server', 'cell'])).toBe(false);
   expect(kept(`${certificatePrefix}1`, ['admin'])).toBe(true);
+});
+
+test('the hold advises only what is possible, and a drill calls no host lost', () => {
+  const last = { id: 'abcd1234', at: 1, volume: 'data', bytes: 1, writers: [], addedBytes: 1, pauseMs: 1 };
+  const backup = { ...backupDefaults, target: 's3:nas/all', since: 1, last };
+  const [bare, saved] = [buildVolume('data', old), buildVolume('data', old, { backup })];
+  expect(movedVolume(saved)?.hold?.text).toContain('lost with old. Restore it, or');
+  expect(movedVolume(bare)?.hold?.text).toContain('lost with old. Fill it with skep volume import, or');
+  const put = { key: volumeKey(saved), value: encode('volume', saved) };
+  const drilled = onNewHosts(put, { ...move, drillOf: 'living' }, 1)?.value;
+  expect(drilled).toContain('the drill has no data for it');
+  expect(drilled).not.toMatch(/lost|Restore it|skep volume/);
 });

@@ -75,6 +75,21 @@ function movedEdge({ hosts = [], ...rest }: EdgeSettings, { heirs }: Moving): Ed
 export const hadData = ({ driver, isNew, hold }: Volume): boolean =>
   driver === undefined && (isNew !== true || hold !== undefined);
 
+/** Why the volume has no data, and what a person can do. The home of a drill's volume lives, and a drill takes no other data. */
+function lackOf(volume: Volume, home: string | undefined, { drillOf }: Moving) {
+  if (drillOf !== undefined) {
+    // A command without the context of the drill would go to the living cluster.
+    const reason = 'the drill has no data for it';
+    return { reason, text: reason };
+  }
+  const reason = `its data was lost with ${home ?? 'its host'}`;
+  const way = volume.backup?.last === undefined ? 'Fill it with skep volume import' : 'Restore it';
+  return {
+    reason,
+    text: `${reason}. ${way}, or let it begin empty: skep volume cancel ${volumeText(volume)}`,
+  };
+}
+
 function movedVolume(volume: Volume, moving: Moving): Volume {
   if (volume.driver !== undefined) return volume;
   const { home, job, hold, spares, adopted, restoredEpoch, laterWriters, ...kept } = renamed(volume, moving);
@@ -87,8 +102,7 @@ function movedVolume(volume: Volume, moving: Moving): Volume {
   };
   if (!hadData(volume)) return homeless;
   // As after a restore that has failed: only new data or a person lifts the hold.
-  const lost = `its data was lost with ${home ?? 'its host'}`;
-  const text = `${lost}. Restore it, or let it begin empty: skep volume cancel ${volumeText(homeless)}`;
+  const { reason, text } = lackOf(homeless, home, moving);
   return {
     ...homeless,
     isNew: true,
@@ -96,7 +110,7 @@ function movedVolume(volume: Volume, moving: Moving): Volume {
     data: `recovered-${moving.now}-${volume.id}`.slice(0, 64),
     epoch: epoch + 1,
     hold: { text, since: moving.now },
-    ended: { ...kept.ended, restore: { id: 'recovery', at: moving.now, outcome: 'failed', text: lost } },
+    ended: { ...kept.ended, restore: { id: 'recovery', at: moving.now, outcome: 'failed', text: reason } },
   };
 }
 

@@ -7,7 +7,7 @@ const places = `root=\${SKEP_INSTALL_ROOT:-}
 current=$root/opt/skep/current config=$root/etc/skep/agent.yaml key=$root/etc/skep/release-key.pem
 work=$root/var/cache/skep-host-add
 setting() { sed -n "s/^$1:[[:space:]]*\\"\\{0,1\\}\\([^\\"#[:space:]]*\\).*/\\1/p" "$config" 2>/dev/null | head -n 1; }
-skep() { socket=$(setting socket); SKEP_SERVER=\${socket:-/run/skep/skep.sock} "$current/node" "$current/skep.mjs" "$@"; }
+skep() { socket=$(setting socket); SKEP_SERVER=\${socket:-/run/skep/skep.sock} NODE_COMPILE_CACHE=$current/cache "$current/node" "$current/skep.mjs" "$@"; }
 is_running() { [ -e "$work/lock" ] && ! flock -n "$work/lock" true; }
 umask 077`;
 
@@ -144,7 +144,7 @@ echo "$token" | setsid sh -c 'sh "$@" 7>&- >log 2>&1; status=$?
 
 /** Prints the step of install.sh every second until it has ended. Then exits as it did, with its last lines. */
 export const followScript =
-  script(`while is_running; do grep '^==> ' "$work/log" | tail -n 1 || exit; sleep 1; done
+  script(`while is_running; do grep '^==> ' "$work/log" | tail -n 1 || exit; flock -w 1 "$work/lock" true; done
 [ -e "$work/status" ] || { echo 'install.sh was killed, or the host has restarted' >&2; exit 1; }
 grep -E 'Other hosts need|warning' "$work/log" | sed 's/^ */note: /'
 sed -n '/^install.sh: /,$p' "$work/log" | grep . >&2 || tail -n 12 "$work/log" >&2

@@ -7,39 +7,50 @@ import { readJson } from '../../../base/image-wire.ts';
 import type { Move } from '../../../model/recovery.ts';
 import type { Cli } from '../../cli.ts';
 import { awaitInstaller, patiently } from '../install.ts';
-import type { Remote, ScriptOptions } from '../ssh.ts';
+import type { Remote } from '../ssh.ts';
 import { receiveStoreScript, startStoreScript, stepScript } from './core/scripts.ts';
-import type { Step } from './core/steps.ts';
-import type { OpenedBackup } from './ports.ts';
+import { refuseLiving, type Step } from './core/steps.ts';
+import type { OldCluster, OpenedBackup } from './ports.ts';
 
 /** restic and the engine have deadlines of their own for silence. */
 const dataDeadlineMs = 48 * 60 * 60_000;
-const agentDeadlineMs = 120_000;
-const pollMs = 200;
+/** The step gives up earlier. */
+const showDeadlineMs = 5 * 60_000;
 
 /** @throws SkepError with what the step has said */
-export async function runStep(
-  cli: Cli,
-  remote: Remote,
-  step: Step,
-  options?: ScriptOptions,
-): Promise<string> {
+export async function runStep(cli: Cli, remote: Remote, step: Step): Promise<string> {
   const { code, stdout, stderr } = await patiently(cli, cli.note, () =>
-    remote.run(stepScript, { input: JSON.stringify(step), deadlineMs: dataDeadlineMs, ...options }),
+    remote.run(stepScript, { input: JSON.stringify(step), deadlineMs: dataDeadlineMs }),
   );
   if (code === 0) return stdout;
+  throw failureOf(code, stderr);
+}
+
+function failureOf(code: number, stderr: string, start = ''): SkepError {
   const [message = '', hint] = stderr
     .trim()
     .replace(/^skep: /, '')
     .split('\n  hint: ');
-  throw new SkepError('Internal', message || `a step exited with status ${code}`, { hint });
+  return new SkepError('Internal', start + (message || `a step exited with status ${code}`), { hint });
 }
 
 /** Undefined: no server of this release answers there. */
-export async function viewOn(cli: Cli, remote: Remote): Promise<RecoveryView | undefined> {
-  const input = JSON.stringify({ step: 'show', follows: false } satisfies Step);
-  const { stdout } = await patiently(cli, cli.note, () => remote.run(stepScript, { input }));
-  return readJson(recoveryViewSchema, stdout);
+export async function viewOn(
+  cli: Cli,
+  remote: Remote,
+  until: 'now' | 'cell' = 'now',
+): Promise<RecoveryView | undefined> {
+  const input = JSON.stringify({ step: 'show', until } satisfies Step);
+  const { stdout } = await patiently(cli, cli.note, () =>
+    remote.run(stepScript, { input, deadlineMs: showDeadlineMs }),
+  );
+  return readJson(recoveryViewSchema, stdout.trim().split('\n').at(-1) ?? '');
+}
+
+/** Throws when an old server answers this host. It may reach a network that the user's machine does not. */
+export async function probeFrom(cli: Cli, remote: Remote, { clusterId, servers }: OldCluster): Promise<void> {
+  const said = await runStep(cli, remote, { step: 'probe', clusterId, servers: [...servers] });
+  refuseLiving(said.split('\n').filter(Boolean));
 }
 
 /** Resolves when the host leads the restored cluster, and is its cell. */
@@ -49,10 +60,6 @@ export async function replaceStore(
   backup: OpenedBackup,
   move: Move,
 ): Promise<void> {
-  const { clusterId, servers } = backup.saved;
-  // This host may reach a network that the user's machine does not.
-  if (move.drillOf === undefined)
-    await runStep(cli, remote, { step: 'probe', clusterId, servers: [...servers] });
   const sent = await patiently(cli, cli.note, () =>
     remote.must(receiveStoreScript, { input: createReadStream(backup.file), deadlineMs: dataDeadlineMs }),
   );
@@ -65,21 +72,16 @@ export async function replaceStore(
   const start = startStoreScript(`${cli.io.newRequestId()}-store`);
   await patiently(cli, cli.note, () => remote.must(start, { input }));
   const { code, stderr } = await awaitInstaller(cli, remote, () => undefined);
-  if (code !== 0)
-    throw new SkepError('Internal', `the store was not restored: ${stderr.replace(/^==> .*/, '').trim()}`);
+  if (code !== 0) throw failureOf(code, stderr.replace(/^==> .*/, ''), 'the store was not restored: ');
   await awaitAgent(cli, remote);
 }
 
-export async function awaitAgent(cli: Cli, remote: Remote): Promise<void> {
-  const { clock } = cli.io;
-  const until = clock.monotonic() + agentDeadlineMs;
-  while (((await viewOn(cli, remote))?.cells.length ?? 0) === 0) {
-    if (clock.monotonic() > until)
-      throw new SkepError('Timeout', 'the store is restored, but the agent does not answer', {
-        hint: 'see why on the host: journalctl -u skep',
-      });
-    await clock.sleep(pollMs, cli.signal);
-  }
+export async function awaitAgent(cli: Cli, remote: Remote): Promise<RecoveryView> {
+  const view = await viewOn(cli, remote, 'cell');
+  if (view !== undefined && view.cells.length > 0) return view;
+  throw new SkepError('Timeout', 'the store is restored, but the agent does not answer', {
+    hint: 'see why on the host: journalctl -u skep',
+  });
 }
 
 /** Returns when no volume and no instance is on its way any more. */
@@ -100,7 +102,7 @@ export async function followRecovery(
         done();
       },
     });
-    const input = JSON.stringify({ step: 'show', follows: true } satisfies Step);
+    const input = JSON.stringify({ step: 'show', until: 'end' } satisfies Step);
     await server.must(stepScript, { input, output, deadlineMs: dataDeadlineMs });
   });
   if (last !== undefined) return last;

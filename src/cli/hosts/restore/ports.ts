@@ -11,6 +11,8 @@ export interface HostShell {
   ): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }>;
 }
 
+export type OldCluster = Pick<Saved, 'clusterId' | 'servers'>;
+
 export interface Reading {
   readonly source: Source;
   /** Undefined: the newest. */
@@ -21,6 +23,8 @@ export interface Reading {
   readonly scratch: string;
   /** Undefined: nobody gives one. */
   passphrase(): Promise<string | undefined>;
+  /** Called as soon as the store is read. The other parts are looked for afterwards. */
+  readonly onStore: (cluster: OldCluster) => void;
   readonly signal: AbortSignal;
 }
 

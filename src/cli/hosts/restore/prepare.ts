@@ -1,6 +1,7 @@
 /** The first half of `skep host add --restore`: reads the backup, looks at the hosts, and makes the plan. It changes nothing. */
 import { X509Certificate } from 'node:crypto';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
+import { allEnded } from '../../../base/all-ended.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import { identityOfNames } from '../../../model/identity.ts';
@@ -16,8 +17,8 @@ import { missingOf, momentText, partsOf } from './core/prose.ts';
 import type { Moment, Saved, Source } from './core/saved.ts';
 import { roomScript, setsScript } from './core/scripts.ts';
 import { refuseLiving, refuseOtherPurpose } from './core/steps.ts';
-import { awaitAgent, viewOn } from './host-steps.ts';
-import type { OpenedBackup } from './ports.ts';
+import { awaitAgent, probeFrom, viewOn } from './host-steps.ts';
+import type { OldCluster, OpenedBackup } from './ports.ts';
 
 const purgeCommand = 'sh /opt/skep/current/install.sh --uninstall --purge';
 
@@ -53,28 +54,37 @@ export async function prepare(
   const earlier = begun?.recovery?.snapshot;
   const moment = options.moment ?? (earlier === undefined ? undefined : { id: earlier });
   const { remote } = hosts[0] as Visited;
+  // A host that is off stays silent for seconds. So the reading and the survey go on meanwhile.
+  let isOff: Promise<unknown> | undefined;
   const backup = await backups.open({
     source,
     moment,
     host: remote,
     scratch,
     passphrase,
+    onStore(old) {
+      if (begun !== undefined || isDrill) return;
+      const installed = hosts.filter(isMember).map((host) => probeFrom(cli, host.remote, old));
+      isOff = allEnded([
+        backups.answering(old.clusterId, oldServersOf(cli, old)).then(refuseLiving),
+        ...installed,
+      ]);
+      isOff.catch(() => undefined);
+    },
     signal: cli.signal,
   });
   const { saved } = backup;
-  if (begun === undefined) {
-    refuseClosedSecrets(saved, options);
-    if (!isDrill) refuseLiving(await backups.answering(saved.clusterId, oldServersOf(cli, saved)));
-  } else refuseOtherBackup(begun, saved);
-  const found = await survey(cli, visits, { ...options, ...meshOf(saved, options, hosts), isNew: true });
-  const plan = planRestore({
-    saved,
-    hosts: await newHostsOf(visits, found.plan, saved),
-    maps,
-    isDrill,
-    begun,
-  });
-  return { backup, found, plan, begun };
+  if (begun === undefined) refuseClosedSecrets(saved, options);
+  else refuseOtherBackup(begun, saved);
+  // If an old server has answered already, the survey is of no use.
+  await Promise.race([isOff, Promise.resolve()]);
+  const makePlan = async (): Promise<Prepared> => {
+    const found = await survey(cli, visits, { ...options, ...meshOf(saved, options, hosts), isNew: true });
+    const newHosts = await newHostsOf(visits, found.plan, saved);
+    return { backup, found, plan: planRestore({ saved, hosts: newHosts, maps, isDrill, begun }), begun };
+  };
+  const [, prepared] = await allEnded([isOff, makePlan()]);
+  return prepared;
 }
 
 async function visitAll(cli: Cli, visits: Visits, destinations: readonly string[]): Promise<Visited[]> {
@@ -90,17 +100,18 @@ async function visitAll(cli: Cli, visits: Visits, destinations: readonly string[
   return await Promise.all(destinations.map((destination) => visits.visit(destination)));
 }
 
+const isMember = ({ facts }: Visited): boolean => facts.cluster !== '' && facts.release !== '';
+
 /** A host must be bare, alone in an empty cluster, or in the cluster that an earlier run has restored. */
-async function progressOn(cli: Cli, hosts: readonly Visited[]): Promise<RecoveryView | undefined> {
-  const members = hosts.filter(({ facts }) => facts.cluster !== '' && facts.release !== '');
+export async function progressOn(cli: Cli, hosts: readonly Visited[]): Promise<RecoveryView | undefined> {
+  const members = hosts.filter(isMember);
   let view: RecoveryView | undefined;
   for (const { remote } of members) view ??= await viewOn(cli, remote);
   // An earlier run may have started its agent a moment ago.
   const starting = members.find(({ facts }) => view === undefined && isRestoredServer(facts));
   if (starting !== undefined) {
     cli.note(`${starting.destination}: waiting for its agent`);
-    await awaitAgent(cli, starting.remote);
-    view = await viewOn(cli, starting.remote);
+    view = await awaitAgent(cli, starting.remote);
   }
   const others = members.filter(({ facts }) => view === undefined || !belongsTo(view, facts));
   stopAt(
@@ -145,7 +156,7 @@ function refuseClosedSecrets({ closedSecrets }: Saved, { withoutSecrets }: Resto
 }
 
 /** A context may know servers that came after the backup. */
-const oldServersOf = ({ context }: Cli, { clusterId, servers }: Saved): string[] => [
+const oldServersOf = ({ context }: Cli, { clusterId, servers }: OldCluster): string[] => [
   ...new Set([...servers, ...(context?.context.clusterId === clusterId ? context.context.servers : [])]),
 ];
 

@@ -4,14 +4,11 @@ import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
 import { allEnded } from '../../../base/all-ended.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { plural, someOf } from '../../../base/core/text.ts';
-import { isPublicIpv4 } from '../../../model/ip.ts';
-import { heirOf } from '../../../model/recovery.ts';
 import { type Cli, isData, printData } from '../../cli.ts';
 import { escapeText } from '../../core/escape.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
 import { confirm } from '../../prompt.ts';
 import { finish, showPlan } from '../add.ts';
-import type { HostPlan } from '../core/plan.ts';
 import { install } from '../install.ts';
 import type { Visits } from '../members.ts';
 import type { Tell } from '../progress.ts';
@@ -19,12 +16,14 @@ import { inScratch } from '../release.ts';
 import { refuseTakenName } from '../save-context.ts';
 import { setUp } from '../set-up.ts';
 import type { Remote } from '../ssh.ts';
-import { printRefusals, type Survey } from '../survey.ts';
+import { printRefusals } from '../survey.ts';
+import { addressesFor } from './core/addresses.ts';
 import { drillConsequenceLines } from './core/drill-prose.ts';
 import { ordersOf, type RestorePlan } from './core/plan.ts';
 import { choreLines, consequenceLines, faultLines, type Outcome, restoreLines } from './core/prose.ts';
 import { endDrill, saveDrillContext } from './drill.ts';
-import { followRecovery, replaceStore, runStep } from './host-steps.ts';
+import { followRecovery, probeFrom, replaceStore, runStep } from './host-steps.ts';
+import { type ImageLoads, imageLoads } from './images.ts';
 import { type Prepared, planData, prepare, type RestoreOptions } from './prepare.ts';
 
 /** One request takes so many. */
@@ -34,6 +33,10 @@ interface Ends {
   /** Of the context. */
   readonly name?: string | undefined;
   readonly plan?: boolean | undefined;
+}
+
+interface Work extends Prepared {
+  readonly images: ImageLoads;
 }
 
 export const restoreCluster = (
@@ -57,11 +60,13 @@ export const restoreCluster = (
       ? `Begin the drill on ${hosts}?`
       : `Are the old hosts off? Then restore the cluster on ${hosts}?`;
     await confirm(cli, begun ? `Continue the ${what}?` : question);
+    const work = { ...prepared, images: imageLoads(cli, visits, prepared.plan) };
     try {
       return await (options.isDrill
-        ? drill(cli, visits, prepared, ends.name)
-        : bringBack(cli, visits, prepared, options, ends.name));
+        ? drill(cli, visits, work, ends.name)
+        : bringBack(cli, visits, work, options, ends.name));
     } catch (error) {
+      await work.images.giveUp();
       cli.warn(`The ${what} is not finished. Type the same command again: it continues where it stopped.`);
       throw error;
     }
@@ -70,20 +75,20 @@ export const restoreCluster = (
 async function bringBack(
   cli: Cli,
   visits: Visits,
-  prepared: Prepared,
+  prepared: Work,
   options: RestoreOptions,
   contextName: string | undefined,
 ): Promise<number> {
-  const { plan, found, begun } = prepared;
+  const { found, begun } = prepared;
   const server = await setUpHosts(cli, visits, prepared);
-  const [targetFailures, imageFailures, isUsable] = await allEnded([
+  const [targetFailures, started, isUsable] = await allEnded([
     begun?.ownsTarget === true ? [] : claimTarget(cli, server, options),
-    startServices(cli, visits, server, plan),
+    startServices(cli, server, prepared),
     finish(cli, server, found.plan.hosts, contextName),
   ]);
-  const view = await followRecovery(cli, server, progressTeller(cli));
-  const failures = [...targetFailures, ...imageFailures];
-  const isWhole = await report(cli, prepared, { view, failures, ...addressesFor(prepared) });
+  const failures = [...targetFailures, ...started.failures];
+  const addresses = addressesFor(found.plan.hosts, prepared.backup.saved.edgeHosts, prepared.plan.move.heirs);
+  const isWhole = await report(cli, prepared, { ...started, failures, ...addresses });
   return isWhole && isUsable ? exitCodes.done : exitCodes.partial;
 }
 
@@ -91,34 +96,38 @@ async function bringBack(
 async function drill(
   cli: Cli,
   visits: Visits,
-  prepared: Prepared,
+  prepared: Work,
   contextName: string | undefined,
 ): Promise<number> {
   const startedAt = cli.io.clock.monotonic();
   const server = await setUpHosts(cli, visits, prepared);
-  const [failures, context] = await allEnded([
-    startServices(cli, visits, server, prepared.plan),
+  const [started, context] = await allEnded([
+    startServices(cli, server, prepared),
     saveDrillContext(cli, server, prepared.found.plan.hosts, contextName),
   ]);
-  const view = await followRecovery(cli, server, progressTeller(cli));
   const tookMs = prepared.begun === undefined ? Math.round(cli.io.clock.monotonic() - startedAt) : undefined;
-  return await endDrill(cli, visits, prepared, { view, failures, tookMs, context });
+  return await endDrill(cli, visits, prepared, { ...started, tookMs, context });
 }
 
-/** The cells fetch the volumes while the images load. Returns what has failed. */
-async function startServices(cli: Cli, visits: Visits, server: Remote, plan: RestorePlan): Promise<string[]> {
-  const [failures] = await allEnded([loadImages(cli, visits, plan), orderVolumes(cli, server, plan)]);
+/** The cells fetch the volumes while the images load. Returns when nothing is on its way any more. */
+async function startServices(
+  cli: Cli,
+  server: Remote,
+  { images, plan }: Work,
+): Promise<Pick<Outcome, 'view' | 'failures'>> {
+  const [failures] = await allEnded([images.finish(), orderVolumes(cli, server, plan)]);
   await runStep(cli, server, { step: 'continue', body: { volumes: [], start: true } });
-  return failures;
+  return { failures, view: await followRecovery(cli, server, progressTeller(cli)) };
 }
 
 function showRestorePlan(cli: Cli, { backup: { saved }, found, plan, begun }: Prepared): void {
   const print = isData(cli) ? cli.note : cli.print;
-  showPlan(cli, found, begun === undefined ? 'The new hosts:' : 'The restore has begun on these hosts:');
+  const isDrill = plan.move.drillOf !== undefined;
+  const begunOn = `The ${isDrill ? 'drill' : 'restore'} has begun on these hosts:`;
+  showPlan(cli, found, begun === undefined ? 'The new hosts:' : begunOn);
   const example = found.plan.hosts[0]?.name ?? 'HOST';
   for (const line of restoreLines(saved, plan, example, cli.io.clock.now())) print(line);
   if (begun !== undefined) return;
-  const isDrill = plan.move.drillOf !== undefined;
   for (const line of isDrill ? drillConsequenceLines(saved).map(escapeText) : consequenceLines(saved))
     print(line);
 }
@@ -127,10 +136,11 @@ function showRestorePlan(cli: Cli, { backup: { saved }, found, plan, begun }: Pr
 async function setUpHosts(
   cli: Cli,
   visits: Visits,
-  { backup, found, plan, begun }: Prepared,
+  { backup, found, plan, begun, images }: Work,
 ): Promise<Remote> {
   const restoreOn = async (remote: Remote, tell: Tell): Promise<void> => {
     tell('restoring the store');
+    images.begin(remote.destination);
     await replaceStore(cli, remote, backup, plan.move);
   };
   const empty = begun === undefined ? found.cluster?.server : undefined;
@@ -140,7 +150,11 @@ async function setUpHosts(
       await install(cli, empty.remote, { release: undefined, words: [] }, cli.note);
     await restoreOn(empty.remote, (step) => cli.note(escapeText(`${empty.facts.name}  ${step}`)));
   }
-  const { server, failures, notes } = await setUp(cli, visits, found, restoreOn);
+  const { server, failures, notes } = await setUp(cli, visits, found, async (remote, tell) => {
+    // A host that had Skep already has asked before the plan.
+    if (plan.move.drillOf === undefined) await probeFrom(cli, remote, backup.saved);
+    await restoreOn(remote, tell);
+  });
   for (const note of notes) cli.warn(escapeText(note));
   printRefusals(cli, failures);
   if (server !== undefined && failures.length === 0) return server;
@@ -153,11 +167,6 @@ async function setUpHosts(
   );
 }
 
-const reasonOf = (cli: Cli, error: unknown): string => {
-  cli.signal.throwIfAborted();
-  return messageOf(error);
-};
-
 /** A target that takes no writes still gives its data. Returns what has failed. */
 async function claimTarget(
   cli: Cli,
@@ -169,8 +178,9 @@ async function claimTarget(
     await runStep(cli, server, { step: 'claim', ...source, passphrase: (await passphrase()) ?? '' });
     return [];
   } catch (error) {
+    cli.signal.throwIfAborted();
     return [
-      `The new cluster makes no backups, because it does not own the target: ${reasonOf(cli, error)}. Fix that, then type this command again.`,
+      `The new cluster makes no backups, because it does not own the target: ${messageOf(error)}. Fix that, then type this command again.`,
     ];
   }
 }
@@ -182,30 +192,6 @@ async function orderVolumes(cli: Cli, server: Remote, plan: RestorePlan): Promis
       step: 'continue',
       body: { volumes: orders.splice(0, ordersAtOnce), start: false },
     });
-}
-
-/** One that fails holds up no other. Returns what has failed. */
-async function loadImages(cli: Cli, visits: Visits, { images, move }: RestorePlan): Promise<string[]> {
-  const failures: string[] = [];
-  for (const { image, hosts } of images) {
-    const { from, snapshot, id } = image;
-    const name = image.names[0]?.replace(/@.*/, '');
-    // An exact name gives it a tag of Skep, by which the wipe knows it.
-    const names = move.drillOf === undefined ? image.names : [...new Set([...image.names, `${name}@${id}`])];
-    cli.note(escapeText(`Loading image ${name}…`));
-    const loads = await Promise.allSettled(
-      hosts.map(async ({ destination }) => {
-        const { remote } = await visits.visit(destination);
-        await runStep(cli, remote, { step: 'image', from, snapshot, id, names });
-      }),
-    );
-    const errors = loads.flatMap((load) => (load.status === 'rejected' ? reasonOf(cli, load.reason) : []));
-    if (errors.length === hosts.length)
-      failures.push(
-        `Image ${name} was not loaded: ${errors[0]}. Type this command again, or build it again: skep up`,
-      );
-  }
-  return failures;
 }
 
 function progressTeller(cli: Cli): (view: RecoveryView) => void {
@@ -220,22 +206,6 @@ function progressTeller(cli: Cli): (view: RecoveryView) => void {
     if (line !== told && line !== '') cli.note(escapeText(line));
     told = line;
   };
-}
-
-/** Where people outside reach the hosts that fit. */
-const addressesOf = ({ plan }: Survey, fits: (host: HostPlan) => boolean): string[] =>
-  plan.hosts
-    .filter(fits)
-    .flatMap(
-      ({ outer, address = '', facts }) =>
-        outer ?? [address, ...facts.addresses].find(isPublicIpv4) ?? facts.addresses[0] ?? [],
-    );
-
-function addressesFor({ backup, found, plan }: Prepared): Pick<Outcome, 'servers' | 'edge'> {
-  const heirs = backup.saved.edgeHosts.map((host) => heirOf(plan.move.heirs, host));
-  const servers = addressesOf(found, ({ role }) => role === 'both');
-  const edge = addressesOf(found, ({ name }) => heirs.some((heir) => heir === name));
-  return { servers, edge: edge.length > 0 ? edge : servers };
 }
 
 /** Returns whether all is back. */

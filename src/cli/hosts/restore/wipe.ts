@@ -71,7 +71,8 @@ async function drilledHosts(cli: Cli, visits: Visits, destinations: readonly str
   });
   printRefusals(cli, refusals);
   const [first] = refusals;
-  if (first === undefined) return drilled;
+  const placeOf = ({ destination }: Visited): number => destinations.indexOf(destination);
+  if (first === undefined) return drilled.sort((a, b) => placeOf(a) - placeOf(b));
   throw new SkepError(
     first.error.code,
     `${plural(refusals.length, 'host')} cannot be wiped, so nothing was changed`,

@@ -3,7 +3,9 @@ import { connect } from 'node:tls';
 import { splitPort } from '../../../model/address.ts';
 import { identityOfNames } from '../../../model/identity.ts';
 
-const deadlineMs = 3_000;
+const connectDeadlineMs = 3_000;
+/** Something listens there, and it may be busy. */
+const handshakeDeadlineMs = 10_000;
 
 /** A server whose certificate has expired is alive too, so only the name in it counts. */
 function clusterAt(address: string): Promise<string | undefined> {
@@ -11,13 +13,19 @@ function clusterAt(address: string): Promise<string | undefined> {
   if (place === undefined) return Promise.resolve(undefined);
   return new Promise((resolve) => {
     const socket = connect({ ...place, rejectUnauthorized: false });
-    const late = setTimeout(() => socket.destroy(), deadlineMs);
+    // After other work has held this process up, timers come before what has arrived meanwhile.
+    const silent = setTimeout(
+      () => setImmediate(() => socket.connecting && socket.destroy()),
+      connectDeadlineMs,
+    );
+    const late = setTimeout(() => socket.destroy(), handshakeDeadlineMs);
     socket.once('secureConnect', () => {
       resolve(identityOfNames(socket.getPeerX509Certificate()?.subjectAltName)?.clusterId);
       socket.destroy();
     });
     socket.on('error', () => undefined);
     socket.once('close', () => {
+      clearTimeout(silent);
       clearTimeout(late);
       resolve(undefined);
     });

@@ -33,7 +33,7 @@ import type { Moment, Saved, SavedVolume, Source } from '../../hosts/restore/cor
 import type { Backups, OpenedBackup, Reading } from '../../hosts/restore/ports.ts';
 import { answering } from './answering.ts';
 import { type RemoteRestic, withRemoteRestic } from './remote-restic.ts';
-import { factsIn, lostImagesOf, SavedRecords, volumesIn } from './saved-records.ts';
+import { factsIn, lostImagesOf, SavedRecords, serversIn, volumesIn } from './saved-records.ts';
 
 /** The only directory in which a new host reads backups. */
 const backupFolder = '/var/backups/skep';
@@ -48,7 +48,8 @@ interface Contents {
   readonly records: SavedRecords;
   readonly keys: Keys;
   readonly snapshot: string | undefined;
-  readonly images: Saved['images'];
+  readonly newer: number;
+  images(): Promise<Saved['images']>;
   /** Where the backups of a volume are, and which of them counts. A text says why it has none. */
   placeOf(volume: Volume): { from: Repository; choose(all: readonly Backup[]): Backup | undefined } | string;
 }
@@ -66,7 +67,7 @@ export const backups: Backups = {
 };
 
 async function opened(contents: Contents, restic: RemoteRestic, signal: AbortSignal): Promise<OpenedBackup> {
-  const { records, keys, snapshot, images } = contents;
+  const { records, keys, snapshot, newer } = contents;
   const facts = factsIn(records, systemClock.now());
   const volumes: SavedVolume[] = [];
   const waiting = volumesIn(records).values();
@@ -77,16 +78,23 @@ async function opened(contents: Contents, restic: RemoteRestic, signal: AbortSig
       signal.throwIfAborted();
     }
   };
-  await Promise.all(Array.from({ length: listingsAtOnce }, work));
+  const [images] = await Promise.all([contents.images(), ...Array.from({ length: listingsAtOnce }, work)]);
   const saved: Saved = {
     ...facts,
     snapshot,
+    newer,
     images,
     volumes: volumes.sort((a, b) => (volumeText(a) < volumeText(b) ? -1 : 1)),
     lostImages: lostImagesOf(records, facts.work, images),
     closedSecrets: closedNames((await secretsIn(records.file))?.values ?? [], keys),
   };
   return { saved, file: records.file.path, keys: [...keys.values()] };
+}
+
+async function readStore(path: string, { onStore, signal }: Reading): Promise<SavedRecords> {
+  const records = await SavedRecords.read(path, signal);
+  onStore({ clusterId: records.file.header.clusterId, servers: serversIn(records) });
+  return records;
 }
 
 const isOutside = (target: string): boolean => target.startsWith('/') && !isWithin(target, backupFolder);
@@ -120,20 +128,22 @@ function keysIn(secrets: BackupSecrets | undefined, passphrase: string | undefin
 const newestOf = (volume: Volume, all: readonly Backup[], until = Infinity): Backup | undefined =>
   all.find((one) => one.at <= until && one.volume === volumeText(volume.backedUpAs ?? volume));
 
-async function ofFile(path: string, { moment, passphrase, signal }: Reading): Promise<Contents> {
+async function ofFile(path: string, reading: Reading): Promise<Contents> {
+  const { moment, passphrase } = reading;
   if (moment !== undefined && 'id' in moment)
     throw new SkepError(
       'InvalidRequest',
       'with a file, --at takes a time, which chooses the backups of the volumes',
     );
-  const records = await SavedRecords.read(path, signal);
+  const records = await readStore(path, reading);
   const secrets = await secretsIn(records.file);
   const keys = keysIn(secrets, secrets?.ring.passphrase && (await passphrase()));
   return {
     records,
     keys,
     snapshot: undefined,
-    images: [],
+    newer: 0,
+    images: () => Promise.resolve([]),
     placeOf(volume) {
       if (volume.backup === undefined) return 'it has no backup';
       const key = backupKeysKey('backup', volume);
@@ -166,7 +176,7 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
   };
   const [manifestPath, path] = await Promise.all([fetch(snapshot, manifestFile), fetch(snapshot, storeFile)]);
   const manifest = parseManifest(readFileSync(manifestPath, 'utf8'));
-  const records = await SavedRecords.read(path, signal);
+  const records = await readStore(path, reading);
   if (records.file.header.clusterId !== manifest.clusterId)
     throw new SkepError('InvalidRequest', `the parts of backup ${snapshot} are of different clusters`, {
       hint: choices(all),
@@ -181,7 +191,8 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
     records,
     keys,
     snapshot,
-    images: await imagesAt(source, manifest, restic),
+    newer: all.findIndex(({ id }) => id === snapshot),
+    images: () => imagesAt(source, manifest, restic),
     placeOf(volume) {
       const entry = manifest.volumes.find(({ id }) => id === volume.id);
       const gap = manifest.gaps.find(({ name }) => name === volumeText(volume));
@@ -254,7 +265,10 @@ const choices = (all: readonly Tagged[]): string =>
   )}`;
 
 function chosen(all: readonly Tagged[], moment: Moment | undefined): Tagged {
-  const found = all.find(({ id, at }) => !moment || ('id' in moment ? id === moment.id : at <= moment.until));
+  // People see and type whole seconds.
+  const found = all.find(
+    ({ id, at }) => !moment || ('id' in moment ? id === moment.id : at - (at % 1_000) <= moment.until),
+  );
   if (found !== undefined) return found;
   throw new SkepError('ResourceNotFound', 'the target has no such backup', {
     field: '--at',

@@ -157,7 +157,7 @@ function hostsIn(records: SavedRecords): Saved['hosts'] {
 }
 
 /** The address in a mesh may be that of a new host. */
-function serversIn(records: SavedRecords): string[] {
+export function serversIn(records: SavedRecords): string[] {
   const mesh = records.all('meshHost');
   return records.all('server').flatMap(({ server, apiAddress }) => {
     if (mesh.length === 0) return apiAddress;

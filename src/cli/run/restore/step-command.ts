@@ -1,28 +1,20 @@
-/** `skep backup step`: the part of `skep host add --restore` that runs on a host. People do not type it. */
-import { once } from 'node:events';
-import { PassThrough } from 'node:stream';
+/**
+ * `skep backup step`: the part of `skep host add --restore` that runs on a host. People do not type it.
+ * A restore starts it several times, so only the steps that need etcd or the engine load their code.
+ */
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
-import { connectEngine, findEngine } from '../../../agent/docker/engine.ts';
-import { restoreImage } from '../../../agent/docker/image-restoring.ts';
-import { resticFileRepositories } from '../../../agent/host/restic-files.ts';
-import { resticOptions } from '../../../agent/host/restic-program.ts';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/image-wire.ts';
-import { silentLog } from '../../../base/log.ts';
-import { systemRng } from '../../../base/node/system-rng.ts';
-import { loadHostConfig } from '../../../daemon/agent-config-file.ts';
 import type { AgentConfig } from '../../../daemon/core/agent-config.ts';
-import { restore } from '../../../daemon/restore.ts';
-import { imageFile } from '../../../model/backup-manifest.ts';
 import { type Cli, runCli } from '../../cli.ts';
 import { withGlobals } from '../../flags.ts';
-import { refuseLiving, type Step, stepSchema } from '../../hosts/restore/core/steps.ts';
+import { type Step, stepSchema } from '../../hosts/restore/core/steps.ts';
 import type { Host } from '../../io.ts';
 import { answering } from './answering.ts';
 
-const pollMs = 250;
+const pollMs = 100;
 /** For instances that neither start nor fail. The restores of volumes have deadlines of their own. */
 const stillMaxMs = 15 * 60_000;
 const silenceMaxMs = 2 * 60_000;
@@ -39,7 +31,8 @@ export function stepCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-function configOfHost({ io }: Cli): AgentConfig {
+async function configOfHost({ io }: Cli): Promise<AgentConfig> {
+  const { loadHostConfig } = await import('../../../daemon/agent-config-file.ts');
   const root = io.env['SKEP_INSTALL_ROOT'];
   return loadHostConfig(
     root ? { config: `${root}/etc/skep/agent.yaml` } : {},
@@ -58,7 +51,7 @@ async function runStep(cli: Cli): Promise<undefined> {
     case 'show':
       return await show(cli, step);
     case 'probe':
-      refuseLiving(await answering(step.clusterId, step.servers));
+      for (const address of await answering(step.clusterId, step.servers)) cli.print(address);
       return;
     case 'store':
       return await replaceStore(cli, step);
@@ -68,7 +61,7 @@ async function runStep(cli: Cli): Promise<undefined> {
       return;
     }
     case 'image':
-      return await loadImage(cli, step);
+      return await (await import('./load-image.ts')).loadImage(cli, await configOfHost(cli), step);
     case 'continue':
       return void (await client.call(
         'continueRecovery',
@@ -80,13 +73,13 @@ async function runStep(cli: Cli): Promise<undefined> {
 
 async function show(
   { client, io: { clock }, print, signal }: Cli,
-  { follows }: StepOf<'show'>,
+  { until }: StepOf<'show'>,
 ): Promise<undefined> {
   let [told, heardAt, movedAt] = ['', clock.monotonic(), clock.monotonic()];
   for (;;) {
-    // A leader may change meanwhile.
+    // The agent may still start, and a leader may change.
     const view = await client.call('showRecovery', {}, { signal }).catch((error: unknown) => {
-      if (!follows || signal.aborted || clock.monotonic() - heardAt > silenceMaxMs) throw error;
+      if (until === 'now' || signal.aborted || clock.monotonic() - heardAt > silenceMaxMs) throw error;
     });
     if (view !== undefined) {
       heardAt = clock.monotonic();
@@ -94,10 +87,12 @@ async function show(
       if (line !== told) print(line);
       if (line !== told || isRestoring(view)) movedAt = heardAt;
       told = line;
-      const isMoving = isRestoring(view) || view.lrps.some(({ isStarting }) => isStarting);
-      if (!follows || !isMoving || heardAt - movedAt > stillMaxMs) return;
+      const isStarting = view.lrps.some((lrp) => lrp.isStarting);
+      const isReached = { now: true, cell: view.cells.length > 0, end: !isRestoring(view) && !isStarting };
+      if (isReached[until] || heardAt - movedAt > (until === 'end' ? stillMaxMs : silenceMaxMs)) return;
     }
-    await clock.sleep(pollMs, signal);
+    // The answer about many services costs the server more.
+    await clock.sleep(pollMs + (view?.lrps.length ?? 0), signal);
   }
 }
 
@@ -106,8 +101,9 @@ const isRestoring = ({ volumes }: RecoveryView): boolean =>
 
 /** The user has agreed to the plan, which names the secrets that stay closed. */
 async function replaceStore(cli: Cli, { file, keys, move }: StepOf<'store'>): Promise<undefined> {
+  const { restore } = await import('../../../daemon/restore.ts');
   await restore({
-    config: configOfHost(cli),
+    config: await configOfHost(cli),
     file,
     keys,
     move,
@@ -118,35 +114,5 @@ async function replaceStore(cli: Cli, { file, keys, move }: StepOf<'store'>): Pr
     confirm: async () => undefined,
     signal: cli.signal,
     say: () => undefined,
-  });
-}
-
-async function loadImage(cli: Cli, step: StepOf<'image'>): Promise<undefined> {
-  const { signal } = cli;
-  const { clock } = cli.io;
-  const config = configOfHost(cli);
-  const engine = connectEngine({
-    address: findEngine(config.dockerHost || undefined),
-    clock,
-    log: silentLog,
-  });
-  const repositories = resticFileRepositories(
-    resticOptions({ config, clock, rng: systemRng }, 'restic-recovery'),
-  );
-  await repositories.open(step.from, signal, async (repository) => {
-    const done = new AbortController();
-    const tar = (): PassThrough => {
-      const stream = new PassThrough().on('error', () => undefined);
-      repository
-        .read(step.snapshot, imageFile, async (chunk) => {
-          if (!stream.write(chunk)) await once(stream, 'drain', { signal: done.signal });
-        })
-        .then(
-          () => stream.end(),
-          (error: Error) => stream.destroy(error),
-        );
-      return stream;
-    };
-    await restoreImage(engine, step, tar, signal).finally(() => done.abort());
   });
 }

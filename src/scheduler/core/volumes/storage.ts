@@ -96,7 +96,11 @@ function waitOf(state: ClusterState, ids: readonly VolumeId[], records: readonly
   const held = records.find(({ hold }) => hold !== undefined);
   if (held !== undefined) {
     const cause = { code: 'volume-held', wanted: [volumeText(held)], said: held.hold?.text } satisfies Cause;
-    return { cause, change: `wait. To see how far it is: skep volume show ${volumeText(held)}` };
+    const look =
+      held.job === undefined && held.isNew === true
+        ? 'decide about its data. To see the ways'
+        : 'wait. To see how far it is';
+    return { cause, change: `${look}: skep volume show ${volumeText(held)}` };
   }
   const [first, ...others] = records.filter(isHomed);
   const apart = others.find(({ home }) => home !== first?.home);

@@ -49,6 +49,7 @@ function plan(change: Partial<Saved>, more: Partial<PlanInput> = {}) {
     clusterId: 'skep-1',
     at: 2 * hour,
     snapshot: 'feed0001',
+    newer: 0,
     hosts: [
       { name: 'old1', labels: { disk: 'ssd' } },
       { name: 'old2', labels: {} },
@@ -178,8 +179,18 @@ test('a second run orders only what still waits, beside what is back, with the h
       { volume: 'queue', state: 'restoring', home: 'a', text: '' },
     ],
   };
-  expect(plan(change, { begun }).homes).toEqual({ wal: 'b' });
+  const { homes, text } = plan(change, { begun });
+  expect(homes).toEqual({ wal: 'b' });
+  expect(text).toMatch(
+    /volume data +- +- +b, which has it already\n +volume queue +9 h +1G +a, which is restoring it\n +volume wal +9 h +1G +b\n/,
+  );
   expect(() => plan(change, { begun, maps: [['old1', 'b']] })).toThrow('--map cannot change');
+});
+
+test('the plan of an earlier backup says that a new one follows', () => {
+  const said = (newer: number) => consequenceLines(plan({ newer }).saved).join('\n');
+  expect(said(2)).toMatch(/has 2 newer backups\. .*Skep makes a new one/);
+  expect(said(0)).not.toContain('newer');
 });
 
 test('the report gives each volume without data its commands, and names the DNS', () => {
@@ -224,8 +235,27 @@ test('the report of a drill says what is back, what is wrong, and what it has no
   };
   const faults = drillFaultLines(made.saved, made, { view, failures: [] }, 'drill');
   expect(drillReportLines(made.saved, { view, faults, tookMs: 60_000, context: 'drill' }).join('\n')).toMatch(
-    /^The drill has failed[^]*1 of 2 volumes, with 2G[^]*after 1970-01-01 01:00[^]*queue has no data: it has no backup[^]*skep why redis --context drill\nNot tried:\n {2}vpn/,
+    /^The drill has failed[^]*1 of 2 volumes, with 2G[^]*after 1970-01-01 01:00[^]*queue has no data: it has no backup.*cancel queue --context drill[^]*skep why redis --context drill\nNot tried:\n {2}vpn/,
   );
+});
+
+test('a drill names the volumes that began empty, and fails if one has a backup', () => {
+  const made = plan({ volumes: [volume('data', 2), volume('queue', 'it has no backup')] }, { isDrill: true });
+  const report = (...empty: string[]): string => {
+    const volumes = ['data', 'queue'].map((name) => ({
+      volume: name,
+      state: 'ready' as const,
+      text: '',
+      beganEmpty: empty.includes(name),
+    }));
+    const view = { ...emptyView, volumes };
+    const faults = drillFaultLines(made.saved, made, { view, failures: [] }, 'drill');
+    return drillReportLines(made.saved, { view, faults, tookMs: 1, context: 'drill' }).join('\n');
+  };
+  expect(report('queue')).toMatch(
+    /has passed[^]*1 of 2 volumes[^]*In no backup:\n {2}volume queue, which began empty/,
+  );
+  expect(report('queue', 'data')).toMatch(/has failed[^]*0 of 2 volumes[^]*Volume data began empty/);
 });
 
 test('a drill and a real restore never continue each other', () => {

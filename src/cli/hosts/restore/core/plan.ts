@@ -28,6 +28,8 @@ export interface VolumePlan extends Omit<SavedVolume, 'home'> {
   readonly oldHome: string | undefined;
   /** Undefined: it has no backup. */
   readonly home: string | undefined;
+  /** Only what is `waiting` gets an order. An earlier run has ordered the others. */
+  readonly state: RecoveryView['volumes'][number]['state'] | 'empty';
 }
 
 /** Something that no new host fits. */
@@ -41,7 +43,7 @@ export interface Misfit {
 
 export interface RestorePlan {
   readonly move: Move;
-  /** Those that lack their data, by their new names. */
+  /** By their new names. */
   readonly volumes: readonly VolumePlan[];
   readonly images: readonly { readonly image: Saved['images'][number]; readonly hosts: readonly NewHost[] }[];
   readonly misfits: readonly Misfit[];
@@ -219,17 +221,17 @@ function planVolumes(
   free: Free,
 ): VolumePlan[] {
   const renamed = (one: SavedVolume): SavedVolume => ({ ...one, name: renames[volumeText(one)] ?? one.name });
-  const now = new Map(begun?.volumes.map((one) => [one.volume, one]));
+  const known = new Map(begun?.volumes.map((one) => [one.volume, one]));
   const counts = new Map(hosts.map((host) => [host, 0]));
   const plans: VolumePlan[] = [];
   for (const group of groupsOf(saved).sort((a, b) => bytesOf(b) - bytesOf(a))) {
     const names = group.map(volumeText);
     const all = group.map(renamed);
-    const open = all.filter((one) => begun === undefined || now.get(volumeText(one))?.state === 'waiting');
+    const open = all.filter((one) => begun === undefined || known.get(volumeText(one))?.state === 'waiting');
     const users = saved.work.filter(({ volumes }) => volumes.flat().some((name) => names.includes(name)));
     const heir = heirOf(heirs, group[0]?.home);
     const bound =
-      all.map((one) => now.get(volumeText(one))?.home).find(Boolean) ??
+      all.map((one) => known.get(volumeText(one))?.home).find(Boolean) ??
       (group[0]?.isOfHost ? heir : undefined);
     const able = hosts.filter(
       (host) =>
@@ -245,13 +247,14 @@ function planVolumes(
     );
     const home = open.some(({ data }) => 'backup' in data) ? takeRoom(ranked, open, free) : undefined;
     if (home !== undefined) counts.set(home, (counts.get(home) ?? 0) + 1);
-    plans.push(
-      ...open.map((one) => ({
-        ...one,
-        oldHome: one.home,
-        home: 'backup' in one.data ? home?.name : undefined,
-      })),
-    );
+    for (const one of all) {
+      const now = known.get(volumeText(one));
+      const old = { ...one, oldHome: one.home };
+      if (open.includes(one))
+        plans.push({ ...old, state: 'waiting', home: 'backup' in one.data ? home?.name : undefined });
+      else if (now !== undefined)
+        plans.push({ ...old, state: now.beganEmpty ? 'empty' : now.state, home: now.home });
+    }
   }
   return plans.sort((a, b) => (volumeText(a) < volumeText(b) ? -1 : 1));
 }
@@ -280,6 +283,8 @@ function takeRoom(hosts: readonly NewHost[], volumes: readonly SavedVolume[], fr
 }
 
 export const ordersOf = ({ volumes }: RestorePlan): VolumeOrder[] =>
-  volumes.flatMap(({ domain, name, home, data }) =>
-    'backup' in data && home !== undefined ? { domain, name, cell: home as CellId, ...data } : [],
+  volumes.flatMap(({ domain, name, home, data, state }) =>
+    state === 'waiting' && 'backup' in data && home !== undefined
+      ? { domain, name, cell: home as CellId, ...data }
+      : [],
   );

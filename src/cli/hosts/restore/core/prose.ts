@@ -1,12 +1,12 @@
 /** The plan and the report of `skep host add --restore`, for people. */
 import type { RecoveryView } from '../../../../api/recovery/recovery-routes.ts';
-import { formatBytes, shellWord, someOf } from '../../../../base/core/text.ts';
+import { formatBytes, plural, shellWord, someOf } from '../../../../base/core/text.ts';
 import { spanOf } from '../../../../base/core/words.ts';
 import { isBuiltName } from '../../../../model/image-name.ts';
 import { volumeText } from '../../../../model/volume-use.ts';
 import { escapeText } from '../../../core/escape.ts';
 import { type Column, renderTable } from '../../../core/table.ts';
-import type { Misfit, RestorePlan } from './plan.ts';
+import type { Misfit, RestorePlan, VolumePlan } from './plan.ts';
 import type { Saved } from './saved.ts';
 
 const namedMax = 20;
@@ -19,17 +19,31 @@ export interface Part {
   readonly at: number | undefined;
   readonly bytes: number | undefined;
   readonly hosts: readonly string[];
+  /** Only of a volume that an earlier run has ordered. */
+  readonly state?: Exclude<VolumePlan['state'], 'waiting'>;
+}
+
+function volumePart({ data, home, state, ...id }: VolumePlan): Part[] {
+  // A person may have given it other data.
+  const backup = (state === 'waiting' || state === 'restoring') && 'backup' in data ? data.backup : undefined;
+  const hosts = home === undefined ? [] : [home];
+  const part = { part: `volume ${volumeText(id)}`, at: backup?.at, bytes: backup?.bytes, hosts };
+  if (state !== 'waiting') return [{ ...part, state }];
+  return backup === undefined ? [] : [part];
+}
+
+function placeOf({ hosts, state }: Part): string {
+  const names = hosts.join(', ');
+  if (state === undefined) return names || 'the servers';
+  if (state === 'restoring') return `${names}, which is restoring it`;
+  return state === 'empty' ? 'somebody has let it begin empty' : `${names || 'a host'}, which has it already`;
 }
 
 /** What comes back. */
 export function partsOf(saved: Saved, { volumes, images }: RestorePlan): Part[] {
   return [
     { part: 'store', at: saved.at, bytes: undefined, hosts: [] },
-    ...volumes.flatMap(({ data, home = '', ...id }) =>
-      'backup' in data
-        ? { part: `volume ${volumeText(id)}`, at: data.backup.at, bytes: data.backup.bytes, hosts: [home] }
-        : [],
-    ),
+    ...volumes.flatMap(volumePart),
     ...images.map(({ image: { names, bytes }, hosts }) => ({
       part: `image ${names[0]?.replace(/@.*/, '')}`,
       at: undefined,
@@ -42,8 +56,10 @@ export function partsOf(saved: Saved, { volumes, images }: RestorePlan): Part[] 
 /** What does not come back. */
 export function missingOf(saved: Saved, { volumes }: RestorePlan): string[] {
   return [
-    ...volumes.flatMap(({ data, ...id }) =>
-      'lack' in data ? `volume ${volumeText(id)}: ${data.lack}. What mounts it waits for you` : [],
+    ...volumes.flatMap(({ data, state, ...id }) =>
+      state === 'waiting' && 'lack' in data
+        ? `volume ${volumeText(id)}: ${data.lack}. What mounts it waits for you`
+        : [],
     ),
     ...saved.lostImages.map((image) => `image ${image}: no registry and no backup has it`),
     ...saved.closedSecrets.map((name) => `${name}: no passphrase opens it`),
@@ -64,7 +80,7 @@ export function restoreLines(saved: Saved, plan: RestorePlan, example: string, n
     { title: 'PART', cell: ({ part }) => part },
     { title: 'AGE', align: 'right', cell: ({ at }) => (at === undefined ? '-' : spanOf(now - at)) },
     { title: 'SIZE', align: 'right', cell: ({ bytes }) => (bytes === undefined ? '-' : formatBytes(bytes)) },
-    { title: 'GOES TO', cell: ({ hosts }) => hosts.join(', ') || 'the servers' },
+    { title: 'GOES TO', cell: placeOf },
   ];
   const unbound = plan.volumes.filter(
     ({ isOfHost, name, home }) => isOfHost && home && !name.endsWith(`.${home}`),
@@ -105,6 +121,8 @@ export function consequenceLines(saved: Saved): string[] {
       `These users get their access back, also if it was revoked after the backup: ${saved.users.join(', ')}.`,
     saved.snapshot !== undefined &&
       'The new cluster becomes the owner of the target, and keeps this login for its backups.',
+    saved.newer > 0 &&
+      `The target has ${plural(saved.newer, 'newer backup')}. When the data is back, Skep makes a new one, which a later restore takes first. Like every backup, it may push others out.`,
   ];
   return lines.filter((line) => line !== false).map(escapeText);
 }

@@ -34,6 +34,8 @@ export interface Saved {
   readonly at: number;
   /** The id of the backup in its target. Undefined: it is a file. */
   readonly snapshot: string | undefined;
+  /** How many backups in that target are newer. */
+  readonly newer: number;
   readonly hosts: readonly { readonly name: string; readonly labels: Readonly<Record<string, string>> }[];
   /** `HOST:PORT` of the old servers, outside of a mesh. */
   readonly servers: readonly string[];

@@ -7,9 +7,12 @@ import { moveSchema } from '../../../../model/recovery.ts';
 import { repositorySchema } from '../../../../model/volume-backup.ts';
 
 export const stepSchema = z.discriminatedUnion('step', [
-  /** Prints the answer of `showRecovery` on one line. With `follows` it prints each change, until nothing is on its way. */
-  z.object({ step: z.literal('show'), follows: z.boolean() }),
-  /** Fails when one of the old servers answers this host. */
+  /**
+   * Prints the answer of `showRecovery` on one line, and each change until a moment. `cell`: the agent is back with its cell.
+   * `end`: nothing is on its way.
+   */
+  z.object({ step: z.literal('show'), until: z.enum(['now', 'cell', 'end']) }),
+  /** Prints the old servers that answer this host, one on each line. */
   z.object({ step: z.literal('probe'), clusterId: z.string(), servers: z.array(z.string()) }),
   /** Replaces the store, while the agent is stopped. */
   z.object({ step: z.literal('store'), file: z.string(), keys: z.array(z.string()), move: moveSchema }),

@@ -1,0 +1,71 @@
+/** Gives the new hosts the images of the backup. That needs no cluster, so a host may begin while it gets the store. */
+import { messageOf } from '../../../base/core/errors.ts';
+import type { Cli } from '../../cli.ts';
+import { escapeText } from '../../core/escape.ts';
+import type { Visits } from '../members.ts';
+import type { RestorePlan } from './core/plan.ts';
+import { runStep } from './host-steps.ts';
+
+type Image = RestorePlan['images'][number]['image'];
+
+const nameOf = ({ names }: Image): string | undefined => names[0]?.replace(/@.*/, '');
+
+export interface ImageLoads {
+  /** The host has Skep and its engine. */
+  begin(destination: string): void;
+  /** Begins on the other hosts, and waits for all. One that fails holds up no other. Returns what has failed. */
+  finish(): Promise<string[]>;
+  /** Begins no more, and waits for those that run. */
+  giveUp(): Promise<void>;
+}
+
+export function imageLoads(cli: Cli, visits: Visits, { images, move }: RestorePlan): ImageLoads {
+  /** By host and image. Each resolves with why it has failed. */
+  const loads = new Map<string, Map<Image, Promise<string | undefined>>>();
+  let isGivenUp = false;
+
+  async function load(destination: string, image: Image): Promise<undefined> {
+    if (isGivenUp) return;
+    const { from, snapshot, id } = image;
+    // An exact name gives it a tag of Skep, by which the wipe knows it.
+    const exact = move.drillOf === undefined ? [] : [`${nameOf(image)}@${id}`];
+    const names = [...new Set([...image.names, ...exact])];
+    const { remote } = await visits.visit(destination);
+    await runStep(cli, remote, { step: 'image', from, snapshot, id, names });
+  }
+
+  /** A host loads one image after the other. */
+  function begin(destination: string): void {
+    if (loads.has(destination)) return;
+    const own = new Map<Image, Promise<string | undefined>>();
+    let last: Promise<string | undefined> = Promise.resolve(undefined);
+    for (const { image, hosts } of images) {
+      if (!hosts.some((host) => host.destination === destination)) continue;
+      last = last.then(() => load(destination, image)).catch(messageOf);
+      own.set(image, last);
+    }
+    loads.set(destination, own);
+  }
+
+  return {
+    begin,
+    async finish() {
+      for (const { hosts } of images) for (const { destination } of hosts) begin(destination);
+      const failures: string[] = [];
+      for (const { image } of images) {
+        cli.note(escapeText(`Loading image ${nameOf(image)}…`));
+        const errors = await Promise.all([...loads.values()].flatMap((own) => own.get(image) ?? []));
+        cli.signal.throwIfAborted();
+        if (errors.every((error) => error !== undefined))
+          failures.push(
+            `Image ${nameOf(image)} was not loaded: ${errors[0]}. Type this command again, or build it again: skep up`,
+          );
+      }
+      return failures;
+    },
+    async giveUp() {
+      isGivenUp = true;
+      await Promise.all([...loads.values()].flatMap((own) => [...own.values()]));
+    },
+  };
+}

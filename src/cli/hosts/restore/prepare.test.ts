@@ -1,0 +1,58 @@
+/** A restore that was cut just after it had replaced the store finds an agent that still starts. */
+import { expect, test } from 'vitest';
+import { holderOf, testCaSet } from '../../../../test/kit/tls-server.ts';
+import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
+import type { Cli } from '../../cli.ts';
+import { parseFacts } from '../core/facts.ts';
+import type { Visited } from '../members.ts';
+import type { Remote } from '../ssh.ts';
+import { stepSchema } from './core/steps.ts';
+import { progressOn } from './prepare.ts';
+
+const recovery = { v: 1, at: 7, asOf: 1, heirs: {} } as const;
+const view = (...cells: string[]): RecoveryView => ({
+  clusterId: 'c',
+  recovery,
+  hosts: ['a'],
+  cells,
+  isEmpty: false,
+  ownsTarget: false,
+  volumes: [],
+  lrps: [],
+});
+
+/** @param later what its agent says to a step that waits. It is silent to any other */
+async function begin(recoveredAt: number | undefined, later: readonly RecoveryView[]) {
+  const now = Date.now();
+  const holder = await holderOf({ ...(await testCaSet('c', now)), recoveredAt }, now, 'a', [
+    'server',
+    'cell',
+  ]);
+  const facts = { ...parseFacts('cluster=c\nrelease=1\nname=a'), certificate: holder.current().certificate };
+  const run: Remote['run'] = async (_script, options) => {
+    const step = stepSchema.parse(JSON.parse(options?.input as string));
+    const views = step.step === 'show' && step.until === 'cell' ? later : [];
+    return { code: 0, stdout: views.map((one) => `${JSON.stringify(one)}\n`).join(''), stderr: '' };
+  };
+  const said: string[] = [];
+  const say = (line: string) => said.push(line);
+  const host = { destination: 'root@a', remote: { run }, facts } as Visited;
+  return { said, progress: () => progressOn({ note: say, warn: say } as unknown as Cli, [host]) };
+}
+
+test('it waits for the agent of a restored server, and continues', async () => {
+  const { progress, said } = await begin(recovery.at, [view(), view('a')]);
+  expect(await progress()).toEqual(view('a'));
+  expect(said).toEqual(['root@a: waiting for its agent']);
+});
+
+test.each([[[]], [[view()]]])('it says so when that agent brings no cell: %#', async (later) => {
+  const { progress } = await begin(recovery.at, later);
+  await expect(progress()).rejects.toThrow('the store is restored, but the agent does not answer');
+});
+
+test.each([undefined, 3])('a silent server of another cluster or restore is refused: %s', async (at) => {
+  const { progress, said } = await begin(at, [view('a')]);
+  await expect(progress()).rejects.toThrow('nothing was changed');
+  expect(said.join()).toContain('a restore needs new hosts');
+});
