@@ -1,5 +1,5 @@
 /**
- * `cluster_s`: a whole cluster comes back, as hosts/cluster-restore.ts says.
+ * `cluster_s`: a whole cluster comes back, as hosts/cluster-restore.ts says. `cluster-restore` runs that case alone.
  *
  * The other figures: a backup of the A.9 mix in which every instance runs, and its restore into a new etcd, each as a server and
  * `skep backup restore` do them: read at one revision, compressed, made durable and read back; then verified, founded,
@@ -17,7 +17,7 @@ import { backupBytes } from '../src/store/backup-writer.ts';
 import { type EtcdBbs, etcdBbs } from '../src/store/etcd/etcd-bbs.ts';
 import { restoreRecords } from '../src/store/restore-records.ts';
 import { type EtcdBed, etcdBed } from '../test/kit/store/etcd-member.ts';
-import { restoreCluster } from './hosts/cluster-restore.ts';
+import { measure as measureCluster } from './cluster-restore.bench.ts';
 import { fullUnits, instancesPerUnit } from './mix.ts';
 import type { BenchOptions, Measured, Measurements } from './report.ts';
 import { runningCluster } from './running-mix.ts';
@@ -29,10 +29,8 @@ const origin = { clusterId: 'skep-bench', server: 'bench', version: '0.0.0', at:
 
 export async function measure(options: BenchOptions): Promise<Measured> {
   const store = await measureStore(options);
-  const { ours, byHand } = await restoreCluster(options);
-  options.say(`a cluster is back in ${ours.toFixed(1)} s; by hand: ${byHand?.toFixed(1) ?? '-'} s`);
-  const peers = { ...store.peers, ...(byHand && { by_hand: { cluster_s: byHand } }) };
-  return { ours: { ...store.ours, cluster_s: ours }, peers, samples: 1 };
+  const { ours, peers } = await measureCluster(options);
+  return { ours: { ...store.ours, ...ours }, peers: { ...store.peers, ...peers }, samples: 1 };
 }
 
 async function measureStore({ quick, say }: BenchOptions): Promise<Measured> {

@@ -2,9 +2,11 @@
  * PostgreSQL comes back over SFTP on a host that has Skep, Docker and restic already. By hand: `restic restore`,
  * `docker load` and `docker compose up --wait`, with the passwords and snapshots at hand. Then, on the same host and from
  * the same target: `skep host add --restore`. Clock: from the first command until the database has answered.
+ * It prints each line of both with its time.
  */
 import { writeFileSync } from 'node:fs';
 import { parseManifest } from '../../src/api/backups/parse-manifest.ts';
+import { allEnded } from '../../src/base/all-ended.ts';
 import { type Manifest } from '../../src/model/backup-manifest.ts';
 import { whyNoHosts } from '../../test/kit/rig.ts';
 import { imageOf, loadImage } from '../../test/reliability/hosts/images.ts';
@@ -28,7 +30,8 @@ async function type(host: string, command: string): Promise<string> {
 }
 
 function composeFile(data: string): string {
-  const healthcheck = { test: 'pg_isready -h 127.0.0.1 -U postgres', interval: '1s', start_period: '600s' };
+  // In a start period, Skep and Docker 25 check every 5 s, and an older Docker as often as ever.
+  const healthcheck = { test: 'pg_isready -h 127.0.0.1 -U postgres', interval: '1s', retries: 600 };
   const db = { image, environment: { POSTGRES_PASSWORD: 'secret' }, healthcheck, restart: 'always' };
   const services = { db: { ...db, volumes: [`${data}:/var/lib/postgresql/data`] } };
   return JSON.stringify({ name: 'shop', services, volumes: { data: {} } });
@@ -43,15 +46,23 @@ export async function restoreCluster({
   if (reason !== undefined) throw new Error(`restore needs several hosts on this machine: ${reason}`);
   const rows = quick ? 100_000 : 5_000_000;
   const timed = async (host: string, command: string): Promise<number> => {
-    const startedAt = performance.now();
-    const last = (await type(host, command)).trim().split('\n').at(-1);
-    if (last !== String(rows)) throw new Error(`the database has ${last} rows, and not ${rows}`);
-    return (performance.now() - startedAt) / 1_000;
+    const stamp = 'while IFS= read -r line; do echo "$(date +%s.%N) $line"; done';
+    const said = await type(host, `sync; date +%s.%N; (${command}) 2>&1 | ${stamp}`);
+    const [startedAt = '', ...stamped] = said.trim().split('\n');
+    const lines = stamped.map((line) => ({
+      atS: Number.parseFloat(line) - Number(startedAt),
+      text: line.slice(line.indexOf(' ') + 1),
+    }));
+    say(`on ${host}:`);
+    for (const { atS, text } of lines) say(`${atS.toFixed(1).padStart(6)} s  ${text}`);
+    const last = lines.at(-1);
+    if (last?.text !== String(rows)) throw new Error(`the database has not shown its ${rows} rows`);
+    return last.atS;
   };
   try {
     await makeHosts(3);
-    await backUpAndLose(rows);
-    const manifest = await installFresh();
+    await allEnded([backUpAndLose(rows), installFresh()]);
+    const manifest = await readManifest();
     say(
       `${Math.round((manifest.volumes[0]?.backup.bytes ?? 0) / 1e6)} MB of PostgreSQL are backed up, and their host is off`,
     );
@@ -60,10 +71,7 @@ export async function restoreCluster({
       say('there is no Docker Compose here, so the restore of a cluster is compared with nothing');
     const byHand = hasPeer ? await timed(fresh, byHandScript(manifest)) : undefined;
     if (hasPeer)
-      await type(
-        fresh,
-        './docker-compose down -t 0 && docker rmi -f $(docker images -q) && rm -r restored && sync',
-      );
+      await type(fresh, './docker-compose down -t 0 && docker rmi -f $(docker images -q) && rm -r restored');
     const skep = 'NODE_COMPILE_CACHE=release/cache release/node release/skep.mjs';
     const restore = `${skep} host add --restore ${target} ${login} root@${fresh}`;
     const ours = await timed(laptop, `${restore} && ${skep} exec shop_db -- ${count}`);
@@ -89,12 +97,17 @@ async function backUpAndLose(rows: number): Promise<void> {
   await rig('kill', old);
 }
 
-/** The laptop gets the built program, as from npm. Returns what somebody who restores by hand must know. */
-async function installFresh(): Promise<Manifest> {
+/** The laptop gets the built program, as from npm. It keeps no context of this cluster. */
+async function installFresh(): Promise<void> {
+  const add = `XDG_CONFIG_HOME=/tmp/unused skep host add root@${fresh} --yes`;
+  await type(laptop, `${add} && scp -qr ${fresh}:/opt/skep/current/ release`);
+}
+
+/** What somebody who restores by hand must know. */
+async function readManifest(): Promise<Manifest> {
   await type(
     laptop,
-    `set -e; skep host add root@${fresh} --yes; rm -r .config/skep; scp -qr ${fresh}:/opt/skep/current/ release
-    scp -q passphrase ${fresh}:; scp -q key ${fresh}:.ssh/id_ed25519; scp -q nas.pub ${fresh}:.ssh/known_hosts`,
+    `set -e; scp -q passphrase ${fresh}:; scp -q key ${fresh}:.ssh/id_ed25519; scp -q nas.pub ${fresh}:.ssh/known_hosts`,
   );
   writeFileSync(fileOn(fresh, 'root/compose.yaml'), composeFile('./restored/data'));
   const dump = `restic --no-cache -r ${target}/store -p passphrase dump --tag skep-cluster latest /manifest.json`;
@@ -107,6 +120,7 @@ function byHandScript({ volumes: [volume], images: [saved], imagesPassword }: Ma
   const { path, password } = volume.repository;
   return `set -e
     RESTIC_PASSWORD=${password} restic -r ${target}/${path} restore ${volume.backup.id} --target restored
+    echo the volume is restored
     [ -d restored/data ] || mv restored/* restored/data
     RESTIC_PASSWORD=${imagesPassword} restic -r ${target}/images dump ${saved.snapshot} /image.tar | docker load
     docker tag ${saved.id} ${image}

@@ -8,6 +8,7 @@ import { hostAddRow } from './getting-started/host-add.ts';
 import { gettingStartedRow } from './getting-started/rows.ts';
 import { isolationRow } from './isolation/rows.ts';
 import { longRunRow } from './long-run.ts';
+import { drillByHand } from './lost/drill-by-hand.ts';
 import { lostWithS3, thingsAreLost } from './lost/rows.ts';
 import { meshUpkeepRow } from './mesh/host-add.ts';
 import { meshRow } from './mesh/rows.ts';
@@ -134,6 +135,7 @@ export const rows: readonly ListedRow[] = [
     restoredElsewhere,
     thingsAreLost,
     lostWithS3,
+    drillByHand,
     upgradeFromRelease,
   ]),
   ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow, openApiRow]),

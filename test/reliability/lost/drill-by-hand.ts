@@ -1,0 +1,111 @@
+/** Row 132: somebody drills at a terminal, on two spare hosts, from a laptop that reaches hosts only by ssh. */
+import { writeFileSync } from 'node:fs';
+import { stripVTControlCharacters } from 'node:util';
+import { allEnded } from '../../../src/base/all-ended.ts';
+import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import type { Playable } from '../definition.ts';
+import { loadTestImage } from '../hosts/images.ts';
+import { addHosts, attempt, laptop, type } from '../hosts/laptop.ts';
+import { addressOf, fileOn, must, rig, shell } from '../hosts/rig.ts';
+import type { Notes } from '../notes.ts';
+import { containers, makeHosts } from '../upkeep/world.ts';
+
+const [living, nas] = ['h1', 'h4'];
+const spares = ['h2', 'h3'];
+const target = `sftp:root@${addressOf(nas)}:/srv/skep`;
+const login = '--ssh-key key --host-key nas.pub --passphrase-file passphrase';
+const restore = `skep host add --restore ${target} ${login}`;
+const drill = `${restore} --drill ${spares.map((host) => `root@${host}`).join(' ')}`;
+
+const composeFile = `
+name: notes
+services:
+  app:
+    image: ${testImage}
+    command: [sleep, '86400']
+    volumes: ['data:/data', 'cache:/cache']
+    restart: unless-stopped
+    stop_grace_period: 0s
+volumes:
+  data:
+  cache: { x-skep: { backup: off } }
+`;
+
+export const drillByHand: Playable = {
+  id: 132,
+  name: 'drill-by-hand',
+  fault:
+    'somebody [drills](when-things-are-lost.md#a-drill) on two hosts at a terminal, and the laptop reaches hosts only by ssh. One volume has no backup',
+  outcome:
+    'a host with a volume is refused, and so is a real restore. The drill names the volume, passes after the command that it advises, and wipes the hosts when asked',
+  async play(notes) {
+    await makeHosts(4);
+    await rig('net', laptop, ...'iptables -A OUTPUT -p tcp --dport 7400 -j REJECT'.split(' '));
+    // The drill takes a host that is alone in an empty cluster, and a bare one.
+    const empty = type(notes, 'XDG_CONFIG_HOME=/tmp/unused skep host add root@h2 --yes');
+    await allEnded([backUpNotes(notes), empty]);
+    const running = await containers([living]);
+    await seeRefusals(notes);
+
+    const first = await atTerminal(notes, drill, { 'Begin the drill': 'y', 'Wipe root': 'n' });
+    notes.holds('the drill fails', first.code === 9 && first.output.includes('notes/cache has no data'));
+    const status = await type(notes, 'skep status --context drill; skep why notes_app --context drill');
+    notes.holds('it calls no host lost', !status.includes('lost with'));
+    await type(notes, /skep volume cancel .*--context \w+/.exec(first.output)?.[0] ?? 'false');
+    const read = 'skep exec --context drill notes_app -- cat /data/note';
+    const note = await eventually('the service runs', 120_000, () => must(laptop, read));
+    notes.holds('the drill has the data', note === 'milk\n', note);
+
+    const second = await atTerminal(notes, drill, { 'Continue the drill': 'y', 'Wipe root': 'y' });
+    notes.holds('the second plan has the volume', /volume notes\/data .* has it already/.test(second.output));
+    notes.holds('the drill passes', second.code === 0 && second.output.includes('The drill has passed'));
+    notes.holds('it names the empty volume', second.output.includes('notes/cache, which began empty'));
+    const list = 'ls -d /opt/skep /etc/skep /var/lib/skep /usr/bin/docker 2>/dev/null; true';
+    const left = (await Promise.all(spares.map((host) => must(host, list)))).join('');
+    const contexts = (await must(laptop, 'skep ctx ls -o name')).trim();
+    notes.holds('the wipe leaves bare hosts, and no context', left + contexts === 'default', left + contexts);
+    notes.holds('the living container has run on', running === (await containers([living])));
+    await type(notes, 'skep backup show');
+  },
+};
+
+async function backUpNotes(notes: Notes): Promise<void> {
+  const added = await addHosts(notes, [living]);
+  notes.holds('the context goes over ssh', added.includes('goes through your ssh'));
+  await loadTestImage([living]);
+  writeFileSync(fileOn(laptop, 'root/compose.yaml'), composeFile);
+  await type(
+    notes,
+    `set -e; skep up --yes; skep exec notes_app -- sh -c 'echo milk | tee /data/note >/cache/note'
+    echo five words that nobody guesses >passphrase; ssh-keygen -q -t ed25519 -N '' -f key
+    ssh ${nas} 'cat >>.ssh/authorized_keys' <key.pub; ssh-keyscan ${addressOf(nas)} >nas.pub 2>/dev/null
+    skep backup to ${target} ${login} --schedule never --yes`,
+  );
+}
+
+async function seeRefusals(notes: Notes): Promise<void> {
+  await must(laptop, `ssh ${living} tar -C / -cf - var/lib/skep/volumes | ssh h3 tar -C / -xf -`);
+  const used = await attempt(notes, `${drill} --yes`);
+  notes.holds('a host with a volume is refused', used.code === 4 && used.output.includes('data of a volume'));
+  await must('h3', 'rm -r /var/lib/skep');
+  const real = await attempt(notes, `${restore} --plan root@h2`);
+  notes.holds(
+    'a real restore stops, because the new host reaches the old cluster',
+    real.code === 4 && real.output.includes('the old cluster still answers'),
+  );
+}
+
+/** @param answers by the words of each question, in their order */
+async function atTerminal(notes: Notes, command: string, answers: Readonly<Record<string, string>>) {
+  const typing = Object.entries(answers).map(
+    ([question, answer]) =>
+      `until grep -qsE '${question}|^Script done' said; do sleep 0.3; done; echo ${answer}`,
+  );
+  const line = `rm -f said; { ${typing.join('; ')}; } | script -qefc 'stty cols 160 rows 50; ${command}' said`;
+  const { code, stdout } = await shell(laptop, `TERM=xterm; export TERM; ${line}`, 900_000);
+  // Each step of a host draws its lines again.
+  const lines = stripVTControlCharacters(stdout).split(/[\r\n]+/);
+  const output = [...new Set(lines.filter((one) => !one.endsWith('%')))].join('\n');
+  notes.say(`${laptop}# ${command}\n${output}`);
+  return { code, output };
+}
