@@ -36,7 +36,7 @@ export function drillFaultLines(
     const { data } = plan.volumes.find((one) => volumeText(one) === volume) ?? {};
     if (data === undefined || !('lack' in data)) return `Volume ${volume} has no data: ${text}.`;
     const cancel = `skep volume cancel ${shellWord(volume)} ${contextFlag(context)}`;
-    return `Volume ${volume} has no data: ${data.lack}. To go on with it empty, type ${cancel}, and then this command again.`;
+    return `Volume ${volume} has no data: ${data.lack}. To let it begin empty, type ${cancel}, and then this command again.`;
   };
   return [
     ...failures,
