@@ -33,7 +33,9 @@ function composeFile(data: string): string {
   // In a start period, Skep and Docker 25 check every 5 s, and an older Docker as often as ever.
   const healthcheck = { test: 'pg_isready -h 127.0.0.1 -U postgres', interval: '1s', retries: 600 };
   const db = { image, environment: { POSTGRES_PASSWORD: 'secret' }, healthcheck, restart: 'always' };
-  const services = { db: { ...db, volumes: [`${data}:/var/lib/postgresql/data`] } };
+  // The image has no LLVM, which PostgreSQL would load for a large query.
+  const command = ['postgres', '-c', 'jit=off'];
+  const services = { db: { ...db, command, volumes: [`${data}:/var/lib/postgresql/data`] } };
   return JSON.stringify({ name: 'shop', services, volumes: { data: {} } });
 }
 
@@ -86,7 +88,7 @@ async function backUpAndLose(rows: number): Promise<void> {
   await loadImage('postgres', [old]);
   writeFileSync(fileOn(laptop, 'root/compose.yaml'), composeFile('data'));
   const fill = `CREATE TABLE orders AS SELECT id, md5(id::text) AS a, repeat(md5(random()::text), 4) AS b FROM generate_series(1, ${rows}) AS id`;
-  const sql = `-c '${fill}' -c 'CREATE INDEX ON orders (id)' -c CHECKPOINT`;
+  const sql = `-v ON_ERROR_STOP=1 -c '${fill}' -c 'CREATE INDEX ON orders (id)' -c CHECKPOINT`;
   await type(
     laptop,
     `set -e; ssh ${old} docker save ${image} | skep image load -; skep up --yes; skep exec shop_db -- psql -U postgres ${sql}
