@@ -147,7 +147,7 @@ if [ $# -eq 0 ]; then
 elif [ "$1" = --slow ]; then
   shift
   SKEP_TEST_PART=slow
-  say 'The slow tests take about 15 minutes on two idle cores.'
+  say 'The slow tests take about 20 minutes on two idle cores.'
 fi
 export SKEP_TEST_PART
 

@@ -65,6 +65,31 @@ describe.skipIf(because(await whyNoHosts()))('on a shared cluster', () => {
     expect((await received()) - before).toBeGreaterThan(2_000_000);
   });
 
+  test('services: a name leads to its service, and another application does not get in', async () => {
+    await up('own', { web: service('echo hello >/www/page; exec httpd -f -p 80 -h /www', { expose: [80] }) });
+    await up('other', { client: service(idle) });
+    const fetchIn = (lrp: string, host: string) =>
+      skep(`exec ${lrp}`, { script: `timeout 1 wget -qO- http://${host}/page || echo closed` });
+
+    await expect.poll(() => fetchIn('own_web', 'web')).toBe('hello\n');
+    const address = await skep('exec own_web', {
+      script: 'ping -c1 -W1 web | sed -n "1s/.*(\\([0-9.]*\\)).*/\\1/p"',
+    });
+    expect(await fetchIn('own_web', address.trim())).toBe('hello\n');
+    expect(await fetchIn('other_client', address.trim())).toBe('closed\n');
+  });
+
+  test('volumes, logs: the data moves to the other host, and the log has the lines of both', async () => {
+    await skep('volume add moved --cell h1');
+    const script = `echo row >>/data/rows; echo "rows: $(wc -l </data/rows)"; ${idle}`;
+    await skep(`run mover ${testImage} -m 32 --stop-grace 0s -v moved:/data`, { script });
+    await expect.poll(() => skep('logs mover')).toContain('rows: 1');
+
+    await skep('volume move moved h2');
+    await expect.poll(() => skep('logs mover --since 10m')).toMatch(/rows: 1[^]*rows: 2/);
+    expect(JSON.parse(await skep('volume show moved -o json'))).toMatchObject({ home: 'h2' });
+  });
+
   test('tasks: a task runs to its end, and a failed one says why', async () => {
     expect(await skep(`task run good ${testImage}`, { script: 'echo $((6 * 7))' })).toContain('42');
     expect(await skep(`task run bad ${testImage}`, { script: 'exit 3', code: 3 })).toContain('exit 3');

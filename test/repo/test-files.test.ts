@@ -29,15 +29,17 @@ test('npm test has an end-to-end case of each topic', () => {
   const shared = readFileSync(join(root, 'test/e2e/shared-cluster.test.ts'), 'utf8');
   const quick = topicsOf(filesOf('quick'));
   expect(
-    topicsOf(all).filter((topic) => !quick.includes(topic) && !shared.includes(`test('${topic}: `)),
+    topicsOf(all).filter(
+      (topic) => !quick.includes(topic) && !new RegExp(`test\\('(\\w+, )*${topic}[,:] `).test(shared),
+    ),
   ).toEqual([]);
 });
 
 test.each([
   ['test/e2e/new', ['root', 'etcd'], 'root'],
   ['test/contract/new', ['haproxy'], 'haproxy'],
-  ['test/contract/store/bbs', ['root', 'etcd'], 'etcd'],
-  ['test/contract/store/bbs', ['root'], undefined],
+  ['test/contract/store/new', ['root', 'etcd'], 'etcd'],
+  ['test/contract/store/new', ['root'], undefined],
   ['src/model/task', ['root', 'etcd'], undefined],
 ])('%s on a machine without %j is skipped for %s', (name, lacks, lacking) => {
   expect(chooseFiles([`${name}.test.ts`], 'quick', lacks).skipped[0]?.lacking).toBe(lacking);
