@@ -39,6 +39,7 @@ import type { Copier } from './volumes/copier.ts';
 import type { VolumeDirectories } from './volumes/directories.ts';
 import type { HostPaths } from './volumes/host-paths.ts';
 import type { ImageFiles } from './volumes/image-files.ts';
+import type { UpdateSnapshots } from './volumes/update-snapshots.ts';
 import type { Watchdog } from './volumes/watchdog.ts';
 import type { CellDevices } from './workloads/cell-devices.ts';
 import type { HealthChecks } from './workloads/health-monitor.ts';
@@ -172,6 +173,7 @@ export interface CellParts {
   readonly secrets: CellSecrets;
   readonly logs: CellLogs | undefined;
   readonly volumes: CellVolumes;
+  readonly snapshots: UpdateSnapshots;
   /** Limits how many containers are created at once. */
   readonly creations: Limit;
   readonly checks: HealthChecks;

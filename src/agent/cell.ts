@@ -287,7 +287,12 @@ class RunningCell implements Cell {
       find,
       copyForward: () => (copyForward ??= load()),
       callback: async (...asked) => (await import('./steps/callback.ts')).sendCallback(this.#cell, ...asked),
-      prepare: (...asked) => prepareStart(this.#cell, this.#options.hostPaths, ...asked),
+      prepare: (...asked) =>
+        prepareStart(
+          this.#cell,
+          { paths: this.#options.hostPaths, volumes: this.#assigned.volumes },
+          ...asked,
+        ),
       clientOf: (attempt) => this.#tasks.clientOf(attempt),
       outputs: this.#tasks.inside,
       endOf: (container) => this.#instances.endOf(container),

@@ -17,6 +17,7 @@ import { AdoptedVolumes } from './volumes/adopted.ts';
 import { CellMounts } from './volumes/cell-mounts.ts';
 import { CellVolumes } from './volumes/cell-volumes.ts';
 import { ImageVolumes } from './volumes/image-volumes.ts';
+import { UpdateSnapshots } from './volumes/update-snapshots.ts';
 import { CellDevices } from './workloads/cell-devices.ts';
 import { healthChecks } from './workloads/health-monitor.ts';
 import { hostPorts } from './workloads/host-ports.ts';
@@ -61,6 +62,7 @@ export function createContext(options: CellOptions, images: ImageSupply, running
     secrets,
     logs: startLogs(parts, secrets),
     volumes,
+    snapshots: new UpdateSnapshots({ volumes, clock, rng, log, signal }),
     adopted: new AdoptedVolumes(options.foreign, parts.cell),
     mounts: new CellMounts(parts),
     runs: new RunNotes(parts),

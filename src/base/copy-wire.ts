@@ -45,8 +45,8 @@ const messageSchema = z.discriminatedUnion('kind', [
     pausedMs: size,
     sets: each(z.object({ fingerprint: z.string().max(100), proof, bytes: size, since: size })),
   }),
-  /** The sender gave up at the limit of the pause. */
-  z.object({ kind: z.literal('late'), pausedMs: z.number().optional() }),
+  /** The sender gave up at the limit of the pause. `expectedMs`: it did not even pause, because that would take so long. */
+  z.object({ kind: z.literal('late'), pausedMs: z.number().optional(), expectedMs: size.optional() }),
   /** To the receiver: compare, write to the disk, and mark as complete. */
   z.object({
     kind: z.literal('complete'),

@@ -45,6 +45,15 @@ export class SimDisk {
       complete: slow(folders.complete),
       stamp: slow(folders.stamp),
       copy: slow(folders.copy),
+      async copyInPasses(from, to, isSnapshot) {
+        const copy = await folders.copyInPasses.call(volumeFolders, from, to, isSnapshot);
+        const takeTime = (signal: AbortSignal) =>
+          process.clock.sleep(isSnapshot ? 1 : copier.state.runMs, signal);
+        return {
+          catchUp: (signal) => takeTime(signal).then(() => copy.catchUp(signal)),
+          finish: (pids, signal) => takeTime(signal).then(() => copy.finish(pids, signal)),
+        };
+      },
       remove: slow(folders.remove),
       read: slow(folders.read),
       notePause: slow(folders.notePause),
@@ -52,18 +61,13 @@ export class SimDisk {
     const copier = fakeCopier(folders, process.clock);
     // From a moment to longer than a short limit of the pause.
     copier.state.runMs = Math.round(10 * 200 ** this.#rng.next());
-    const idOf = (path: string): string => path.split('/').at(-2) ?? '';
     const lacking = (): never => {
       throw new SkepError('InvalidConfig', 'a simulated cell makes no archives');
     };
     const files: VolumeFiles = {
       flush: slow(async () => process.clock.now()),
-      mirror: (from, to) => async (_isLive, signal) => {
-        await process.clock.sleep(copier.state.runMs, signal);
-        await volumeFolders.copy(idOf(from), idOf(to), { isSnapshot: false, signal });
-      },
       markWritten: slow(async () => undefined),
-      hidesChanges: slow(async () => false),
+      count: slow(async () => ({ entries: 1, diskBytes: 1 })),
       pack: lacking,
       unpack: lacking,
       shiftOwners: lacking,

@@ -13,6 +13,7 @@ import { operations } from '../../src/server/http/operations.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { volumeKey } from '../../src/store/core/keys.ts';
 import type { FakeSet } from '../kit/volumes/fake-volume-directories.ts';
+import type { SimDisk } from './disk.ts';
 import type { SimHost } from './host.ts';
 import type { Ledger } from './ledger.ts';
 import type { SimServer } from './server.ts';
@@ -320,4 +321,43 @@ test('a seed with volumes does the same twice, and brings data to other cells', 
   const [first, second] = [await simulate(options), await simulate(options)];
   expect(second.digest).toBe(first.digest);
   expect(first.lines.join('\n')).toContain('done: has a standby copy');
+});
+
+describe('the snapshot of an update', () => {
+  async function updating() {
+    const world = await volumeScenario();
+    const { folders } = world.home.disk as SimDisk;
+    folders.state.canSnapshot = true;
+    await world.run();
+    /** For each pass of the snapshot: how many containers ran. */
+    const passes: number[] = [];
+    const copy: typeof folders.copy = (...asked) => {
+      passes.push(world.home.engine.running().length);
+      return folders.copy(...asked);
+    };
+    const copyInPasses = folders.copyInPasses.bind({ copy });
+    const begun = vi.spyOn(folders, 'copyInPasses').mockImplementation(copyInPasses);
+    const body = routes.startUpdate.body.parse({ change: { memoryMb: 64 } });
+    const update = () =>
+      world.must((context, call) =>
+        operations.startUpdate(context, { params: { guid: db.guid }, body }, call),
+      );
+    const snapshots = () => world.volume().sets.filter(({ kind }) => kind === 'snapshot');
+    return { ...world, folders, passes, begun, update, snapshots };
+  }
+
+  test('begins while the old instance runs, and ends after its stop', async () => {
+    const { update, until, snapshots, passes, folders } = await updating();
+    await update();
+    await until(() => snapshots().length);
+    expect([passes, folders.sets.size]).toEqual([[1, 0], 2]);
+  });
+
+  test('is made after the stop when its beginning has failed', async () => {
+    const { update, until, snapshots, passes, folders, begun } = await updating();
+    begun.mockRejectedValueOnce(new Error('no room'));
+    await update();
+    await until(() => snapshots().length);
+    expect([passes, folders.sets.size]).toEqual([[0], 2]);
+  });
 });

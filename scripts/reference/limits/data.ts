@@ -2,10 +2,10 @@
 import { lingerMs } from '../../../src/agent/forward/relays.ts';
 import { streamsMax } from '../../../src/agent/links/copy-forward.ts';
 import { deadlineMs as backupCommandMs } from '../../../src/agent/volumes/backups/command.ts';
-import { snapshotEntriesMax } from '../../../src/agent/volumes/copy-sender.ts';
+import { clonesMax } from '../../../src/agent/volumes/core/copy-runs.ts';
 import { avoidMs, dialDeadlineMs } from '../../../src/agent/volumes/direct-line.ts';
 import { copyWaitMs } from '../../../src/agent/volumes/lease.ts';
-import { snapshotPauseMs } from '../../../src/agent/volumes/open.ts';
+import { draftKeptMs, snapshotPauseMs } from '../../../src/agent/volumes/update-snapshots.ts';
 import { clusterLimits } from '../../../src/api/status/cluster-limits.ts';
 import { restFactor } from '../../../src/api/volumes/standby.ts';
 import { pauseBytesPerSecond } from '../../../src/api/volumes/standby-pause.ts';
@@ -32,6 +32,7 @@ export const dataTopics: readonly Topic[] = [
       ['old copies of a volume', count(oldCopiesMax)],
       ['snapshots of a volume', count(snapshotsKept)],
       ['other users pause for a snapshot for at most', time(snapshotPauseMs)],
+      ['a snapshot that was begun for an update waits for it', time(draftKeptMs)],
       ['moves at once. Others wait', count(moveKind.atOnce)],
       [
         'without snapshots, a plan estimates the pause of a refresh at',
@@ -41,10 +42,7 @@ export const dataTopics: readonly Topic[] = [
       ['the time until the next refresh is at least', `${count(restFactor)} times the last pause`],
       ['`skep status` warns when that delays a refresh by', time(graceMs.waiting)],
       ['another cell gets the standby copy when its cell is away for', time(absenceMs)],
-      [
-        'on XFS and btrfs, a refresh pauses only for a snapshot with up to',
-        `${count(snapshotEntriesMax)} files`,
-      ],
+      ['on XFS and btrfs, large files that a refresh sends only once, after its pause', count(clonesMax)],
       ['a move or a restore waits for tasks and `skep cp`', time(workWaitMs)],
       ['a pause waits for `skep cp`', time(copyWaitMs)],
       ['a copy goes through the leader when port 7404 does not answer within', time(dialDeadlineMs)],

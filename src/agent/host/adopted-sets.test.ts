@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { systemClock } from '../../base/node/system-clock.ts';
 import { volumeDirectories } from './volume-directories.ts';
 
 const names = { id: 's1', volumeId: 'v1', domain: 'shop', name: 'data', epoch: 1 };
@@ -13,7 +14,7 @@ async function adopted() {
   const path = join(volume, '_data');
   mkdirSync(path, { recursive: true });
   writeFileSync(join(path, 'rows'), 'all');
-  const open = () => volumeDirectories({ dataDir, clock: { now: () => 0 } });
+  const open = () => volumeDirectories({ dataDir, clock: { ...systemClock, now: () => 0 } });
   await open().adopt(names, { name: 'shop_data', path });
   return { volume, path, folders: open() };
 }

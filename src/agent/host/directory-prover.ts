@@ -1,80 +1,57 @@
 /** Makes the proofs of one directory from its disk. core/copy-proof.ts says what they hold. */
-import { readdir, readFile, readlink } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
-import { inLines, runProgram } from '../../base/run-program.ts';
-import type { Copier } from '../volumes/copier.ts';
-import { Proof, type ProofOptions, proofFormat, wasThere } from '../volumes/core/copy-proof.ts';
-import { mappedInodes, tickMs } from '../volumes/core/copy-survey.ts';
+import type { Copier, Prover } from '../volumes/copier.ts';
+import { Digests, type UnreadFile } from '../volumes/core/copy-proof.ts';
+import type { Listing } from '../volumes/core/listing.ts';
 import { NumberTable } from '../volumes/core/number-table.ts';
-import { fileDigest, forEachFile, pathIn } from './file-digest.ts';
-
-type Take = (entries: string[]) => Promise<void> | void;
-
-/** Whether find has complained only of entries that went away while it walked. */
-export const onlyVanished = (complaint: string): boolean =>
-  /^(.*: (No such file or directory|Not a directory)\n)+$/.test(complaint);
+import { eachDirectory } from '../volumes/each-directory.ts';
+import { digestFiles } from './digest-files.ts';
 
 export const directoryProver =
   (clock: Clock): Copier['prover'] =>
-  async (path, setFolder, isAnew) => {
-    const file = `${setFolder}/digests`;
-    let memory = new NumberTable(isAnew ? undefined : await readFile(file).catch(() => undefined));
+  async (path, setDirectory, isAnew) => {
+    const file = `${setDirectory}/digests`;
+    const digests = new Digests(
+      new NumberTable(isAnew ? undefined : await readFile(file).catch(() => undefined)),
+    );
+    let memory: NumberTable | undefined;
 
-    const walk = async (take: Take, isLive: boolean, signal: AbortSignal): Promise<void> => {
-      const entries: string[] = [];
-      const split = inLines((entry) => entries.push(entry), '\0');
-      const onOutput = (chunk: Buffer) => {
-        split(chunk);
-        return take(entries.splice(0));
-      };
-      const args = [`${path}/`, '-printf', proofFormat];
-      const { status, stderr } = await runProgram('find', args, { clock, signal, onOutput });
-      // The beginning of a long complaint is cut off.
-      if (status !== 0 && !(isLive && onlyVanished(stderr.replace(/^(?!find: ).*\n/, ''))))
-        throw new SkepError('Unavailable', stderr.trim().split('\n').at(-1) || `cannot read ${path}`);
+    const prepare = async (listing: Listing, signal: AbortSignal): Promise<void> => {
+      for await (const directory of eachDirectory(listing, clock, signal)) digests.prepare(directory);
     };
 
-    const prove = async (
-      options: ProofOptions,
-      signal: AbortSignal,
-      snapshot?: { readonly path: string; readonly entries: string[] },
-    ): Promise<string> => {
-      const proof = new Proof(memory, options);
-      const take: Take = (entries) =>
-        forEachFile(
-          entries.flatMap((entry) => proof.add(entry) ?? []),
-          async ({ path: name, size, inode, add }) => {
-            const wanted = snapshot === undefined ? { size, inode } : { size };
-            const digest = await fileDigest(pathIn(snapshot?.path ?? path, name), wanted, signal);
-            if (digest !== undefined) add(digest);
-            else if (!options.isLive) throw changed(name);
-          },
-        );
-      await (snapshot === undefined ? walk(take, options.isLive, signal) : take(snapshot.entries));
-      memory = proof.memory;
-      return proof.text;
+    const read: Prover['read'] = async (files, options, signal) => {
+      const { clones, isLive } = options;
+      async function* unread(): AsyncGenerator<Iterable<UnreadFile>> {
+        for await (const directory of eachDirectory(files, clock, signal))
+          yield digests.unread(directory, options);
+      }
+      const from = { directory: clones ?? path, hasSameInodes: clones === undefined };
+      await digestFiles(from, unread(), { clock, signal }, (one, digest) => {
+        if (digest !== undefined) one.add(digest);
+        else if (!isLive) throw changed(one.path);
+      });
+      if (isLive) await prepare(files, signal);
     };
 
     return {
-      wasThere: (since, name, inode) => wasThere(memory, since, name, inode),
-      async readAhead(since, signal) {
-        // What has just arrived settles in a moment.
-        await clock.sleep(2 * tickMs, signal);
-        await prove({ settledAt: since ?? clock.now() - tickMs, isLive: true }, signal);
+      wasThere: (since, name, inode) => digests.wasThere(since, name, inode),
+      read,
+      async prove(listing, settledAt, signal) {
+        await read(listing, { settledAt, isLive: false }, signal);
+        await prepare(listing, signal);
+        const proof = digests.prove(listing);
+        if (proof === undefined) throw new SkepError('Internal', `a file of ${path} was not read`);
+        memory = digests.memory(listing, settledAt);
+        return proof;
       },
-      async prove(since, pids, signal) {
-        const settledAt = since ?? clock.now() - tickMs;
-        return await prove({ settledAt, isLive: false, mapped: await mappedBy(pids) }, signal);
+      async remember() {
+        // Without it the next copy only reads more.
+        if (memory !== undefined) await writeDurably(file, memory.bytes).catch(() => undefined);
       },
-      async proveLater(settledAt, snapshot, inPause) {
-        const entries: string[] = [];
-        await walk((some) => void entries.push(...some), false, inPause);
-        return (signal) => prove({ settledAt, isLive: false }, signal, { path: snapshot, entries });
-      },
-      // Without it the next copy only reads more.
-      remember: () => writeDurably(file, memory.bytes).catch(() => undefined),
     };
   };
 
@@ -83,18 +60,3 @@ const changed = (path: string): SkepError =>
     'ResourceConflict',
     `${Buffer.from(path, 'latin1').toString()} changed during the copy; does a program of the host write to it?`,
   );
-
-/** The processes of a container are those that share its mounts. */
-export async function mappedBy(pids: readonly number[]): Promise<Set<string>> {
-  const mapped = new Set<string>();
-  const mountsOf = (pid: number | string) => readlink(`/proc/${pid}/ns/mnt`).catch(() => '');
-  const wanted = new Set((await Promise.all(pids.map(mountsOf))).filter((mounts) => mounts !== ''));
-  if (wanted.size === 0) return mapped;
-  const all = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
-  const mounts = await Promise.all(all.map(mountsOf));
-  for (const pid of all.filter((_, place) => wanted.has(mounts[place] ?? ''))) {
-    for (const inode of mappedInodes(await readFile(`/proc/${pid}/maps`, 'latin1').catch(() => '')))
-      mapped.add(inode);
-  }
-  return mapped;
-}

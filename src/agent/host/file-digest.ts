@@ -9,7 +9,8 @@ import type { Spot } from '../volumes/core/copy-content.ts';
 
 /** Linux's O_PATH. It opens neither a device nor a pipe that has taken the place of the file. */
 const onlyPath = 0o10_000_000;
-const chunkBytes = 2 ** 20;
+export const placeFlags = constants.O_RDONLY | onlyPath | constants.O_NOFOLLOW;
+export const chunkBytes = 2 ** 20;
 const sampleBytes = 32 * 1024;
 const [openFile, readBytes] = [promisify(open), promisify(read)];
 
@@ -55,24 +56,33 @@ export function compressedShare(folder: string, { path, inode, at }: Spot): Prom
   });
 }
 
+interface Wanted {
+  readonly size?: number;
+  readonly inode?: string | undefined;
+}
+
+/** @param place was opened with `placeFlags` */
+export function isWanted(place: number, { size, inode }: Wanted): boolean {
+  const facts = fstatSync(place, { bigint: true });
+  const hasSize = size === undefined || Number(facts.size) === size;
+  return facts.isFile() && hasSize && (inode === undefined || inode === `${facts.ino}`);
+}
+
+/** Throws the error of an open, unless it says that the path leads to no file. */
+export function unlessMissing(error: unknown): undefined {
+  if (['ENOENT', 'ENOTDIR', 'ELOOP'].includes(errnoOf(error) ?? '')) return undefined;
+  throw error;
+}
+
 async function withFile<T>(
   path: Buffer,
-  { size, inode }: { readonly size?: number; readonly inode?: string | undefined },
+  wanted: Wanted,
   work: (file: number) => Promise<T>,
 ): Promise<T | undefined> {
-  const place = await openFile(path, constants.O_RDONLY | onlyPath | constants.O_NOFOLLOW).catch(
-    (error: unknown) => {
-      if (!['ENOENT', 'ENOTDIR', 'ELOOP'].includes(errnoOf(error) ?? '')) throw error;
-    },
-  );
+  const place = await openFile(path, placeFlags).catch(unlessMissing);
   if (place === undefined) return undefined;
   try {
-    const facts = fstatSync(place, { bigint: true });
-    const isSame =
-      facts.isFile() &&
-      (size === undefined || Number(facts.size) === size) &&
-      (inode ?? `${facts.ino}`) === `${facts.ino}`;
-    if (!isSame) return undefined;
+    if (!isWanted(place, wanted)) return undefined;
     const file = await openFile(`/proc/self/fd/${place}`, 'r');
     return await work(file).finally(() => closeSync(file));
   } finally {

@@ -14,9 +14,12 @@ import { SkepError } from '../../base/core/errors.ts';
 import { yieldToContainers } from '../../base/cpu-share.ts';
 import type { Copier, Line } from '../volumes/copier.ts';
 import { isWorthCompressing } from '../volumes/core/copy-content.ts';
-import { type CopyRun, coarseTickMs, entryFormat, Surveyor } from '../volumes/core/copy-survey.ts';
-import { directoryProver, mappedBy, onlyVanished } from './directory-prover.ts';
+import type { CopyRun } from '../volumes/core/copy-runs.ts';
+import { coarseTickMs } from '../volumes/core/listing.ts';
+import { cloneChanges, makeNames } from './clone-changes.ts';
+import { directoryProver } from './directory-prover.ts';
 import { compressedShare, forEachFile } from './file-digest.ts';
+import { listDirectory } from './list-directory.ts';
 
 const [partial, vanished] = [23, 24];
 /** What rsync says about a file that shrinks, or a path that changes, while it reads. The next pass sends those again. */
@@ -28,7 +31,6 @@ const frameBytes = 256 * 1024;
 
 /** Without `--modify-window=-1` rsync misses a file that changes twice in one second. */
 const always = [
-  '-lptgoDAX',
   '--numeric-ids',
   '--force',
   '--no-whole-file',
@@ -66,25 +68,16 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
       requireSuccess(await start('sync', ['--file-system', path], { env, clock }, signal).ended);
       return at;
     },
-    async survey(path, { pids = [], ...options }, signal) {
-      const surveyor = new Surveyor({ ...options, mapped: await mappedBy(pids) });
-      const args = [`${path}/`, '-printf', entryFormat];
-      const { child, ended } = start('find', args, { env, clock, stdio: ['ignore', 'pipe', 'pipe'] }, signal);
-      let rest = '';
-      child.stdout?.setEncoding('latin1').on('data', (text: string) => {
-        const entries = (rest + text).split('\0');
-        rest = entries.pop() ?? '';
-        for (const entry of entries) surveyor.add(entry);
-      });
-      const end = await ended;
-      const haveVanished = onlyVanished(end.complaint) && surveyor.survey.entries > 0;
-      if (!(options.isLive === true && haveVanished)) requireSuccess(end);
-      return surveyor.survey;
-    },
+    list: (path, options, signal) => listDirectory(clock, path, options, signal),
     prover: directoryProver(clock),
+    clone: (from, to, changes, source, signal) =>
+      cloneChanges({ from, to, changes, source, isLive: false }, { clock, signal }),
     send: (path, run, line, signal) =>
       withFlags(run, async (flags) => {
-        const args = [...flags, ...(await compression(path, run)), shell, `${path}/`, 'cell::set/'];
+        const from = run.keeps
+          ? await makeNames(`${path}.names`, run.paths ?? [], run.keeps, { clock, signal })
+          : path;
+        const args = [...flags, ...(await compression(path, run)), shell, `${from}/`, 'cell::set/'];
         const { child, ended } = start(
           'rsync',
           args,
@@ -143,13 +136,15 @@ function withFlags(run: CopyRun, work: (flags: string[]) => Promise<void>): Prom
     // rsync would take a name that begins with "#" or ";" for a comment.
     if (run.paths !== undefined)
       await fs.writeFile(list, run.paths.map((one) => `./${one}\0`).join(''), 'latin1');
-    await work([...always, ...flagsOf(run, list), ...holeFlags(run)]);
+    await work([...always, ...flagsOf(run, list), ...sizeFlags(run)]);
   });
 }
 
-function flagsOf({ paths, byContent, hasLinks, isLive }: CopyRun, list: string): string[] {
+function flagsOf({ paths, byContent, hasLinks, isLive, keeps }: CopyRun, list: string): string[] {
   const some = [`--files-from=${list}`, '--from0', '--dirs', ...(isLive ? ['--ignore-missing-args'] : [])];
+  if (keeps !== undefined) return [...some, '--delete', '--existing', '--ignore-existing'];
   return [
+    '-lptgoDAX',
     ...(paths === undefined ? ['--recursive'] : some),
     ...(paths === undefined || !byContent ? ['--delete'] : []),
     ...(isLive ? ['--ignore-errors'] : []),
@@ -162,9 +157,10 @@ function flagsOf({ paths, byContent, hasLinks, isLive }: CopyRun, list: string):
  * A huge file with holes may appear after the survey of a live pass, and would fill the disk. It has changed then, so
  * the next pass sends it.
  */
-function holeFlags({ content, isLive }: CopyRun): string[] {
-  if (content === undefined || content.hasHoles) return ['--sparse'];
-  return isLive ? [`--max-size=${2 * content.largestBytes + 2 ** 24}`] : [];
+function sizeFlags({ content, isLive, maxBytes = Infinity }: CopyRun): string[] {
+  const isSparse = content === undefined || content.hasHoles;
+  const limit = Math.min(maxBytes, isLive && !isSparse ? 2 * content.largestBytes + 2 ** 24 : Infinity);
+  return [...(isSparse ? ['--sparse'] : []), ...(limit === Infinity ? [] : [`--max-size=${limit}`])];
 }
 
 /**

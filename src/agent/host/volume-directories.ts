@@ -14,7 +14,8 @@ import { renameDurably, syncDirectory, writeDurably } from '../../base/durable.t
 import { drawnIdSchema } from '../../model/volume.ts';
 import { type SetLabel, type SetNames, setLabelSchema } from '../volumes/core/set-label.ts';
 import { keepsAge } from '../volumes/core/set-state.ts';
-import type { VolumeDirectories, VolumeDisk } from '../volumes/directories.ts';
+import type { LocalCopy, VolumeDirectories, VolumeDisk } from '../volumes/directories.ts';
+import { DiskCopy } from './disk-copy.ts';
 
 const labelName = 'set.json';
 /** It shows that the right disk is mounted. */
@@ -33,7 +34,7 @@ interface Options {
   readonly dataDir: string;
   /** Absent: `volumes` in the data directory. */
   readonly volumeDir?: string | undefined;
-  readonly clock: Pick<Clock, 'now'>;
+  readonly clock: Clock;
 }
 
 /** It creates nothing before the first set. */
@@ -121,11 +122,14 @@ class DiskFolders implements VolumeDirectories {
   }
 
   async copy(from: string, to: string, call: Call & { readonly isSnapshot: boolean }): Promise<void> {
-    await this.#existing(from);
-    if ((await this.#existing(to)).isComplete)
-      throw new SkepError('InvalidStateTransition', `set ${to} is complete, so nothing is copied into it`);
+    await this.#requireCopyable(from, to);
     const reflink = `--reflink=${call.isSnapshot ? 'always' : 'never'}`;
     await run('cp', ['-a', reflink, '-T', `${this.pathOf(from)}/`, this.pathOf(to)], call.signal);
+  }
+
+  async copyInPasses(from: string, to: string, isSnapshot: boolean): Promise<LocalCopy> {
+    await this.#requireCopyable(from, to);
+    return new DiskCopy(this.#options.clock, this.pathOf(from), this.pathOf(to), isSnapshot);
   }
 
   moveAside(id: string, below: string, { signal }: Call): Promise<string> {
@@ -172,10 +176,13 @@ class DiskFolders implements VolumeDirectories {
       await this.#requireMounted();
       let path = this.root;
       while ((await orMissing(fs.stat(path))) === undefined) path = dirname(path);
-      const [{ bavail, blocks, bsize, type }, { dev }] = await Promise.all([fs.statfs(path), fs.stat(path)]);
+      const [{ bavail, blocks, bsize, type, ffree }, { dev }] = await Promise.all([
+        fs.statfs(path),
+        fs.stat(path),
+      ]);
       if (this.#probed?.device !== dev) this.#probed = { device: dev, canSnapshot: canReflink(path, type) };
       const canSnapshot = await this.#probed.canSnapshot;
-      return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, canSnapshot };
+      return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, freeInodes: ffree, canSnapshot };
     });
   }
 
@@ -215,6 +222,12 @@ class DiskFolders implements VolumeDirectories {
     const label = await this.read(id);
     if (label !== undefined) return label;
     throw new SkepError('ResourceNotFound', `${this.pathOf(id)} or its ${labelName} is missing`);
+  }
+
+  async #requireCopyable(from: string, to: string): Promise<void> {
+    await this.#existing(from);
+    if ((await this.#existing(to)).isComplete)
+      throw new SkepError('InvalidStateTransition', `set ${to} is complete, so nothing is copied into it`);
   }
 
   async #write({ id, ...label }: Omit<SetLabel, 'at'>, at = this.#options.clock.now()): Promise<void> {

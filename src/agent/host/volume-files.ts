@@ -1,18 +1,12 @@
-/** Reads and writes the files of a set for backups, exports and imports, with GNU tar, find and rsync. */
+/** Reads and writes the files of a set for backups, exports and imports, with GNU tar and find. */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
 import { inLines, type ProgramOptions, runProgram } from '../../base/run-program.ts';
 import type { VolumeFiles } from '../volumes/backups/ports.ts';
-import {
-  hiddenChanges,
-  recentFormat,
-  runsFor,
-  type SurveyOptions,
-  tickMs,
-} from '../volumes/core/copy-survey.ts';
+import { tickMs, totalsOf } from '../volumes/core/listing.ts';
 import { programFailure, tarFlags } from '../volumes/core/tar-text.ts';
-import { copyOnHost, rsyncCopier } from './rsync-copier.ts';
+import { listDirectory } from './list-directory.ts';
 import { shiftOwners } from './shift-owners.ts';
 import { unpack } from './tar-import.ts';
 
@@ -46,19 +40,8 @@ export function volumeFiles(clock: Clock): VolumeFiles {
       if (end.status !== 0 && (stderr !== '' || end.status !== 1))
         throw programFailure('find', { ...end, stderr });
     },
-    async hidesChanges(folder, since, signal) {
-      const isHidden = hiddenChanges(since, clock.now());
-      let hides = false;
-      const onOutput = inLines((entry) => {
-        hides ||= isHidden(entry);
-      }, '\0');
-      await run(['find', `${folder}/`, '-newerct', after(since), '-printf', recentFormat], {
-        onOutput,
-        signal,
-      });
-      return hides;
-    },
-    mirror: (from, to) => mirror(clock, from, to),
+    count: async (folder, signal) =>
+      totalsOf((await listDirectory(clock, folder, { isLive: true }, signal)).listing),
     pack: (folder, onOutput, signal) =>
       run(['tar', '--create', '--format=posix', '--sparse', '--record-size=64K', ...tarFlags, '.'], {
         cwd: folder,
@@ -67,20 +50,6 @@ export function volumeFiles(clock: Clock): VolumeFiles {
       }),
     unpack: (folder, archive, signal) => unpack(folder, archive, { clock, signal }),
     shiftOwners,
-  };
-}
-
-function mirror(clock: Clock, from: string, to: string): ReturnType<VolumeFiles['mirror']> {
-  const copier = rsyncCopier(clock);
-  let last: Pick<SurveyOptions, 'since' | 'known'> = { since: 0 };
-  let hasLinks = false;
-  return async (isLive, signal) => {
-    const since = isLive ? await copier.flush(from, signal) : last.since;
-    const survey = await copier.survey(from, { ...last, isLive }, signal);
-    hasLinks ||= survey.hasLinks;
-    for (const run of runsFor(survey))
-      await copyOnHost(from, to, { ...run, hasLinks, isLive }, clock, signal);
-    last = { since, known: survey.folders };
   };
 }
 

@@ -51,6 +51,11 @@ export class CellVolumes {
     return all.filter(({ state }) => state === 'running');
   }
 
+  /** Whether a container that mounts one of the volumes runs. */
+  async isInUse(volumeIds: readonly string[], signal: AbortSignal): Promise<boolean> {
+    return (await Promise.all(volumeIds.map((id) => this.mounting(id, signal)))).flat().length > 0;
+  }
+
   /**
    * Runs the work while all containers that mount the volumes are paused, and none starts. Throws `PauseTooLong`.
    * There is no limit when no container runs.

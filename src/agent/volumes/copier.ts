@@ -1,5 +1,8 @@
 /** The interface to the programs that copy a directory to another host. agent/host/rsync-copier.ts implements it. */
-import type { CopyRun, Survey, SurveyOptions } from './core/copy-survey.ts';
+import type { Changes } from './core/changes.ts';
+import type { Proof, ReadOptions } from './core/copy-proof.ts';
+import type { CopyRun } from './core/copy-runs.ts';
+import type { Listing } from './core/listing.ts';
 
 /** The connection between one `send` and one `receive`. */
 export interface Line {
@@ -11,23 +14,38 @@ export interface Line {
   end(): Promise<void>;
 }
 
-/**
- * Makes the proofs of one directory. `settledAt`: each change from this time on shows in the ctime of a file. Undefined: only
- * copies write to the directory, and none runs now.
- */
+export interface Listed {
+  readonly listing: Listing;
+  /** Inodes of files that a process has mapped for writing. */
+  readonly mapped: ReadonlySet<string>;
+  /** When the listing began, by both clocks. */
+  readonly begunAt: { readonly now: number; readonly monotonic: number };
+}
+
+export interface ListOptions {
+  /** With the last listing of the same directory, it takes little more than to stat each file. */
+  readonly before?: Listed | undefined;
+  /** `true`: programs write meanwhile, so files may vanish. */
+  readonly isLive?: boolean | undefined;
+  /** A process of each container that uses the directory. */
+  readonly pids?: readonly number[] | undefined;
+}
+
+/** Makes the proofs of one directory. */
 export interface Prover {
   /** Whether this very directory was at this path in every proof since that time. */
   wasThere(since: number, path: string, inode: string): boolean;
-  /** Reads the settled files while programs write, so that a proof need not. */
-  readAhead(settledAt: number | undefined, signal: AbortSignal): Promise<void>;
-  /** The same text for directories that hold the same. Nothing may write meanwhile. */
-  prove(settledAt: number | undefined, pids: readonly number[], signal: AbortSignal): Promise<string>;
-  /** Lists the directory now, in a pause. The result makes the proof of that moment, with the content of the snapshot. */
-  proveLater(
-    settledAt: number,
-    snapshot: string,
+  /**
+   * Reads those of these files whose content it does not know, so that a proof need not.
+   * @param options `clones`: the directory that holds them in place of the prover's own
+   */
+  read(
+    files: Listing,
+    options: ReadOptions & { readonly clones?: string },
     signal: AbortSignal,
-  ): Promise<(signal: AbortSignal) => Promise<string>>;
+  ): Promise<void>;
+  /** Programs may run again, if `read` has got each file that had changed when this was listed. */
+  prove(listing: Listing, settledAt: number, signal: AbortSignal): Promise<Proof>;
   /** Keeps what the last proof has read for the next prover of the set. */
   remember(): Promise<void>;
 }
@@ -37,21 +55,18 @@ export interface Copier {
   /** Throws `InvalidConfig` when a program is missing. */
   check(signal: AbortSignal): Promise<void>;
   /**
-   * Writes the data of the directory to the disk. Each change from the returned time on shows in a survey, also one through
+   * Writes the data of the directory to the disk. Each change from the returned time on shows in a ctime, also one through
    * a shared mapping.
    */
   flush(path: string, signal: AbortSignal): Promise<number>;
-  /** @param pids a process of each container that uses the directory. Files that they map count as changed */
-  survey(
-    path: string,
-    options: Omit<SurveyOptions, 'mapped'> & { readonly pids?: readonly number[] },
-    signal: AbortSignal,
-  ): Promise<Survey>;
+  list(path: string, options: ListOptions, signal: AbortSignal): Promise<Listed>;
   /**
    * @param setFolder holds the label of the set, and what its provers remember
    * @param isAnew it trusts nothing that earlier provers have read
    */
   prover(path: string, setFolder: string, isAnew: boolean): Promise<Prover>;
+  /** Puts the changed files into an empty directory, where they share their blocks with the originals. */
+  clone(from: string, to: string, changes: Changes, source: Listing, signal: AbortSignal): Promise<void>;
   send(path: string, run: CopyRun, line: Line, signal: AbortSignal): Promise<void>;
   /** Writes only inside `path`, whatever the sender says. */
   receive(path: string, line: Line, signal: AbortSignal): Promise<void>;

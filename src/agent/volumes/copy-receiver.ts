@@ -3,19 +3,20 @@ import type { ReceiveAsk } from '../../api/volumes/copy-asks.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import type { CopyMessageOf } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { Prover } from './copier.ts';
+import type { Listed, Prover } from './copier.ts';
 import { beside, type Copying } from './copy-sender.ts';
+import { tickMs, totalsOf } from './core/listing.ts';
 import type { ReceivingLine } from './direct-line.ts';
 
 type Wanted = ReceiveAsk['sets'][number];
-type Target = Wanted & { readonly path: string; readonly prover: Prover };
+type Target = Wanted & { readonly path: string; readonly prover: Prover; listed?: Listed };
 
 /** A copy must not fill the disk that other volumes live on. */
 const reserveOf = (totalBytes: number): number => Math.min(2 ** 30, totalBytes / 20);
 
 export async function receiveVolumes(
   copying: Copying,
-  { sets, images, listenAt }: ReceiveAsk,
+  { sets, images, listenAt, isStandby }: ReceiveAsk,
 ): Promise<void> {
   const { volumes, copier, wire, signal } = copying;
   const { folders } = volumes;
@@ -32,7 +33,7 @@ export async function receiveVolumes(
   const direct = listenAt === undefined ? undefined : await copying.direct?.listen(listenAt, signal);
   try {
     await wire.send({ kind: 'ready', sets: ready, direct: direct && { port: direct.port, key: direct.key } });
-    await obey(copying, targets, direct);
+    await obey(copying, targets, direct, isStandby !== true);
   } finally {
     direct?.close();
   }
@@ -42,17 +43,18 @@ async function obey(
   copying: Copying,
   targets: readonly Target[],
   direct: ReceivingLine | undefined,
+  readsAhead: boolean,
 ): Promise<void> {
   const { volumes, copier, wire, signal } = copying;
   const next = () => wire.receive('run', 'flush', 'complete');
   let order = await next();
   for (; order.kind !== 'complete'; order = await next()) {
     if (order.kind === 'flush') {
-      for (const { path, prover } of targets) {
+      for (const target of targets) {
         await beside(
           signal,
-          (inner) => copier.flush(path, inner),
-          (inner) => prover.readAhead(undefined, inner),
+          (inner) => copier.flush(target.path, inner),
+          async (inner) => readsAhead && (await readAhead(copying, target, inner)),
         );
       }
       await wire.send({ kind: 'flushed' });
@@ -70,18 +72,26 @@ async function obey(
   for (const { prover } of targets) await prover.remember();
 }
 
+/** So the comparison reads only what the last pass brings. */
+async function readAhead({ copier, clock }: Copying, target: Target, signal: AbortSignal): Promise<void> {
+  // What has just arrived settles in a moment.
+  await clock.sleep(2 * tickMs, signal);
+  const settledAt = clock.now() - tickMs;
+  target.listed = await copier.list(target.path, { before: target.listed }, signal);
+  await target.prover.read(target.listed.listing, { settledAt, isLive: true }, signal);
+}
+
 /** A set that differs stays incomplete. So the next try compares all of its content. */
 async function compare(
-  { copier, signal }: Copying,
-  { name, path, prover }: Target,
+  { copier, clock, signal }: Copying,
+  { name, path, prover, listed: before }: Target,
   proof: string | undefined,
   fingerprint: string | undefined,
 ): Promise<void> {
-  const isSame =
-    proof === undefined
-      ? (await copier.survey(path, { since: 0 }, signal)).fingerprint === fingerprint
-      : (await prover.prove(undefined, [], signal)) === proof;
-  if (isSame) return;
+  const settledAt = clock.now() - tickMs;
+  const { listing } = await copier.list(path, { before }, signal);
+  const own = await prover.prove(listing, settledAt, signal);
+  if (proof === undefined ? own.fingerprint === fingerprint : own.text === proof) return;
   throw new SkepError(
     'ResourceConflict',
     `the copy of ${name} differs from the original; does a program of the host write to it?`,
@@ -108,11 +118,8 @@ async function prepare(copying: Copying, sets: readonly Wanted[]): Promise<CopyM
     for (const id of ids) {
       const label = id === undefined ? undefined : await folders.read(id);
       if (label?.volumeId !== volumeId) continue;
-      const { bytes, hasLinks, changedAt } = await copier.survey(
-        folders.pathOf(label.id),
-        { since: 0 },
-        signal,
-      );
+      const { listing } = await copier.list(folders.pathOf(label.id), {}, signal);
+      const { diskBytes: bytes, hasLinks, changedAt } = totalsOf(listing);
       return { id: label.id, bytes, hasLinks, isAsProved: label.isComplete && changedAt <= label.at };
     }
     return undefined;

@@ -5,11 +5,13 @@ import type { CopyMessageOf, CopyWire } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { CellContext } from '../cell-context.ts';
-import type { Copier, Prover } from './copier.ts';
-import { isWorthAnotherPass, runsFor, type Survey } from './core/copy-survey.ts';
+import type { Copier, Listed } from './copier.ts';
+import { CopySource } from './copy-source.ts';
+import { afterPasses, type CopyRun, isWorthAnotherPass, type LivePass } from './core/copy-runs.ts';
+import { totalsOf } from './core/listing.ts';
 import type { DirectLines, SendingLine } from './direct-line.ts';
 import type { ImageFiles } from './image-files.ts';
-import { PauseTooLong } from './pauses.ts';
+import { PauseTooLong, pidsOf } from './pauses.ts';
 
 export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> {
   readonly images: Pick<CellContext['images'], 'ensure'>;
@@ -21,24 +23,7 @@ export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> 
   readonly signal: AbortSignal;
 }
 
-/** A snapshot of more files takes longer than to send those that changed. */
-export const snapshotEntriesMax = 5_000;
-
-interface Source {
-  readonly volume: SendAsk['volumes'][number];
-  readonly path: string;
-  /** Its place in the lists of the messages. */
-  readonly set: number;
-  /** The receiver has every change before this time. */
-  since: number;
-  known?: Survey['folders'];
-  hasLinks: boolean;
-  readonly prover: Prover;
-}
-
-type Surveyed = readonly (readonly [Source, Survey])[];
-type Proved = { readonly surveyed: Surveyed; readonly proofs: readonly string[] };
-type Last<T = Proved> = Pick<CopyMessageOf<'sent'>, 'at' | 'pausedMs'> & { readonly result: T };
+type Moment = Pick<CopyMessageOf<'sent'>, 'at' | 'pausedMs'>;
 
 /** Runs the work inside all the wrappers. */
 export function inAll<T, R>(
@@ -67,112 +52,176 @@ export function sendVolumes(copying: Copying, ask: SendAsk): Promise<void> {
   return inAll(
     ask.volumes,
     ({ data }, work) => copying.volumes.using(data, work),
-    () => new Sender(copying).serve(ask),
+    () => new Sender(copying, ask).serve(),
   );
 }
 
 class Sender {
   readonly #copying: Copying;
-  readonly #sources: Source[] = [];
-  #isHomeChecked = false;
+  readonly #ask: SendAsk;
+  /** In the order of the lists in the messages. */
+  readonly #sources: CopySource[] = [];
+  /** The pause only clones the changed files, and they are sent after it. */
+  #byClones = false;
   #direct: SendingLine | undefined;
+  #passes: LivePass[] = [];
+  #sentBytes = 0;
 
-  constructor(copying: Copying) {
+  constructor(copying: Copying, ask: SendAsk) {
     this.#copying = copying;
+    this.#ask = ask;
   }
 
-  async serve(ask: SendAsk): Promise<void> {
-    const { volumes, copier, wire, signal } = this.#copying;
-    this.#isHomeChecked = ask.isHomeChecked === true;
-    await copier.check(signal);
-    const sizes: Survey[] = [];
-    for (const volume of ask.volumes)
-      sizes.push(await copier.survey(await volumes.dataPath(volume), { since: 0, isLive: true }, signal));
-    const isSmall = sizes.reduce((sum, { entries }) => sum + entries, 0) <= snapshotEntriesMax;
-    const canSnapshot = await Promise.all(ask.volumes.map(({ data }) => volumes.canSnapshot(data)));
-    const bySnapshot = ask.maySnapshot && isSmall && canSnapshot.every(Boolean);
-    await wire.send({ kind: 'offer', bytes: sizes.map(({ bytes }) => bytes) });
-    const { sets, direct } = await wire.receive('targets');
-    for (const [set, volume] of ask.volumes.entries()) {
-      const { since = 0, hasLinks = true } = sets[set] ?? {};
-      const path = volumes.folders.pathOf(volume.data);
-      const prover = await copier.prover(path, `${volumes.folders.root}/${volume.data}`, since === 0);
-      this.#sources.push({ volume, path, set, since, hasLinks, prover });
-    }
+  async serve(): Promise<void> {
+    const { wire, signal } = this.#copying;
+    const direct = await this.#offer();
     this.#direct = direct && (await this.#copying.direct?.dial(direct, wire, signal));
-    await this.#obey(bySnapshot).finally(() => this.#direct?.close());
+    await this.#obey().finally(() => this.#direct?.close());
   }
 
-  async #obey(bySnapshot: boolean): Promise<void> {
+  /** Tells the sizes, and learns what the receiver has. Returns where that listens. */
+  async #offer(): Promise<CopyMessageOf<'targets'>['direct']> {
+    const { volumes, copier, clock, wire, signal } = this.#copying;
+    await copier.check(signal);
+    const offered: { data: string; path: string; listed: Listed }[] = [];
+    for (const volume of this.#ask.volumes) {
+      const path = await volumes.dataPath(volume);
+      offered.push({ data: volume.data, path, listed: await copier.list(path, { isLive: true }, signal) });
+    }
+    const canSnapshot = await Promise.all(offered.map(({ data }) => volumes.canSnapshot(data)));
+    this.#byClones = this.#ask.maySnapshot && canSnapshot.every(Boolean);
+    await wire.send({
+      kind: 'offer',
+      bytes: offered.map(({ listed }) => totalsOf(listed.listing).diskBytes),
+    });
+    const { sets, direct } = await wire.receive('targets');
+    for (const [set, { data, path, listed }] of offered.entries()) {
+      const { since = 0, hasLinks = true } = sets[set] ?? {};
+      const prover = await copier.prover(path, `${volumes.folders.root}/${data}`, since === 0);
+      const send = (from: string, run: CopyRun, inner: AbortSignal) => this.#send(set, from, run, inner);
+      this.#sources.push(new CopySource({ copier, clock, path, prover, listed, since, hasLinks, send }));
+    }
+    return direct;
+  }
+
+  async #obey(): Promise<void> {
     const { wire } = this.#copying;
     let order = await wire.receive('live', 'last');
     for (; order.kind === 'live'; order = await wire.receive('live', 'last')) {
-      if (!bySnapshot) await this.#livePasses();
+      for (this.#passes = []; isWorthAnotherPass(this.#passes); ) await this.#livePass();
       await wire.send({ kind: 'passed', since: this.#sources.map(({ since }) => since) });
     }
-    await this.#last(order.pauseLimitMs, bySnapshot);
-  }
-
-  async #livePasses(): Promise<void> {
-    const { wire, clock, signal } = this.#copying;
-    for (const tookMs: number[] = []; isWorthAnotherPass(tookMs); ) {
-      const begunAt = clock.monotonic();
-      await wire.send({ kind: 'pass' });
-      const since = await this.#flush();
-      const surveyed = await this.#survey(true, [], signal);
-      await beside(
-        signal,
-        (inner) => this.#send(surveyed, true, inner),
-        (inner) => this.#each(({ prover }) => prover.readAhead(since, inner)),
-      );
-      // Otherwise the last pass would wait for the disk of the receiver.
-      await wire.send({ kind: 'flush' });
-      await wire.receive('flushed');
-      for (const [source, { folders }] of surveyed) Object.assign(source, { since, known: folders });
-      tookMs.push(clock.monotonic() - begunAt);
-    }
-  }
-
-  async #last(limitMs: number | undefined, bySnapshot: boolean): Promise<void> {
-    const { wire } = this.#copying;
-    let last: Last;
-    try {
-      if (limitMs === undefined) last = await this.#whileStopped();
-      else if (bySnapshot) last = await this.#bySnapshot(limitMs);
-      else last = await this.#whilePaused(limitMs, (signal, pids) => this.#rest(pids, signal));
-    } catch (error) {
-      if (!(error instanceof PauseTooLong)) throw error;
-      return await wire.send({ kind: 'late', pausedMs: error.pausedMs });
-    }
-    // After a move, this data is the source of no other copy.
-    if (limitMs !== undefined) await this.#each(({ prover }) => prover.remember());
-    const { surveyed, proofs } = last.result;
-    const sets = surveyed.map(([{ set, since }, { fingerprint, bytes }]) => ({
-      fingerprint,
-      proof: proofs[set],
-      bytes,
-      since,
-    }));
-    await wire.send({ kind: 'sent', at: last.at, pausedMs: last.pausedMs, sets });
-  }
-
-  async #rest(pids: readonly number[], signal: AbortSignal): Promise<Proved> {
-    const surveyed = await this.#survey(false, pids, signal);
-    const proofs = await beside(
-      signal,
-      (inner) => this.#send(surveyed, false, inner),
-      (inner) => this.#each(({ prover, since }) => prover.prove(since, pids, inner)),
+    const limitMs = order.pauseLimitMs;
+    await wire.send(
+      limitMs === undefined ? await this.#lastWhileStopped() : await this.#lastInPause(limitMs),
     );
-    return { surveyed, proofs };
   }
 
-  #whileStopped(): Promise<Last> {
+  async #livePass(): Promise<void> {
+    const { wire, clock, signal } = this.#copying;
+    const [begunAt, bytesBefore] = [clock.monotonic(), this.#sentBytes];
+    const heldSince = Math.min(...this.#sources.map(({ since }) => since));
+    await wire.send({ kind: 'pass' });
+    const since = await this.#flush();
+    const flushedAt = clock.monotonic();
+    await this.#each((source) => source.findChanges({ isLive: true }, signal));
+    if (this.#byClones) await this.#each((source) => source.leaveLargeFiles(signal));
+    await beside(
+      signal,
+      (inner) => this.#each((source) => source.sendChanges(true, inner)),
+      (inner) => this.#each((source) => source.readAhead(since, inner)),
+    );
+    const copiedMs = clock.monotonic() - flushedAt;
+    // Otherwise the last pass would wait for the disk of the receiver.
+    await wire.send({ kind: 'flush' });
+    await wire.receive('flushed');
+    for (const source of this.#sources) source.endPass(since);
+    const periodMs = heldSince === 0 ? undefined : since - heldSince;
+    const sentBytes = this.#sentBytes - bytesBefore;
+    this.#passes.push({ tookMs: clock.monotonic() - begunAt, copiedMs, sentBytes, periodMs });
+  }
+
+  /** After a move, this data is the source of no other copy. So its provers remember nothing. */
+  #lastWhileStopped(): Promise<CopyMessageOf<'sent'>> {
     const { volumes, clock, signal } = this.#copying;
     const work = async () => {
-      if (!this.#isHomeChecked) await this.#refuseJoined();
-      return { at: clock.now(), pausedMs: 0, result: await this.#rest([], signal) };
+      if (this.#ask.isHomeChecked !== true) await this.#refuseJoined();
+      const at = clock.now();
+      await this.#sendRest([], signal);
+      return await this.#prove({ at, pausedMs: 0 });
     };
     return inAll(this.#volumeIds, (id, inner) => volumes.whileStopped(id, signal, inner), work);
+  }
+
+  async #lastInPause(limitMs: number): Promise<CopyMessageOf<'sent' | 'late'>> {
+    const expectedMs = this.#byClones ? undefined : await this.#passUntilItFits(limitMs);
+    if (expectedMs !== undefined) return { kind: 'late', pausedMs: 0, expectedMs };
+    let moment: Moment;
+    try {
+      if (this.#byClones) moment = await this.#cloneAndSendRest(limitMs);
+      else moment = await this.#whilePaused(limitMs, (pids, inTime) => this.#sendRest(pids, inTime));
+    } catch (error) {
+      if (!(error instanceof PauseTooLong)) throw error;
+      return { kind: 'late', pausedMs: error.pausedMs };
+    }
+    const sent = await this.#prove(moment);
+    await this.#each((source) => source.remember());
+    return sent;
+  }
+
+  /** Returns how long the pause would take, if no pass comes near the limit. A pause of nobody has no limit. */
+  async #passUntilItFits(limitMs: number): Promise<number | undefined> {
+    const { volumes, signal } = this.#copying;
+    if (afterPasses(this.#passes, limitMs) === 'pause' || !(await volumes.isInUse(this.#volumeIds, signal)))
+      return undefined;
+    while (afterPasses(this.#passes, limitMs) === 'pass') await this.#livePass();
+    return afterPasses(this.#passes, limitMs) === 'pause' ? undefined : this.#passes.at(-1)?.copiedMs;
+  }
+
+  async #sendRest(pids: readonly number[], signal: AbortSignal): Promise<void> {
+    await this.#each((source) => source.findChanges({ pids }, signal));
+    await beside(
+      signal,
+      (inner) => this.#each((source) => source.sendChanges(false, inner)),
+      (inner) => this.#each((source) => source.readChanges(inner)),
+    );
+  }
+
+  /** The sets with the clones stay incomplete, so the cell removes those that a crash leaves behind. */
+  async #cloneAndSendRest(limitMs: number): Promise<Moment> {
+    const { volumes, rng, signal } = this.#copying;
+    const { folders } = volumes;
+    const sets = this.#ask.volumes.map(({ data }) => ({ data, id: randomName(rng, 16) }));
+    const clonesOf = (source: CopySource) => folders.pathOf(sets[this.#sources.indexOf(source)]?.id ?? '');
+    const work = async (): Promise<Moment> => {
+      for (const { data, id } of sets) {
+        const label = await folders.read(data);
+        if (label !== undefined) await folders.begin({ ...label, id });
+      }
+      // A clone first writes the dirty pages of its file, and that should not happen in the pause.
+      await this.#flush();
+      const moment = await this.#whilePaused(limitMs, async (pids, inTime) => {
+        await this.#each((source) => source.findChanges({ pids }, inTime));
+        await this.#each((source) => source.cloneChanges(clonesOf(source), inTime));
+      });
+      await beside(
+        signal,
+        (inner) => this.#each((source) => source.sendClones(clonesOf(source), inner)),
+        (inner) => this.#each((source) => source.readChanges(inner, clonesOf(source))),
+      );
+      return moment;
+    };
+    try {
+      return await inAll(sets, ({ id }, inner) => volumes.using(id, inner), work);
+    } finally {
+      const anyway = { signal: new AbortController().signal };
+      await Promise.allSettled(sets.map(({ id }) => folders.remove(id, anyway)));
+    }
+  }
+
+  async #prove({ at, pausedMs }: Moment): Promise<CopyMessageOf<'sent'>> {
+    const sets = await this.#each((source) => source.prove(this.#copying.signal));
+    return { kind: 'sent', at, pausedMs, sets };
   }
 
   /** An older cell would start empty on such a directory. It may join only as its container stops, so this comes late. */
@@ -186,57 +235,19 @@ class Sender {
   }
 
   /** One pause for all volumes, because a program may need them as they were at one moment. */
-  #whilePaused<T>(
+  #whilePaused(
     limitMs: number,
-    work: (signal: AbortSignal, pids: number[]) => Promise<T>,
-  ): Promise<Last<T>> {
+    work: (pids: number[], signal: AbortSignal) => Promise<void>,
+  ): Promise<Moment> {
     const { volumes, signal } = this.#copying;
     return volumes.whilePaused(this.#volumeIds, { limitMs, signal }, (inTime, all) =>
-      work(
-        inTime,
-        all.map(({ pid }) => pid),
-      ),
+      work(pidsOf(all), inTime),
     );
-  }
-
-  /** The snapshots stay incomplete, so the cell removes those that a crash leaves behind. */
-  async #bySnapshot(limitMs: number): Promise<Last> {
-    const { volumes, rng, signal } = this.#copying;
-    const { folders } = volumes;
-    const snapshots = this.#sources.map(({ volume }) => ({ volume, id: randomName(rng, 16) }));
-    const work = async (): Promise<Last> => {
-      for (const { volume, id } of snapshots) {
-        const label = await folders.read(volume.data);
-        if (label !== undefined) await folders.begin({ ...label, id });
-      }
-      const since = await this.#flush();
-      const paths = snapshots.map(({ id }) => folders.pathOf(id));
-      const last = await this.#whilePaused(limitMs, async (inTime, pids) => {
-        for (const { volume, id } of snapshots)
-          await folders.copy(volume.data, id, { isSnapshot: true, signal: inTime });
-        const later = await this.#each(({ prover, set }) =>
-          prover.proveLater(since, paths[set] ?? '', inTime),
-        );
-        return { later, surveyed: await this.#survey(false, pids, inTime) };
-      });
-      const { later, surveyed } = last.result;
-      await this.#send(surveyed, false, signal, paths);
-      const proofs: string[] = [];
-      for (const prove of later) proofs.push(await prove(signal));
-      for (const source of this.#sources) source.since = since;
-      return { ...last, result: { surveyed, proofs } };
-    };
-    try {
-      return await inAll(snapshots, ({ id }, inner) => volumes.using(id, inner), work);
-    } finally {
-      const anyway = { signal: new AbortController().signal };
-      await Promise.allSettled(snapshots.map(({ id }) => folders.remove(id, anyway)));
-    }
   }
 
   /** In one order for all, so that two copies never wait for each other. */
   get #volumeIds(): string[] {
-    return this.#sources.map(({ volume }) => volume.id).sort();
+    return this.#ask.volumes.map(({ id }) => id).sort();
   }
 
   async #flush(): Promise<number> {
@@ -244,41 +255,21 @@ class Sender {
     return Math.min(...(await Promise.all(this.#sources.map(({ path }) => copier.flush(path, signal)))));
   }
 
-  async #each<T>(work: (source: Source) => Promise<T>): Promise<T[]> {
+  async #each<T>(work: (source: CopySource) => Promise<T>): Promise<T[]> {
     const results: T[] = [];
     for (const source of this.#sources) results.push(await work(source));
     return results;
   }
 
-  #survey(isLive: boolean, pids: readonly number[], signal: AbortSignal): Promise<Surveyed> {
-    return this.#each(async (source) => {
-      const { path, since, known, prover } = source;
-      const wasThere = (name: string, inode: string): boolean => prover.wasThere(since, name, inode);
-      const options = { since, known, wasThere, pids, isLive };
-      return [source, await this.#copying.copier.survey(path, options, signal)] as const;
-    });
-  }
-
-  async #send(
-    surveyed: Surveyed,
-    isLive: boolean,
-    signal: AbortSignal,
-    from: readonly string[] = [],
-  ): Promise<void> {
+  async #send(set: number, from: string, run: CopyRun, signal: AbortSignal): Promise<void> {
     const { copier, wire } = this.#copying;
-    for (const [source, survey] of surveyed) {
-      const { set, path } = source;
-      source.hasLinks ||= survey.hasLinks;
-      for (const run of runsFor(survey)) {
-        const line = this.#direct?.line();
-        await wire.send({ kind: 'run', set, isDirect: line !== undefined });
-        await copier.send(
-          from[set] ?? path,
-          { ...run, isLive, hasLinks: source.hasLinks },
-          line ?? wire.line(),
-          signal,
-        );
-      }
-    }
+    const direct = this.#direct?.line();
+    await wire.send({ kind: 'run', set, isDirect: direct !== undefined });
+    const line = direct ?? wire.line();
+    const write = (bytes: Uint8Array): Promise<void> => {
+      this.#sentBytes += bytes.length;
+      return line.write(bytes);
+    };
+    await copier.send(from, run, { write, chunks: line.chunks, end: () => line.end() }, signal);
   }
 }

@@ -2,6 +2,7 @@
  * The interface to the directories with the data of volumes. Each set of data has a directory of its own, with a label beside
  * the data. A call throws `InsufficientResources` when the disk is full, and `Unavailable` for other faults of the disk.
  */
+import type { Listing } from './core/listing.ts';
 import type { SetLabel, SetNames } from './core/set-label.ts';
 import type { Stamp } from './core/set-state.ts';
 
@@ -12,8 +13,20 @@ interface Call {
 export interface VolumeDisk {
   readonly freeBytes: number;
   readonly totalBytes: number;
+  readonly freeInodes: number;
   /** Its file system makes copies that share their blocks, as XFS and btrfs do. */
   readonly canSnapshot: boolean;
+}
+
+/** A copy on the same disk, of data that programs write to. They must rest only for its last pass. */
+export interface LocalCopy {
+  /** Copies while they run, until little is left. */
+  catchUp(signal: AbortSignal): Promise<void>;
+  /**
+   * Copies the rest, and returns what the original holds. Nothing may write meanwhile.
+   * @param pids a process of each container that uses the data
+   */
+  finish(pids: readonly number[], signal: AbortSignal): Promise<Listing>;
 }
 
 export interface VolumeDirectories {
@@ -43,6 +56,8 @@ export interface VolumeDirectories {
    * copy shares its blocks with the original. That fails on a disk that cannot do it.
    */
   copy(from: string, to: string, call: Call & { readonly isSnapshot: boolean }): Promise<void>;
+  /** Like `copy`, in passes. */
+  copyInPasses(from: string, to: string, isSnapshot: boolean): Promise<LocalCopy>;
   /** Empties a directory below the data durably. Returns where its files are now: beside the data, until the next call. */
   moveAside(id: string, below: string, call: Call): Promise<string>;
   /** Does nothing when the set does not exist. */

@@ -8,7 +8,6 @@ import type {
   VolumeOpener,
 } from '../../api/volumes/volume-protocol.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { randomName } from '../../base/core/rng.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { CellParts } from '../cell-parts.ts';
 import { isDefinite } from '../links/links.ts';
@@ -21,8 +20,6 @@ export class MountWait extends SkepError {
   }
 }
 
-/** Other users of the volume are paused for a snapshot, at most for so long. */
-export const snapshotPauseMs = 30_000;
 const reportTries = 30;
 
 type Asked = CellRequestParams<'openVolume'>;
@@ -125,10 +122,7 @@ async function ask(opening: Opening, asked: Asked, tries = 1) {
 async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked['snapshot']> {
   const { cell, record, signal } = opening;
   const { volumes } = cell;
-  const { folders } = volumes;
-  if (!(await onDisk(() => folders.disk())).canSnapshot) return 'none';
-  if ((await onDisk(() => folders.read(record.data)))?.docker?.isApart === true) return 'none';
-  const id = randomName(cell.rng);
+  if (!(await onDisk(() => volumes.canSnapshot(record.data)))) return 'none';
   const text = volumeText(record);
   if (
     volumes.leases.isCopying([record.volumeId]) &&
@@ -137,22 +131,12 @@ async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked[
     throw new MountWait(`the snapshot of volume ${text} waits until skep cp has ended`);
   opening.onWait(`the cell makes a snapshot of volume ${text} first`);
   try {
-    return await volumes.using(id, async () => {
-      await folders.begin({ ...record, id });
-      const { at } = await volumes.pauses.during(
-        () => volumes.mounting(record.volumeId, signal),
-        { limitMs: snapshotPauseMs, signal },
-        (within) => folders.copy(record.data, id, { isSnapshot: true, signal: within }),
-      );
-      await folders.complete(id, { signal });
-      return { id, at };
-    });
+    return await cell.snapshots.take(record, signal);
   } catch (error) {
-    await folders.remove(id, { signal: cell.signal }).catch(() => undefined);
     signal.throwIfAborted();
     cell.log.warn('volume.snapshot_failed', { volume: text, reason: messageOf(error) });
     if (!isUpdate) return 'none';
-    const message = `the snapshot of volume ${text} failed, so the update did not touch its data: ${messageOf(error)}`;
+    const message = `the snapshot of volume ${text} failed, so the update did not touch its data: ${messageOf(error)}. To update without a snapshot, add --no-snapshot to skep update or skep up. Then the data cannot be rolled back`;
     throw new SkepError('InvalidStateTransition', message);
   }
 }

@@ -34,6 +34,8 @@ export interface Paused<T> {
   readonly pausedMs: number;
 }
 
+export const pidsOf = (containers: readonly Container[]): number[] => containers.map(({ pid }) => pid);
+
 export class PauseTooLong extends SkepError {
   /** More than the limit, when the engine was slow to continue a container. */
   readonly pausedMs: number;

@@ -18,7 +18,7 @@ test.each([
   const { signal } = new AbortController();
   const { failure } = await prepareStart(
     cell,
-    paths,
+    { paths, volumes: { records: [], discards: [] } },
     { kind: 'prepare', images: [], hostPaths, grants },
     signal,
   );

@@ -1,5 +1,9 @@
-/** Gets the images of an instance that this cell will start, and looks at its host directories. It changes no data. */
+/**
+ * Gets the images of an instance that this cell will start, looks at its host directories, and begins the snapshots of its
+ * volumes. It changes no data.
+ */
 import type { Prepared, PrepareRequest } from '../../api/cells/preparation.ts';
+import type { AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { hostMountRefusal } from '../../model/host-mounts.ts';
 import type { CellContext } from '../cell-context.ts';
@@ -8,14 +12,16 @@ import { requireGranted } from '../volumes/granted-directories.ts';
 import type { HostPaths } from '../volumes/host-paths.ts';
 
 export async function prepareStart(
-  { images, engine }: Pick<CellContext, 'images' | 'engine'>,
-  paths: HostPaths | undefined,
+  { images, engine, snapshots }: Pick<CellContext, 'images' | 'engine' | 'snapshots'>,
+  { paths, volumes }: { readonly paths: HostPaths | undefined; readonly volumes: AssignedVolumes },
   request: PrepareRequest,
   signal: AbortSignal,
 ): Promise<Prepared> {
   try {
     if (paths !== undefined) await requirePaths(paths, request);
     for (const { image, pull } of request.images) await images.ensure(image, { signal, pull });
+    for (const record of volumes.records)
+      if (request.snapshots?.includes(record.volumeId) === true) await snapshots.prepare(record, signal);
     return {};
   } catch (error) {
     // Such as a server that was away when the cell asked for the login.

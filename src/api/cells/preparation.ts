@@ -10,6 +10,8 @@ export const prepareRequest = z.object({
   /** `isMade`: the start makes it when it is missing. */
   hostPaths: z.array(z.object({ source: z.string(), readOnly: z.boolean(), isMade: z.boolean() })),
   grants: directoryGrantsSchema.optional(),
+  /** The ids of the volumes of which the start will make a snapshot. An older cell ignores them. */
+  snapshots: z.array(z.string()).optional(),
 });
 export type PrepareRequest = z.infer<typeof prepareRequest>;
 

@@ -7,7 +7,7 @@ import { imageMaxChars } from '../images/image-shapes.ts';
 export const sendAskSchema = z.object({
   action: z.literal('send'),
   volumes: z.array(z.object({ id: drawnIdSchema, data: drawnIdSchema, epoch: z.number() })).min(1),
-  /** `true`: the cell may take a snapshot in the pause, and send that. */
+  /** `true`: the cell may clone the changed files in the pause, and send them after it. */
   maySnapshot: z.boolean(),
   /** `true`: the leader moves no joined directory to an older cell. An older leader does not check that. */
   isHomeChecked: z.boolean().optional(),
@@ -35,6 +35,8 @@ export const receiveAskSchema = z.object({
     .min(1),
   /** The cell gets these images first, because their containers will start here. */
   images: z.array(z.string().max(imageMaxChars)),
+  /** `true`: no service waits for the comparison, so the cell reads its files only once, at the end. */
+  isStandby: z.boolean().optional(),
   /** The cell may wait for the sender at this address of its own. An older cell ignores it. */
   listenAt: z.string().optional(),
 });

@@ -187,7 +187,7 @@ describe('a standby copy', () => {
     async (canSnapshot) => {
       const world = await copyWorld();
       world.cells.a.folders.state.canSnapshot = canSnapshot;
-      const snapshots = vi.spyOn(world.cells.a.folders, 'copy');
+      const snapshots = vi.spyOn(world.cells.a.copier, 'clone');
       for (const rows of ['12', '123', '1234']) {
         world.write(rows);
         expect((await world.skep('volume standby data --now')).text).toContain('Standby copy of data: on c,');

@@ -16,12 +16,16 @@ const deadlineMs = 6 * 3_600_000;
 /** Its agent or its engine may restart, and a new leader may not have its link yet. */
 const [triesMax, retryMs] = [60, 2_000];
 
-/** Returns why the LRP could not start there. Undefined: it can, or the cell is too old to tell. */
+/**
+ * Returns why the LRP could not start there. Undefined: it can, or the cell is too old to tell.
+ * @param snapshots the ids of the volumes of which its start will make a snapshot
+ */
 export async function prepareCell(
   context: ApiContext,
   cellId: CellId,
   lrp: DesiredLrp,
   signal: AbortSignal,
+  snapshots?: string[],
 ): Promise<string | undefined> {
   const { replica, clock } = context;
   const presence = replica.state.cells.get(cellId)?.value;
@@ -33,7 +37,7 @@ export async function prepareCell(
     readOnly,
     isMade: made.includes(source),
   }));
-  const needs = { images, hostPaths, grants: directoryGrantsOf(replica.state, lrp.domain) };
+  const needs = { images, hostPaths, grants: directoryGrantsOf(replica.state, lrp.domain), snapshots };
   const giveUpAt = clock.monotonic() + deadlineMs;
   for (let tries = 1; ; tries++) {
     try {

@@ -1,12 +1,17 @@
 /** Prepares the cells that the brain has named in rollouts and drains, and stores the result beside each name. */
 import { messageOf } from '../../base/core/errors.ts';
 import { withPreparation } from '../../model/actual-lrp.ts';
-import { markOf, openPreparations, withPrepared } from '../../model/rollout.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { CellId } from '../../model/ids.ts';
+import { markOf, openPreparations, type Rollout, withPrepared } from '../../model/rollout.ts';
+import { volumesOf } from '../../model/volume-use.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { type NextStart, startsAfterDrains } from '../../store/core/next-starts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop } from '../leader-loop.ts';
+import { snapshotDue, writerFacts } from '../volumes/core/volume-snapshots.ts';
 import { decodeRecord, put, write } from '../write.ts';
 import { prepareCell } from './prepare-cell.ts';
 
@@ -17,6 +22,7 @@ interface Request extends NextStart {
   readonly id: string;
   /** The record that asks. */
   readonly key: string;
+  readonly snapshots?: string[];
   /** That record with the result. Undefined: it no longer asks. */
   answer(record: StoredRecord | undefined, failure: string | undefined, now: number): Put | undefined;
 }
@@ -53,15 +59,16 @@ export const preparer = leaderLoop({
   },
 });
 
-const ofRollouts = ({ rollouts, desired }: ClusterState): Request[] =>
-  [...rollouts.values()].flatMap(({ key, value: asked }) => {
-    const lrp = desired.get(asked.guid)?.value;
+const ofRollouts = (state: ClusterState): Request[] =>
+  [...state.rollouts.values()].flatMap(({ key, value: asked }) => {
+    const lrp = state.desired.get(asked.guid)?.value;
     if (lrp === undefined) return [];
     return openPreparations(asked).map((cellId) => ({
       id: `${markOf(asked)} ${cellId}`,
       key,
       cellId,
       lrp,
+      snapshots: snapshotsOn(state, asked, lrp, cellId),
       answer(record, failure, now) {
         const rollout = decodeRecord('rollout', record);
         const isOpen =
@@ -70,6 +77,19 @@ const ofRollouts = ({ rollouts, desired }: ClusterState): Request[] =>
       },
     }));
   });
+
+/** The ids of the volumes of which the cell will make a snapshot when the replacements start. */
+function snapshotsOn(state: ClusterState, rollout: Rollout, lrp: DesiredLrp, cellId: CellId): string[] {
+  const writing = { ...writerFacts(lrp), definition: lrp.generation, isTask: false, rollout };
+  const turns = rollout.turns.filter(
+    ({ preparation }) => preparation?.cellId === cellId && !preparation.isDone,
+  );
+  const uses = turns.flatMap(({ index }) => volumesOf(lrp, { index, cellId }));
+  const written = uses.flatMap((use) => (use.mount.readOnly === true ? [] : (volumeOf(state, use) ?? [])));
+  return written
+    .filter((volume) => volume.home === cellId && snapshotDue(volume, writing))
+    .map(({ id }) => id);
+}
 
 const ofDrains = (state: ClusterState): Request[] =>
   startsAfterDrains(state).map(({ old: { key, value: asked }, cellId, lrp }) => ({
@@ -87,9 +107,9 @@ const ofDrains = (state: ClusterState): Request[] =>
 async function prepare(
   context: ApiContext,
   call: Call,
-  { key, cellId, lrp, answer }: Request,
+  { key, cellId, lrp, snapshots, answer }: Request,
 ): Promise<void> {
-  const failure = await prepareCell(context, cellId, lrp, call.signal);
+  const failure = await prepareCell(context, cellId, lrp, call.signal, snapshots);
   await write(context, call, [key], ([record]) => {
     const answered = answer(record, failure, context.clock.now());
     return { puts: answered === undefined ? [] : [answered], result: undefined };

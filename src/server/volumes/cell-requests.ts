@@ -23,7 +23,7 @@ import {
   slotOf,
 } from '../cell-report.ts';
 import { put } from '../write.ts';
-import { snapshotDue, type Writing, withSnapshot, withWriter } from './core/volume-snapshots.ts';
+import { snapshotDue, type Writing, withSnapshot, withWriter, writerFacts } from './core/volume-snapshots.ts';
 import { earlierData, foundSets } from './found.ts';
 import { knownText, waysOn } from './known-text.ts';
 import { laterStateProblem } from './later-state.ts';
@@ -106,12 +106,6 @@ function open(context: CellContext, volume: Volume | undefined, asked: Asked): C
 
 const lrpNamed = (state: ClusterState, guid: string): DesiredLrp | undefined =>
   state.desired.get(guid as DesiredLrp['guid'])?.value;
-
-const writerFacts = ({ guid, epoch, noSnapshotFor }: DesiredLrp) => ({
-  lrp: guid,
-  lrpEpoch: epoch,
-  noSnapshotFor,
-});
 
 /** Undefined: it only reads, or it is a task that belongs to no update. */
 function writingOf(state: ClusterState, cellId: CellId, asked: Asked, volume: Volume): Writing | undefined {

@@ -176,10 +176,14 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
   const limitMs = limitOf(job.volumes, standby);
   // A snapshot of a fragmented file is slow, and so is a pass over a busy one. After a failure the other way gets its turn.
   const maySnapshot = (standby.failed?.count ?? 0) % 2 === 0;
-  const arrival = await withTransfer(job, { from, to, images: [], maySnapshot }, async (transfer) => {
-    await transfer.live();
-    return await transfer.last(limitMs);
-  });
+  const arrival = await withTransfer(
+    job,
+    { from, to, images: [], maySnapshot, isStandby: true },
+    async (transfer) => {
+      await transfer.live();
+      return await transfer.last(limitMs);
+    },
+  );
   if ('lateMs' in arrival) {
     const facts = pauseFacts(replica.state, job.volumes, limitMs);
     const { expectedMs } = arrival;

@@ -30,6 +30,8 @@ export interface Route {
   readonly from: CellId;
   readonly to: CellId;
   readonly maySnapshot: boolean;
+  /** No service waits for the comparison. */
+  readonly isStandby?: boolean;
   /** The receiver gets them before anything else. */
   readonly images: readonly string[];
 }
@@ -86,7 +88,7 @@ export class Transfer {
   }
 
   async open(): Promise<void> {
-    const { from, to, maySnapshot, images } = this.#route;
+    const { from, to, maySnapshot, isStandby, images } = this.#route;
     const volumes = this.#sets.map(({ volume: { id, data, epoch } }) => ({ id, data, epoch }));
     await this.#ask(from, { action: 'send', volumes, maySnapshot, isHomeChecked: true });
     const { bytes } = await this.#with(from, (wire) => wire.receive('offer'));
@@ -99,7 +101,7 @@ export class Transfer {
       return { id, volumeId, domain, name, epoch, bytes: bytes[place] ?? 0, spares, seed };
     });
     const address = this.#job.context.replica.state.cells.get(to)?.value.address;
-    await this.#ask(to, { action: 'receive', sets, images: [...images], listenAt: address });
+    await this.#ask(to, { action: 'receive', sets, images: [...images], isStandby, listenAt: address });
     const ready = await this.#with(to, (wire) => wire.receive('ready'));
     await this.#changeSpares((spares, id) =>
       spares.filter((spare) => spare.cellId !== to || spare.id === id),
@@ -134,7 +136,7 @@ export class Transfer {
     const { to } = this.#route;
     this.#text = 'copying the rest';
     const sent = await this.#order({ kind: 'last', pauseLimitMs }, ['sent', 'late']);
-    if (sent.kind === 'late') return { lateMs: sent.pausedMs };
+    if (sent.kind === 'late') return { lateMs: sent.pausedMs, expectedMs: sent.expectedMs };
     const proofs = sent.sets.flatMap(({ proof }) => proof ?? []);
     await this.#toReceiver({
       kind: 'complete',

@@ -6,8 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { rsyncCopier } from '../../../src/agent/host/rsync-copier.ts';
-import type { Copier } from '../../../src/agent/volumes/copier.ts';
-import { type CopyRun, runsFor, type Survey } from '../../../src/agent/volumes/core/copy-survey.ts';
+import type { Copier, Listed } from '../../../src/agent/volumes/copier.ts';
+import { changesBetween, type Held } from '../../../src/agent/volumes/core/changes.ts';
+import { type CopyRun, runsFor } from '../../../src/agent/volumes/core/copy-runs.ts';
+import { totalsOf } from '../../../src/agent/volumes/core/listing.ts';
+import { tallyContent } from '../../../src/agent/volumes/each-directory.ts';
 import { CopyWire } from '../../../src/base/copy-wire.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { socketPair } from '../../kit/socket-pair.ts';
@@ -80,20 +83,23 @@ describe.each([
   { name: 'rsync', world: real },
   { name: 'the fake', world: fake },
 ])('$name', ({ world }) => {
-  test('the target becomes like the source, and then has its fingerprint', async () => {
+  test('the target becomes like the source, and then has its proof', async () => {
     const { copier, make, read } = world();
     const [from, to] = [await make({ a: 'new', b: 'more' }), await make({ a: 'old', gone: 'x' })];
-    const printOf = async (path: string) => (await copier.survey(path, { since: 0 }, signal)).fingerprint;
+    const printOf = async (path: string) => {
+      const { listing } = await copier.list(path, {}, signal);
+      return await (await copier.prover(path, root, true)).prove(listing, 0, signal);
+    };
     await copier.check(signal);
-    expect(await printOf(to)).not.toBe(await printOf(from));
+    expect((await printOf(to)).text).not.toBe((await printOf(from)).text);
     await copy(copier, from, to);
     expect(read(to)).toEqual({ a: 'new', b: 'more' });
-    expect(await printOf(to)).toBe(await printOf(from));
+    expect(await printOf(to)).toEqual(await printOf(from));
   });
 
   test('a folder that is missing is no empty one', async () => {
     const { copier, make } = world();
-    await expect(copier.survey(`${await make({})}-no`, { since: 0, isLive: true }, signal)).rejects.toThrow(
+    await expect(copier.list(`${await make({})}-no`, { isLive: true }, signal)).rejects.toThrow(
       'No such file',
     );
   });
@@ -107,21 +113,28 @@ test('rsync goes on when checksums arrive faster than it reads them', async () =
   expect(shell(to, 'cat * | cksum')).toBe(shell(from, 'cat * | cksum'));
 });
 
-/** Passes as a sender makes them. */
+const contentOf = async (path: string) =>
+  tallyContent((await rsync.list(path, {}, signal)).listing, systemClock, signal);
+
+/** Passes as a sender makes them. Each returns its runs. */
 function passes(from: string, to: string) {
-  let state: { since: number; known?: Survey['folders'] } = { since: 0 };
+  let held: Held = { listing: new Map(), since: 0 };
+  let before: Listed | undefined;
   let hasLinks = false;
-  return async (pids: number[] = []): Promise<Survey> => {
+  return async (pids: number[] = []) => {
     // So that what the test has written is older than the next baseline, also by a coarse clock.
     await systemClock.sleep(30, signal);
     const since = Date.now() - 15;
-    const survey = await rsync.survey(from, { ...state, pids }, signal);
-    hasLinks ||= survey.hasLinks;
-    for (const run of runsFor(survey)) await copy(rsync, from, to, { ...run, hasLinks, isLive: false });
-    state = { since, known: survey.folders };
+    before = await rsync.list(from, { before, pids }, signal);
+    hasLinks ||= totalsOf(before.listing).hasLinks;
+    const changes = changesBetween(held, before.listing, before.mapped);
+    const content = await tallyContent(changes.files, systemClock, signal);
+    const runs = runsFor(changes, content, held.since === 0 ? 'unknown' : 'listed');
+    for (const run of runs) await copy(rsync, from, to, { ...run, hasLinks, isLive: false });
+    held = { listing: before.listing, since };
     const listing = `find . -printf '%p %y %m %U:%G %l\\n' -type f -printf '%p %n %T@\\n' -exec cksum {} ';' | sort`;
     expect(shell(to, listing)).toBe(shell(from, listing));
-    return survey;
+    return runs;
   };
 }
 
@@ -137,14 +150,14 @@ describe('rsync', () => {
     );
     await pass();
     expect(fs.statSync(join(to, 'sparse')).blocks).toBeLessThan(100);
-    expect(runsFor(await pass())).toEqual([]);
+    expect(await pass()).toEqual([]);
     shell(
       from,
       `cp -p same ../was; echo x >same; touch -r ../was same; mv a c; mv b a; mv c b; rm -r gone kind file out; echo 9 >kind
       mkdir file out; echo 10 >file/f; echo 11 >out/skep-copy-test
       for name in '#c' ';d' '-e' '*' "$(printf 'n\\nl\\377')"; do cp -p "./$name" ../was; echo 9 >"./$name"; touch -r ../was "./$name"; done`,
     );
-    expect((await pass()).changedFiles).not.toContain('quiet');
+    expect((await pass())[0]?.paths).toSatisfy((paths) => paths.includes('same') && !paths.includes('quiet'));
   });
 
   test.each([
@@ -153,7 +166,7 @@ describe('rsync', () => {
   ])('the output of %s is compressed on its way: %s', async (command, isCompressed) => {
     const [from, to] = [folder(), folder()];
     shell(from, `${command} >file; : >../calls`);
-    const { content } = await rsync.survey(from, { since: 0 }, signal);
+    const content = await contentOf(from);
     await copy(rsync, from, to, { ...whole, isLive: true, content });
     expect(shell(root, 'cat calls').includes('--compress')).toBe(isCompressed);
     expect(shell(to, 'cksum file')).toBe(shell(from, 'cksum file'));
@@ -161,7 +174,7 @@ describe('rsync', () => {
 
   test('a file with holes that appears during a pass takes no room', async () => {
     const [from, to] = [folder(), folder()];
-    const { content } = await rsync.survey(from, { since: 0 }, signal);
+    const content = await contentOf(from);
     shell(from, 'truncate -s 20M sparse');
     await copy(rsync, from, to, { ...whole, isLive: true, content });
     expect(fs.readdirSync(to)).toEqual([]);

@@ -6,7 +6,9 @@ import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import tar from 'tar-stream';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { DiskCopy } from '../../../src/agent/host/disk-copy.ts';
 import { packFrame } from '../../../src/api/cells/stream-frames.ts';
+import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { because, noRoot } from '../../kit/skips.ts';
 import {
   adoptData,
@@ -32,8 +34,8 @@ test('a file that was written since the last flush is read again, although its s
   const [ledger, copy] = [join(cell.data, 'ledger'), join(cell.root, 'copy')];
   const since = await files.flush(cell.data, signal);
   write('ledger', 'first');
-  const mirror = files.mirror(cell.data, copy);
-  await mirror(true, signal);
+  const mirror = new DiskCopy(systemClock, cell.data, copy, false);
+  await mirror.catchUp(signal);
   const before = fs.statSync(ledger, { bigint: true });
   await files.flush(cell.data, signal);
   await files.markWritten(cell.data, since, signal);
@@ -46,7 +48,7 @@ test('a file that was written since the last flush is read again, although its s
   // As a write through a shared mapping does.
   write('ledger', 'other');
   execFileSync('touch', ['-r', join(copy, 'ledger'), ledger]);
-  await mirror(false, signal);
+  await mirror.finish([], signal);
   expect(fs.readFileSync(join(copy, 'ledger'), 'utf8')).toBe('other');
 });
 

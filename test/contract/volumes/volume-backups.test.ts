@@ -3,9 +3,11 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { DiskCopy } from '../../../src/agent/host/disk-copy.ts';
 import type { ResticOptions } from '../../../src/agent/host/restic-program.ts';
 import { type AskOf, type Listing, type Made } from '../../../src/api/volumes/backup-asks.ts';
+import { systemClock } from '../../../src/base/node/system-clock.ts';
 import type { BackupKeys } from '../../../src/model/volume-backup.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import {
@@ -129,17 +131,37 @@ describe('a backup', () => {
     await withTmpfs(inner, 'rw', async () => {
       write('inner/file', 'rows');
       expect((await backUp()).backup.bytes).toBe('first'.length + 'rows'.length);
-      await files.mirror(cell.data, join(cell.root, 'mirror'))(false, signal);
+      await new DiskCopy(systemClock, cell.data, join(cell.root, 'mirror'), false).finish([], signal);
       expect(fs.readFileSync(join(cell.root, 'mirror/inner/file'), 'utf8')).toBe('rows');
     });
   });
 
-  test('that reaches the limit of the pause offers no live pass, and runs the last command', async () => {
+  test.each([2 ** 40, 2 ** 20])(
+    'of many small files is read from a copy, or in place with %d free bytes',
+    async (free) => {
+      cell.freeBytes = free;
+      const count = vi.spyOn(files, 'count').mockResolvedValue({ entries: 30_000, diskBytes: 1_000 });
+      onTestFinished(() => count.mockRestore());
+      const setsInPause: number[] = [];
+      cell.lastWrite = () => {
+        write('ledger', 'last');
+        setsInPause.push(fs.readdirSync(join(cell.root, 'volumes')).filter((name) => name[0] !== '.').length);
+      };
+      const { backup } = await backUp();
+      const dump = `RESTIC_PASSWORD=${cheapPassword} restic --no-cache -r ${repository.target} dump ${backup.id} /data/ledger`;
+      expect([shell(dump), setsInPause, await sets()]).toEqual(['last', [free > 2 ** 30 ? 2 : 1], ['now']]);
+    },
+  );
+
+  test('that cannot fit into the pause does not try it, offers no live pass, and runs the last command', async () => {
+    const pause = vi.fn();
+    cell.lastWrite = pause;
     const failing = backUp({
       pauseLimitMs: 1,
       commands: { instanceGuid: 'i', before: 'lock', after: 'unlock' },
     });
-    await expect(failing).rejects.toThrow('was too short');
+    await expect(failing).rejects.toThrow('is too short: to read what has changed takes about');
+    expect(pause).not.toHaveBeenCalled();
     expect([cell.commands, cell.isPaused, await listed()]).toEqual([['lock', 'unlock'], false, []]);
     expect(snapshotCount()).toBeGreaterThan(0);
   });

@@ -3,6 +3,7 @@ import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { manyFiles } from '../../../src/agent/host/digest-files.ts';
 import { rsyncCopier } from '../../../src/agent/host/rsync-copier.ts';
 import { volumeDirectories } from '../../../src/agent/host/volume-directories.ts';
 import type { Runtime } from '../../../src/agent/runtime.ts';
@@ -23,6 +24,7 @@ import { withTransfer } from '../../../src/server/volumes/transfer.ts';
 import { buildState } from '../../kit/builders.ts';
 import { socketPair } from '../../kit/socket-pair.ts';
 import { nextRelease, shell, signal, twoReleases } from '../../kit/volumes/backup-cell.ts';
+import { randomWriter } from '../../kit/volumes/random-writer.ts';
 import { type SmallDisk, smallDisk } from '../../kit/volumes/small-disk.ts';
 import { buildVolume, volumeCell } from '../../kit/volumes/volume-play.ts';
 
@@ -49,13 +51,14 @@ function cellOn(disk: string) {
   const dataDir = mkdtempSync(join(disk, 'skep-copies-'));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   const [folders, copier] = [volumeDirectories({ dataDir, clock }), rsyncCopier(clock)];
-  const runtime = { list: async () => [] } as unknown as Runtime;
+  const users: object[] = [];
+  const runtime = { list: async () => users } as unknown as Runtime;
   const owner = () => ({}) as never;
   const volumes = new CellVolumes({ volumeFolders: folders, runtime, clock, log, signal, owner });
   const images = { ensure: async () => undefined };
   const sockets = directSockets(0);
   const copies = new CellCopies({ volumes, images, clock, log, rng }, { copier, directSockets: sockets });
-  return { folders, copier, sockets, copies };
+  return { folders, copier, sockets, copies, users };
 }
 
 async function twoCells(disk = tmpdir()) {
@@ -72,6 +75,7 @@ async function twoCells(disk = tmpdir()) {
   async function copy({
     isMove = false,
     between = (_newSet: string): unknown => undefined,
+    limitMs = standby.pauseLimitMs,
   } = {}): Promise<void> {
     const served: Promise<void>[] = [];
     const openStream = async (cellId: 'a' | 'b', { ask }: { ask: SendAsk | ReceiveAsk }) => {
@@ -87,12 +91,19 @@ async function twoCells(disk = tmpdir()) {
     const context = { rng, clock, dispatcher: { openStream }, replica: { state } };
     const save = async (change: (one: Volume) => Volume) => void (volume = change(volume));
     const job = { context, signal, volumes: [volume], save, progress };
-    const route = { from: 'a' as CellId, to: 'b' as CellId, maySnapshot: !isMove, images: [] };
+    const route = {
+      from: 'a' as CellId,
+      to: 'b' as CellId,
+      maySnapshot: !isMove,
+      isStandby: !isMove,
+      images: [],
+    };
     const failure = await withTransfer(job as never, route, async (transfer) => {
       await transfer.live();
-      between(cells.b.folders.pathOf(volume.spares?.at(-1)?.id ?? ''));
-      const arrival = await transfer.last(isMove ? undefined : standby.pauseLimitMs);
-      if ('setOf' in arrival) volume = refreshed(volume, arrival.setOf(volume), 0);
+      await between(cells.b.folders.pathOf(volume.spares?.at(-1)?.id ?? ''));
+      const arrival = await transfer.last(isMove ? undefined : limitMs);
+      if (!('setOf' in arrival)) throw arrival;
+      volume = refreshed(volume, arrival.setOf(volume), 0);
     }).then(
       () => undefined,
       (error: unknown) => error,
@@ -127,6 +138,43 @@ describe.each([
     expect(bytesRead() - before).toBeLessThan(largeBytes);
   });
 
+  test.each([1, 2])(
+    'copies are whole although a program changes everything meanwhile, seed %d',
+    async (seed) => {
+      const { copy, home } = await twoCells(disk());
+      const writer = randomWriter(home(), seed);
+      for (const isMove of [false, false, false, true]) {
+        const stop = writer.start();
+        await copy({ isMove, between: () => stop().then(() => writer.change(10)) });
+      }
+    },
+  );
+
+  test('a file that comes and goes all the time is deleted in the end', async () => {
+    const { copy, home, a } = await twoCells(disk());
+    shell(`mkdir db; echo 1 >db/rows; echo 2 >db/journal; ${settle}`, home());
+    await copy();
+    shell('rm db/journal', home());
+    const send = a.copier.send;
+    vi.spyOn(a.copier, 'send').mockImplementation(async (path, run, ...rest) => {
+      if (run.isLive) shell('echo 3 >db/journal', home());
+      await send(path, run, ...rest);
+      shell('rm -f db/journal', home());
+    });
+    await copy();
+  });
+
+  test('many files are read by a process of its own, to the same proof', async () => {
+    const { copy, home } = await twoCells(disk());
+    shell(
+      `seq ${manyFiles + 200} | split -l 1 -a 4; echo 2 >"$(printf 'n\\nl\\377')"; seq 400000 >large; ${settle}`,
+      home(),
+    );
+    await copy();
+    const between = (set: string) => shell('cp -p xaaaa ../was; echo 9 >xaaaa; touch -r ../was xaaaa', set);
+    await expect(copy({ between })).rejects.toThrow('differs from the original');
+  });
+
   test('a volume arrives empty, and then with links and special files', async () => {
     const { copy, home } = await twoCells(disk());
     await copy();
@@ -139,6 +187,35 @@ describe.each([
     shell('cp -p a new; mv new d/b', home());
     await copy({ isMove: true });
   });
+});
+
+test('with snapshots, a large file that changes is sent once, and after the pause', async () => {
+  const { copy, home, a, b } = await twoCells(xfs.path);
+  shell(`head -c ${largeBytes} /dev/urandom >table; ${settle}`, home());
+  await copy();
+  await copy();
+  const write = () => shell('echo row | dd of=table conv=notrunc 2>&1', home());
+  write();
+  const [send, read] = [vi.spyOn(a.copier, 'send'), bytesRead()];
+  await copy({ between: write });
+  const sending = send.mock.calls.filter(([, run]) => run.paths?.includes('table') && !run.maxBytes);
+  expect(sending.map(([from]) => from === home())).toEqual([false]);
+  // One digest on each cell.
+  expect(bytesRead() - read).toBeLessThan(2.5 * largeBytes);
+  expect([(await a.folders.list()).length, (await b.folders.list()).length]).toEqual([1, 2]);
+});
+
+test('without snapshots, nobody is paused when the passes show that the pause cannot fit', async () => {
+  const { copy, home, a } = await twoCells();
+  shell('echo row >table', home());
+  a.users.push({ id: 'db', state: 'running' });
+  const send = a.copier.send;
+  vi.spyOn(a.copier, 'send').mockImplementation(async (...asked) => {
+    shell('echo row >>table', home());
+    await send(...asked);
+  });
+  // The engine of this test cannot pause, so a try would throw.
+  await expect(copy({ limitMs: 1 })).rejects.toEqual({ lateMs: 0, expectedMs: expect.any(Number) });
 });
 
 test('a move brings a directory that was replaced after the standby copy, and reads only news while stopped', async () => {

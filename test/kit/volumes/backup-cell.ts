@@ -92,12 +92,17 @@ export async function serve(
   input: Uint8Array[] = [],
 ): Promise<Buffer> {
   const disk = directories();
-  const copy = disk.copy.bind(disk);
-  disk.disk = async () => ({ totalBytes: 2 ** 40, freeBytes: cell.freeBytes, canSnapshot: cell.canSnapshot });
-  disk.copy = async (from, to) => {
-    if ((await disk.read(from))?.docker?.isApart)
+  const copyInPasses = disk.copyInPasses.bind(disk);
+  disk.disk = async () => ({
+    totalBytes: 2 ** 40,
+    freeBytes: cell.freeBytes,
+    freeInodes: 1e6,
+    canSnapshot: cell.canSnapshot,
+  });
+  disk.copyInPasses = async (from, to, isSnapshot) => {
+    if (isSnapshot && (await disk.read(from))?.docker?.isApart)
       throw new Error('failed to clone: Invalid cross-device link');
-    await copy(from, to, { isSnapshot: false, signal });
+    return await copyInPasses(from, to, false);
   };
   const volumes = new CellVolumes({
     volumeFolders: disk,

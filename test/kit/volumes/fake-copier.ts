@@ -1,9 +1,10 @@
 /** Copies between folders in memory. Each run sends all files, as JSON. */
 import { text } from 'node:stream/consumers';
 import type { Copier } from '../../../src/agent/volumes/copier.ts';
+import type { Listing } from '../../../src/agent/volumes/core/listing.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
-import type { FakeVolumeDirectories } from './fake-volume-directories.ts';
+import { type FakeVolumeDirectories, listingOf } from './fake-volume-directories.ts';
 
 export interface FakeCopier extends Copier {
   /** Change it to inject faults. `runMs`: how long each run takes, after it has read the files. */
@@ -25,32 +26,27 @@ export function fakeCopier(folders: FakeVolumeDirectories, clock: Clock): FakeCo
       sum = (sum * 31 + char.charCodeAt(0)) % 2 ** 40;
     return String(sum);
   };
+  const sums = new WeakMap<Listing, string>();
   return {
     state,
     async check() {
       if (!state.isInstalled) throw new SkepError('InvalidConfig', 'rsync is not installed');
     },
     flush: async () => clock.now(),
-    async survey(path) {
-      const { files } = setAt(path);
-      const changed = { changedFiles: undefined, changedFolders: undefined };
-      return {
-        entries: files.size,
-        bytes: bytesOf(files),
-        changedAt: 0,
-        fingerprint: sumAt(path),
-        hasLinks: false,
-        folders: new Map(),
-        ...changed,
-      };
+    async list(path) {
+      const listing = listingOf(setAt(path).files, clock.now());
+      sums.set(listing, sumAt(path));
+      return { listing, mapped: new Set(), begunAt: { now: clock.now(), monotonic: clock.monotonic() } };
     },
-    prover: async (path) => ({
+    prover: async () => ({
       wasThere: () => true,
-      readAhead: async () => undefined,
-      prove: async () => sumAt(path),
-      proveLater: async (_settledAt, snapshot) => async () => sumAt(snapshot),
+      read: async () => undefined,
+      prove: async (listing) => ({ text: sums.get(listing) ?? '', fingerprint: sums.get(listing) ?? '' }),
       remember: async () => undefined,
     }),
+    async clone(from, to) {
+      setAt(to).files = new Map(setAt(from).files);
+    },
     async send(path, _run, line, signal) {
       const bytes = Buffer.from(JSON.stringify([...setAt(path).files]));
       if (state.runMs > 0) await clock.sleep(state.runMs, signal);

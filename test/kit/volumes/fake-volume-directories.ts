@@ -1,5 +1,6 @@
 /** The folders of a cell's volumes in memory. They outlive any agent that uses them, as a disk does. */
 
+import { type Listing, makeDirectory } from '../../../src/agent/volumes/core/listing.ts';
 import type { SetLabel } from '../../../src/agent/volumes/core/set-label.ts';
 import { keepsAge } from '../../../src/agent/volumes/core/set-state.ts';
 import type { VolumeDirectories } from '../../../src/agent/volumes/directories.ts';
@@ -19,6 +20,18 @@ export interface FakeVolumeDirectories extends VolumeDirectories {
   /** Change it to inject faults. */
   readonly state: { isMounted: boolean; canSnapshot: boolean; freeBytes: number };
 }
+
+/** Each file has a record that no other listing has, so it always counts as changed. A byte takes a byte on this disk. */
+export function listingOf(files: FakeSet['files'], now: number): Listing {
+  const record = (kind: string, name: string, size: number) =>
+    `${++inodes} 1 0 0.0 ${kind} ${size} ${now / 1_000} 644,0:0 ${encodeURIComponent(name)}/`;
+  const records = [...files].map(([name, text]) => record('f', name, text.length));
+  const diskBytes = [...files.values()].reduce((sum, text) => sum + text.length, 0);
+  return new Map([
+    ['', { ...makeDirectory({ path: '', record: record('d', 'data', 0) }, records), diskBytes }],
+  ]);
+}
+let inodes = 0;
 
 export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDirectories {
   const sets = new Map<string, FakeSet>();
@@ -70,6 +83,13 @@ export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDire
       if (isSnapshot && !state.canSnapshot) fail('Unavailable', 'failed to clone: Operation not supported');
       existing(to).files = new Map(existing(from).files);
     },
+    async copyInPasses(from, to, isSnapshot) {
+      const pass = (signal: AbortSignal) => this.copy(from, to, { isSnapshot, signal });
+      return {
+        catchUp: pass,
+        finish: (_pids, signal) => pass(signal).then(() => listingOf(existing(from).files, clock.now())),
+      };
+    },
     async moveAside(id, below) {
       const { files } = existing(id);
       for (const name of files.keys()) if (below === '' || name.startsWith(`${below}/`)) files.delete(name);
@@ -79,7 +99,12 @@ export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDire
     size: async (id) => [...existing(id).files.values()].reduce((sum, text) => sum + text.length, 0),
     async disk() {
       requireMounted();
-      return { freeBytes: state.freeBytes, totalBytes: 100 * 2 ** 30, canSnapshot: state.canSnapshot };
+      return {
+        freeBytes: state.freeBytes,
+        totalBytes: 100 * 2 ** 30,
+        freeInodes: 1e6,
+        canSnapshot: state.canSnapshot,
+      };
     },
     notePause: async (id, isPaused) => void (isPaused ? pauses.add(id) : pauses.delete(id)),
     notedPauses: async () => [...pauses],

@@ -5,11 +5,15 @@ import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { commandHider } from '../../core/hide-options.ts';
 import { limit } from '../../limit.ts';
 import { inAll } from '../copy-sender.ts';
+import { isWorthACopy } from '../core/copy-runs.ts';
+import type { Listing } from '../core/listing.ts';
 import type { Snapshot } from '../core/restic-text.ts';
+import type { Paused } from '../pauses.ts';
 import { runBackupCommand } from './command.ts';
+import { inPasses, withCopies } from './one-pause.ts';
 import type { OpenRepository } from './ports.ts';
 import { VolumeReader } from './volume-reader.ts';
-import { type BackupCell, inPasses, type Work, withSnapshots } from './work.ts';
+import type { BackupCell, HomeVolume, Work } from './work.ts';
 
 /** Undefined: there is no repository. */
 export const snapshotsIfAny = (repository: OpenRepository): Promise<Snapshot[] | undefined> =>
@@ -101,23 +105,38 @@ async function readTogether(work: Work, readers: readonly VolumeReader[], limitM
     );
     for (const end of ends) if (end.status === 'rejected') throw end.reason;
   };
-  const ofSnapshots = await withSnapshots(
-    work,
-    volumes,
-    limitMs,
-    async (folders, paused) => {
-      await each((one, place) => one.readSnapshot(folders[place] ?? '', paused.at));
-      return paused;
-    },
-    (within) => each((one) => one.doubtTimes(within)),
-  );
-  if (ofSnapshots !== undefined) return ofSnapshots.pausedMs;
+  const readCopies = async (folders: readonly string[], { result, at, pausedMs }: Paused<Listing[]>) => {
+    await each((one, place) => one.readCopy(folders[place] ?? '', result[place] ?? new Map(), at));
+    return pausedMs;
+  };
+  const way = await chooseWay(work, volumes);
+  if (way !== 'in place') {
+    const how = { limitMs, isSnapshot: way === 'snapshot' };
+    const ofCopies = await withCopies(work, volumes, how, readCopies).catch(unlessHostLacks);
+    if (ofCopies !== undefined) return ofCopies;
+  }
   const { pausedMs } = await inPasses(work, volumes, limitMs, {
     prepare: () => each((one) => one.prepare()),
     live: () => each((one) => one.readLive()),
     paused: (within) => each((one) => one.readPaused(within)),
   });
   return pausedMs;
+}
+
+/** A backup in place needs neither room nor rsync. */
+function unlessHostLacks(error: unknown): undefined {
+  if (error instanceof SkepError && ['InsufficientResources', 'InvalidConfig'].includes(error.code))
+    return undefined;
+  throw error;
+}
+
+async function chooseWay({ cell, files, signal }: Work, volumes: readonly HomeVolume[]) {
+  const { folders } = cell.volumes;
+  const canSnapshot = await Promise.all(volumes.map(({ data }) => cell.volumes.canSnapshot(data)));
+  if (canSnapshot.every(Boolean)) return 'snapshot';
+  const counts = [];
+  for (const { data } of volumes) counts.push(await files.count(folders.pathOf(data), signal));
+  return isWorthACopy(counts, await folders.disk()) ? 'copy' : 'in place';
 }
 
 async function runCommand(work: Work, ask: Ask, when: 'before' | 'after', signal: AbortSignal) {

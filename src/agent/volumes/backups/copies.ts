@@ -3,8 +3,8 @@
 import type { AskOf, Copied, Measured } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { inAll } from '../copy-sender.ts';
-import type { Paused } from '../pauses.ts';
-import { requireRoom, whileThereIsRoom } from './archives.ts';
+import { copyInOnePause, pauseTooShort } from './one-pause.ts';
+import { requireRoom } from './room.ts';
 import { fillSet, type Work } from './work.ts';
 
 type Ask = AskOf<'copyVolumes'>;
@@ -40,47 +40,25 @@ export async function copyVolumes(work: Work, ask: Ask): Promise<Copied> {
       }),
     );
   return await attempt(fast).catch((error: unknown) => {
-    // A snapshot of very many files takes longer than the last pass of a copy.
+    // To clone a file with very many fragments takes longer than the last pass of a copy.
     if (fast.length > 0 && error instanceof SkepError && error.code === 'Timeout') return attempt([]);
     throw error;
   });
 }
 
-/** Live passes leave little for the paused one. Returns how long that took. */
+/** Returns how long the pause took. */
 async function copyInPasses(work: Work, ask: Ask, snapshots: readonly Copy[]): Promise<number> {
-  const { cell, files, signal } = work;
-  const { folders } = cell.volumes;
-  const slow = ask.copies.filter((one) => !snapshots.includes(one));
+  const { cell, signal } = work;
+  const copies = ask.copies.map((one) => ({
+    volume: one.volume,
+    to: one.set.id,
+    isSnapshot: snapshots.includes(one),
+  }));
   let bytes = 0;
-  for (const { volume } of slow) bytes += await folders.size(volume.data, { signal });
+  for (const { volume, isSnapshot } of copies)
+    if (!isSnapshot) bytes += await cell.volumes.folders.size(volume.data, { signal });
   await requireRoom(work, bytes);
-  const mirrors = slow.map(({ volume, set }) =>
-    files.mirror(folders.pathOf(volume.data), folders.pathOf(set.id)),
-  );
-  work.tell('copies the volumes on its disk');
-  await whileThereIsRoom(work, 'the copy', async (within) => {
-    // The second pass brings what was written during the first.
-    for (const mirror of [...mirrors, ...mirrors]) await mirror(true, within);
-  });
-  // A reflink writes the dirty pages of each file, and that should not happen in the pause.
-  for (const { volume } of snapshots) await files.flush(folders.pathOf(volume.data), signal);
-  const { pausedMs } = await inOnePause(work, ask, async (within) => {
-    for (const { volume, set } of snapshots)
-      await folders.copy(volume.data, set.id, { isSnapshot: true, signal: within });
-    for (const mirror of mirrors) await mirror(false, within);
-  }).catch((error: unknown) => {
-    if (!(error instanceof SkepError) || error.code !== 'Timeout') throw error;
-    const hint = 'allow a longer one with --pause-limit, or choose a quieter time';
-    throw new SkepError('Timeout', error.message, { hint });
-  });
-  return pausedMs;
-}
-
-function inOnePause(
-  { cell: { volumes }, signal }: Work,
-  { copies, pauseLimitMs }: Ask,
-  use: (signal: AbortSignal) => Promise<void>,
-): Promise<Paused<void>> {
-  const ids = copies.map(({ volume }) => volume.id);
-  return volumes.whilePaused(ids, { limitMs: pauseLimitMs, signal }, use);
+  const paused = await copyInOnePause(work, copies, ask.pauseLimitMs);
+  if (paused === undefined) throw pauseTooShort(ask.pauseLimitMs);
+  return paused.pausedMs;
 }

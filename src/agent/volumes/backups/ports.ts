@@ -3,6 +3,7 @@ import type { FileRepositories } from '../../../base/file-repository.ts';
 import type { Repository, Retention } from '../../../model/volume-backup.ts';
 import type { Owner } from '../../core/isolation.ts';
 import type { ImageEngine } from '../../images/ports.ts';
+import type { Totals } from '../core/listing.ts';
 import type { Notes, Snapshot } from '../core/restic-text.ts';
 
 export interface PassOptions {
@@ -58,10 +59,8 @@ export interface VolumeFiles {
   flush(folder: string, signal: AbortSignal): Promise<number>;
   /** Renews the change time of the files that were written since then, so that restic reads them. */
   markWritten(folder: string, since: number, signal: AbortSignal): Promise<void>;
-  /** Whether a file may have got other content since then, with the size and mtime that its path had before. */
-  hidesChanges(folder: string, since: number, signal: AbortSignal): Promise<boolean>;
-  /** Each call of the result makes `to` the same as `from`. It compares by content what has changed since the last one. */
-  mirror(from: string, to: string): (isLive: boolean, signal: AbortSignal) => Promise<void>;
+  /** Programs may write meanwhile. */
+  count(folder: string, signal: AbortSignal): Promise<Pick<Totals, 'entries' | 'diskBytes'>>;
   /** Writes the directory as a tar. */
   pack(folder: string, write: (chunk: Uint8Array) => Promise<void>, signal: AbortSignal): Promise<void>;
   /** Fills an empty directory from a tar or tar.gz, and reads it again. Throws when the archive is damaged, or a file differs. */

@@ -21,11 +21,12 @@ import type { StreamService } from '../../links/streams.ts';
 import { inAll } from '../copy-sender.ts';
 import { backupsAmong } from '../core/restic-text.ts';
 import type { ImageFiles } from '../image-files.ts';
-import { exportVolume, importVolume, requireRoom } from './archives.ts';
+import { exportVolume, importVolume } from './archives.ts';
 import { backUp, type OpenPart, snapshotsIfAny } from './back-up.ts';
 import { backUpImage } from './back-up-image.ts';
 import { copyVolumes, measure } from './copies.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
+import { requireRoom } from './room.ts';
 import { type BackupCell, fillSet, type Work } from './work.ts';
 
 /** Why the files in a directory may have wrong owners on this host. */

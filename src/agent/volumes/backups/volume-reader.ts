@@ -4,6 +4,8 @@ import type { BackupPart } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Backup } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { hidesChanges } from '../core/changes.ts';
+import { type Listing, tickMs } from '../core/listing.ts';
 import { backupsAmong, type Snapshot } from '../core/restic-text.ts';
 import type { OpenRepository, Pass, PassOptions } from './ports.ts';
 import type { Work } from './work.ts';
@@ -15,7 +17,7 @@ export class VolumeReader {
   readonly #known: readonly Snapshot[];
   readonly #folder: string;
   /** The last snapshot that was read from a copy. There restic can compare only sizes and mtimes. */
-  #ofCopy: Snapshot | undefined;
+  readonly #ofCopy: Snapshot | undefined;
   /** The last one that was read in place. */
   #parent: Pick<Snapshot, 'id' | 'syncedAt'> | undefined;
   #syncedAt = 0;
@@ -35,15 +37,15 @@ export class VolumeReader {
     this.#parent = known.find(({ source }) => source === data);
   }
 
-  /** Where sizes and mtimes may lie, the pass over the snapshot reads everything. */
-  async doubtTimes(signal: AbortSignal): Promise<void> {
-    if (this.#ofCopy && (await this.#work.files.hidesChanges(this.#folder, this.#ofCopy.at, signal)))
-      this.#ofCopy = undefined;
-  }
-
-  async readSnapshot(folder: string, at: number): Promise<void> {
-    const { signal } = this.#work;
-    this.#whole = await this.#pass(folder, { of: { copy: at }, parent: this.#ofCopy?.id, signal });
+  /**
+   * Where sizes and mtimes may lie, it reads everything.
+   * @param original what the volume held at that time
+   */
+  async readCopy(folder: string, original: Listing, at: number): Promise<void> {
+    const { signal, cell } = this.#work;
+    const last = this.#ofCopy;
+    const parent = last && !hidesChanges(original, last.at - tickMs, cell.clock.now()) ? last.id : undefined;
+    this.#whole = await this.#pass(folder, { of: { copy: at }, parent, signal });
   }
 
   async prepare(): Promise<void> {

@@ -1,57 +1,67 @@
 import { expect, test } from 'vitest';
-import { Proof, type ProofOptions, wasThere } from './copy-proof.ts';
+import { listingOf } from '../../../../test/kit/volumes/listings.ts';
+import { Digests, type ReadOptions } from './copy-proof.ts';
 import { NumberTable } from './number-table.ts';
 import { textHash } from './text-hash.ts';
 
-const folder = [
-  'd 1 2 4096 5.0 5.0 755,0:0 //',
-  'f 2 2 9 5.0 5.0 644,0:0 a//',
-  'f 2 2 9 5.0 5.0 644,0:0 b//',
-  'l 3 1 4 5.0 5.0 777,0:0 c///etc',
-];
+const asLink = (line: string): string =>
+  line.endsWith(' c/') ? `${line.replace(' f 9', ' l 4')}/etc` : line;
+const entries = ['/ 1 5', 'a 2 5', 'b 2 5', 'c 3 5'];
+const directory = listingOf(entries, { edit: asLink });
+const changed = (from: string | RegExp, to: string) =>
+  listingOf(entries, { edit: (line) => asLink(line).replace(from, to) });
 
-function prove(
-  entries: string[],
-  before = new NumberTable(),
-  options: Partial<ProofOptions> = {},
-  digest = 7,
-) {
-  const proof = new Proof(before, { settledAt: 10_000, isLive: false, ...options });
-  const unread = entries.flatMap((entry) => proof.add(entry) ?? []);
+function prove(listing = directory, before = new NumberTable(), more: Partial<ReadOptions> = {}, digest = 7) {
+  const digests = new Digests(before);
+  const options = { settledAt: 10_000, isLive: false, ...more };
+  const unread = [...listing.values()].flatMap((one) => [...digests.unread(one, options)]);
   for (const { add } of unread) add(digest);
-  return { text: proof.text, memory: proof.memory, read: unread.map(({ path }) => path) };
+  const proof = digests.prove(listing);
+  return {
+    ...proof,
+    memory: digests.memory(listing, options.settledAt),
+    read: unread.map(({ path }) => path),
+  };
 }
 
-const changed = (from: string, to: string): string[] => folder.map((entry) => entry.replace(from, to));
+test('the proof stays the same in each release, because cells compare it', () => {
+  expect(prove()).toMatchObject({ text: '4-395970140208900', fingerprint: '4-6598419096' });
+});
 
-test.each([
-  ['a mode', '755', '700'],
-  ['an owner', '644,0:0', '644,70:0'],
+test.each<[string, string | RegExp, string]>([
+  ['a mode', '644,0:0 data', '700,0:0 data'],
+  ['an owner', '644,0:0 a', '644,70:0 a'],
   ['the target of a link', '/etc', '/usr'],
-  ['an mtime', '9 5.0', '9 6.0'],
-  ['a hard link', '2 2 9 5.0 5.0 644,0:0 b', '4 2 9 5.0 5.0 644,0:0 b'],
+  ['an mtime', '9 5.5', '9 6.5'],
+  ['a hard link', /^1 2 (.* b\/)$/, '1 4 $1'],
 ])('a proof shows %s', (_, from, to) => {
-  expect(prove(changed(from, to)).text).not.toBe(prove(folder).text);
+  expect(prove(changed(from, to)).text).not.toBe(prove().text);
 });
 
 test('a proof shows the content, but not inodes, ctimes or the order', () => {
-  expect(prove(folder, undefined, {}, 8).text).not.toBe(prove(folder).text);
-  expect(prove(changed('f 2 2 9 5.0 5.0', 'f 8 3 9 5.0 7.0').reverse()).text).toBe(prove(folder).text);
+  expect(prove(directory, undefined, {}, 8).text).not.toBe(prove().text);
+  expect(prove(listingOf(['/ 4 7', 'c 9 7', 'b 8 7', 'a 8 7'], { edit: asLink })).text).toBe(prove().text);
+});
+
+test('there is no proof while a file was not read', () => {
+  expect(prove(directory, undefined, { isLive: true, settledAt: 4_000 }).text).toBeUndefined();
 });
 
 test('a file is read again only when it may have changed', () => {
-  const { memory, text } = prove(folder);
-  expect(prove(folder, new NumberTable(memory.bytes), {}, 8)).toMatchObject({ text, read: [] });
-  expect(prove(changed('5.0 644', '6.0 644'), memory).read).toEqual(['a', 'b']);
-  expect(prove(folder, memory, { mapped: new Set(['2']) }).read).toEqual(['a', 'b']);
-  expect(prove(folder, prove(folder, undefined, { settledAt: 4_000 }).memory).read).toEqual(['a', 'b']);
-  expect(prove(folder, new NumberTable(memory.bytes.subarray(0, 4_096))).read).toEqual(['a', 'b']);
+  const { memory, text } = prove();
+  const mapped = new Set(['2']);
+  expect(prove(directory, new NumberTable(memory.bytes), {}, 8)).toMatchObject({ text, read: [] });
+  expect(prove(changed('8 5.5 f', '8 6.5 f'), memory).read).toEqual(['a', 'b']);
+  expect(prove(directory, memory, { mapped }).read).toEqual(['a', 'b']);
+  expect(prove(directory, prove(directory, memory, { mapped }).memory).read).toEqual(['a', 'b']);
+  expect(prove(directory, prove(directory, undefined, { settledAt: 4_000 }).memory).read).toEqual(['a', 'b']);
+  expect(prove(directory, new NumberTable(memory.bytes.subarray(0, 4_096))).read).toEqual(['a', 'b']);
 });
 
-test('a folder that has returned to its path was not there all the time', () => {
-  const away = prove(changed('d 1', 'd 9'), prove(folder).memory, { settledAt: 20_000 });
-  const { memory } = prove(folder, away.memory, { settledAt: 30_000 });
-  expect([10_000, 20_000, 30_000].map((since) => wasThere(memory, since, '', '1'))).toEqual([
+test('a directory that has returned to its path was not there all the time', () => {
+  const away = prove(changed(/^0 1/, '0 9'), prove().memory, { settledAt: 20_000 });
+  const digests = new Digests(prove(directory, away.memory, { settledAt: 30_000 }).memory);
+  expect([10_000, 20_000, 30_000].map((since) => digests.wasThere(since, '', '1'))).toEqual([
     false,
     false,
     true,

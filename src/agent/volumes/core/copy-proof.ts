@@ -3,95 +3,178 @@
  * ends of a copy make one from their own disks. A digest is kept while the inode and ctime of its file stay the same, so
  * a proof reads only what has changed.
  */
-import { coarseTickMs, comparableSecond } from './copy-survey.ts';
+import {
+  coarseTickMs,
+  ctimeOf,
+  type Directory,
+  type Entry,
+  filesOf,
+  inodeOf,
+  type Listing,
+  ownEntry,
+} from './listing.ts';
 import { NumberTable } from './number-table.ts';
-import { textHash, withText } from './text-hash.ts';
+import { sumOf, textHash, withText } from './text-hash.ts';
 
-/** For `find -printf`. No path holds two slashes in a row. */
-export const proofFormat = '%y %i %n %s %T@ %C@ %m,%U:%G %P//%l\\0';
-const entryPattern = /^(.) (\d+) (\d+) (\d+) (\S+) (\S+) (\S+) (.*?)\/\/(.*)$/s;
-
-export interface ProofOptions {
+export interface ReadOptions {
   /** Files with an older ctime do not change without getting a new one. */
   readonly settledAt: number;
-  /** `true`: programs write meanwhile. So nothing is proved, and only settled files are read. */
+  /** `true`: programs write meanwhile, so only settled files are read. */
   readonly isLive: boolean;
   /** Inodes of files that a process has mapped for writing. */
   readonly mapped?: ReadonlySet<string> | undefined;
+  /** Larger files are not read. */
+  readonly maxBytes?: number | undefined;
 }
 
-export interface UnreadFile {
-  readonly path: string;
-  readonly inode: string;
-  readonly size: number;
+export interface UnreadFile extends Pick<Entry, 'path' | 'inode' | 'size'> {
   /** Takes the digest of its content. */
   add(digest: number): void;
 }
 
-const folderKey = (path: string, inode: string): number => textHash(`d ${inode} ${path}`);
+export interface Proof {
+  /** The same for directories that hold the same. */
+  readonly text: string;
+  /** The same for directories with the same names, kinds, sizes and mtimes. Older releases compare nothing else. */
+  readonly fingerprint: string;
+}
 
-/** Whether this very directory was at this path in every proof since that time. */
-export const wasThere = (memory: NumberTable, since: number, path: string, inode: string): boolean =>
-  (memory.get(folderKey(path, inode)) ?? Infinity) <= since;
+/** What one directory adds to the proof. */
+interface Part {
+  sum: number;
+  fingerprint: number;
+  readonly linked: Pick<Entry, 'inode' | 'path'>[];
+  /** Each digest holds for as long as the directory does. */
+  isSettled: boolean;
+}
 
-export class Proof {
-  /** For the next proof: the digest of each file, and since when each directory is at its path. */
-  readonly memory = new NumberTable();
+const fileKey = ({ inode, size, ctime }: Entry): number => textHash(`f ${inode} ${size} ${ctime}`);
+const directoryKey = (path: string, inode: string): number => textHash(`d ${inode} ${path}`);
+/** In place of the digest of a mapped file, which may change without a new ctime. */
+const untrusted = -1;
+
+export class Digests {
+  /** What the last copy has remembered. */
   readonly #before: NumberTable;
-  readonly #options: ProofOptions;
-  /** By inode. */
-  readonly #linked = new Map<string, { names: number; sum: number }>();
-  #entries = 0;
-  #sum = 0;
+  readonly #settled = new NumberTable();
+  /** These hold only for the moment at which the data was at rest. */
+  readonly #unsettled = new Map<number, number>();
+  readonly #parts = new WeakMap<Directory, Part>();
 
-  constructor(before: NumberTable, options: ProofOptions) {
+  constructor(before: NumberTable) {
     this.#before = before;
-    this.#options = options;
   }
 
-  /** Takes one entry in `proofFormat`. The caller reads the file that this returns. */
-  add(entry: string): UnreadFile | undefined {
-    const [, kind, inode = '', links, size, mtime, ctime, rights, path = '', target] =
-      entryPattern.exec(entry) ?? [];
-    const { settledAt, isLive, mapped } = this.#options;
-    this.#entries += 1;
-    if (kind === 'd') this.#noteFolder(folderKey(path, inode));
-    if (kind !== 'f') {
-      this.#count(`${kind} ${rights} ${path}//${target}`);
-      return undefined;
-    }
-    if (links !== '1') {
-      const { names = 0, sum = 0 } = this.#linked.get(inode) ?? {};
-      this.#linked.set(inode, { names: names + 1, sum: withText(sum, path) });
-    }
-    const key = textHash(`f ${inode} ${size} ${ctime}`);
-    const changedBy = Number(ctime) * 1_000 + (Number.isInteger(Number(ctime)) ? coarseTickMs : 0);
-    const isSettled = changedBy < settledAt && mapped?.has(inode) !== true;
-    const add = (digest: number): void => {
-      if (isSettled) this.memory.set(key, digest);
-      this.#count(`f ${rights} ${size} ${comparableSecond(mtime)} ${digest} ${path}`);
-    };
-    const known = mapped?.has(inode) === true ? undefined : (this.#before.get(key) ?? this.memory.get(key));
-    if (known !== undefined) add(known);
-    return known !== undefined || (isLive && !isSettled)
-      ? undefined
-      : { path, inode, size: Number(size), add };
+  /** Whether this very directory was at this path in every proof since that time. */
+  wasThere(since: number, path: string, inode: string): boolean {
+    return (this.#before.get(directoryKey(path, inode)) ?? Infinity) <= since;
   }
 
-  get text(): string {
-    let all = this.#sum;
+  /** The caller reads these files. */
+  *unread(
+    directory: Directory,
+    { settledAt, isLive, mapped, maxBytes = Infinity }: ReadOptions,
+  ): Generator<UnreadFile> {
+    if (this.#parts.has(directory)) return;
+    for (const file of filesOf(directory)) {
+      if (file.kind !== 'f' || file.size > maxBytes) continue;
+      const key = fileKey(file);
+      const isMapped = mapped?.has(file.inode) === true;
+      if (isMapped) this.#settled.set(key, untrusted);
+      const isSettled = !isMapped && changedBy(file) < settledAt;
+      if (this.#digestOf(key) !== undefined || (isLive && !isSettled)) continue;
+      const table = isSettled ? this.#settled : this.#unsettled;
+      yield { path: file.path, inode: file.inode, size: file.size, add: (digest) => table.set(key, digest) };
+    }
+  }
+
+  /** Does the work of a proof ahead, if all files of the directory were read. */
+  prepare(directory: Directory): void {
+    this.#partOf(directory);
+  }
+
+  /** Undefined: a file was not read. */
+  prove(listing: Listing): Proof | undefined {
+    const linked = new Map<string, { names: number; sum: number }>();
+    let [entries, sum, fingerprint] = [0, 0, 0];
+    for (const directory of listing.values()) {
+      const part = this.#partOf(directory);
+      if (part === undefined) return undefined;
+      entries += 1 + directory.fileCount;
+      sum = sumOf(sum, part.sum);
+      fingerprint = sumOf(fingerprint, part.fingerprint);
+      for (const { inode, path } of part.linked) {
+        const others = linked.get(inode) ?? { names: 0, sum: 0 };
+        linked.set(inode, { names: others.names + 1, sum: withText(others.sum, path) });
+      }
+    }
     // The other names of a file may lie outside the directory.
-    for (const { names, sum } of this.#linked.values()) if (names > 1) all = withText(all, `linked ${sum}`);
-    return `${this.#entries}-${all}`;
+    for (const file of linked.values()) if (file.names > 1) sum = withText(sum, `linked ${file.sum}`);
+    return { text: `${entries}-${sum}`, fingerprint: `${entries}-${fingerprint}` };
   }
 
-  #count(text: string): void {
-    this.#sum = withText(this.#sum, text);
+  /** For the next copy: the digest of each file, and since when each directory is at its path. */
+  memory(proved: Listing, settledAt: number): NumberTable {
+    for (const { path, record } of proved.values()) {
+      const key = directoryKey(path, inodeOf(record));
+      this.#settled.set(key, this.#before.get(key) ?? settledAt);
+    }
+    return this.#settled;
   }
 
-  #noteFolder(key: number): void {
-    const { isLive, settledAt } = this.#options;
-    const since = this.#before.get(key) ?? (isLive ? undefined : settledAt);
-    if (since !== undefined) this.memory.set(key, since);
+  #digestOf(key: number): number | undefined {
+    const known = this.#unsettled.get(key) ?? this.#settled.get(key);
+    if (known !== undefined) return known === untrusted ? undefined : known;
+    const remembered = this.#before.get(key);
+    if (remembered === undefined || remembered === untrusted) return undefined;
+    this.#settled.set(key, remembered);
+    return remembered;
   }
+
+  #partOf(directory: Directory): Part | undefined {
+    const known = this.#parts.get(directory);
+    if (known !== undefined) return known;
+    const part: Part = { sum: 0, fingerprint: 0, linked: [], isSettled: true };
+    addOther(part, ownEntry(directory));
+    for (const file of filesOf(directory)) {
+      if (file.kind !== 'f') addOther(part, file);
+      else if (!this.#addFile(part, file)) return undefined;
+    }
+    if (part.isSettled) this.#parts.set(directory, part);
+    return part;
+  }
+
+  /** False: it was not read. */
+  #addFile(part: Part, file: Entry): boolean {
+    const { rights, size, path, inode } = file;
+    const key = fileKey(file);
+    const digest = this.#digestOf(key);
+    if (digest === undefined) return false;
+    const second = comparableSecond(file.mtime);
+    part.sum = withText(part.sum, `f ${rights} ${size} ${second} ${digest} ${path}`);
+    part.fingerprint = sumOf(part.fingerprint, oldHash(`${size} ${second} ${path}`));
+    part.isSettled &&= !this.#unsettled.has(key);
+    if (file.links !== 1) part.linked.push({ inode, path });
+    return true;
+  }
+}
+
+function addOther(part: Part, { kind, rights, path, target }: Entry): void {
+  part.sum = withText(part.sum, `${kind} ${rights} ${path}//${target}`);
+  part.fingerprint = sumOf(part.fingerprint, oldHash(`${kind} ${path}`));
+}
+
+/** The latest moment that its ctime may stand for. */
+const changedBy = (file: Entry): number =>
+  ctimeOf(file) + (Number.isInteger(Number(file.ctime)) ? coarseTickMs : 0);
+
+/** File systems differ in the times that they can hold. */
+const comparableSecond = (mtime: string): number =>
+  Math.min(2 ** 31 - 1, Math.max(0, Math.floor(Number(mtime))));
+
+/** FNV-1a, because older releases make their fingerprints with it. */
+function oldHash(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  return hash >>> 0;
 }

@@ -14,5 +14,7 @@ export function textHash(text: string): number {
   return (high >>> 12) * 2 ** 32 + (low >>> 0) || 1;
 }
 
+export const sumOf = (a: number, b: number): number => (a + b) % range;
+
 /** A hash of texts in any order. It begins with 0. */
-export const withText = (sum: number, text: string): number => (sum + textHash(text)) % range;
+export const withText = (sum: number, text: string): number => sumOf(sum, textHash(text));

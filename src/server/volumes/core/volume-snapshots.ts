@@ -1,4 +1,5 @@
 /** When a volume gets a snapshot: before another definition of an LRP writes to it for the first time. */
+import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { Rollout } from '../../../model/rollout.ts';
 import type { DataSet, Volume } from '../../../model/volume.ts';
 
@@ -18,6 +19,12 @@ export interface Writing {
   /** The update in progress. */
   readonly rollout: Pick<Rollout, 'id' | 'change'> | undefined;
 }
+
+export const writerFacts = ({ guid, epoch, noSnapshotFor }: DesiredLrp) => ({
+  lrp: guid,
+  lrpEpoch: epoch,
+  noSnapshotFor,
+});
 
 export const writerOf = (
   { writers = [] }: Volume,

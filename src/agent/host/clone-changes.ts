@@ -1,0 +1,141 @@
+/** Brings changes from one directory to another of the same disk. The copies share their blocks with the originals. */
+import * as fs from 'node:fs/promises';
+import { Readable } from 'node:stream';
+import type { Clock } from '../../base/clock.ts';
+import { runProgram } from '../../base/run-program.ts';
+import type { Changes } from '../volumes/core/changes.ts';
+import { filesOf, type Listing, parentOf } from '../volumes/core/listing.ts';
+import { programFailure } from '../volumes/core/tar-text.ts';
+import { pathIn } from './file-digest.ts';
+
+interface Call {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+export interface Cloning {
+  readonly from: string;
+  readonly to: string;
+  /** `true`: programs write to `from` meanwhile. What they get in the way of is left out, so list `to` afterwards. */
+  readonly isLive: boolean;
+}
+
+/** A name that is replaced while cp reads its directory may come twice. cp must not write through a link then. */
+const clone = ['cp', '-a', '--reflink=always', '--remove-destination'];
+const remove = ['rm', '-rf', '--one-file-system', '--'];
+
+/** `to` must be empty. */
+export async function cloneAll({ from, to, isLive }: Cloning, call: Call): Promise<void> {
+  await run([...clone, '-T', `${from}/`, to], { ...call, mayFail: isLive });
+}
+
+/** `changes.gone` must come from a listing of `to`. */
+export async function cloneChanges(
+  { from, to, isLive, changes, source }: Cloning & { readonly changes: Changes; readonly source: Listing },
+  call: Call,
+): Promise<void> {
+  const directories = [...changes.files.keys()];
+  const { firstNames, otherNames } = splitNames(changes.files, source);
+  await runOnPaths(remove, changes.gone, { ...call, cwd: to });
+  await makeDirectories(to, directories);
+  await runOnPaths(remove, [...firstNames, ...otherNames.map(({ path }) => path)], { ...call, cwd: to });
+  const cp = [...clone, '--parents', `--target-directory=${to}`, '--'];
+  await runOnPaths(cp, firstNames, { ...call, cwd: from, mayFail: isLive });
+  for (const { path, first } of otherNames)
+    await fs.link(pathIn(to, first), pathIn(to, path)).catch((error: unknown) => {
+      if (!isLive) throw error;
+    });
+  if (directories.length > 0) await copyAttributes({ from, to, isLive }, directories, source, call);
+}
+
+/** The containers have chosen what the root holds, so a link there may lead anywhere. None stays on the way to a directory. */
+async function makeDirectories(root: string, directories: readonly string[]): Promise<void> {
+  const made = new Set(['']);
+  async function make(directory: string): Promise<void> {
+    if (made.has(directory)) return;
+    await make(parentOf(directory));
+    made.add(directory);
+    const path = pathIn(root, directory);
+    if ((await fs.lstat(path).catch(() => undefined))?.isDirectory() === true) return;
+    await fs.rm(path, { force: true });
+    await fs.mkdir(path, { mode: 0o700 });
+  }
+  for (const directory of directories) await make(directory);
+}
+
+/** Each file is cloned under one name. Its others become links to that. */
+function splitNames(files: Listing, source: Listing) {
+  const firstNames: string[] = [];
+  const otherNames: { readonly path: string; readonly first: string }[] = [];
+  const linked = new Map<string, string>();
+  for (const directory of files.values())
+    for (const { path, inode, links, ctime } of filesOf(directory)) {
+      // A live listing may have a name twice: as a link, and as the directory that has replaced it.
+      if (source.has(path)) continue;
+      // Each subvolume of btrfs counts its inodes anew.
+      const first = linked.get(`${inode} ${ctime}`);
+      if (first !== undefined) otherNames.push({ path, first });
+      else firstNames.push(path);
+      if (first === undefined && links > 1) linked.set(`${inode} ${ctime}`, path);
+    }
+  return { firstNames, otherNames };
+}
+
+/** Owner, mode, time, ACLs and extended attributes of the directories, and of those above them. cp cannot do that alone. */
+function copyAttributes(
+  { from, to, isLive }: Cloning,
+  directories: readonly string[],
+  source: Listing,
+  call: Call,
+): Promise<void> {
+  const root = source.get('');
+  // To name the root would list all its files. One of them brings its attributes too.
+  const [{ path: viaFile } = { path: '' }] = root ? filesOf(root) : [];
+  const paths = directories.map((path) => path || viaFile);
+  const onlyDirectories = ['--files-from=-', '--from0', '--dirs', '--existing', '--ignore-existing'];
+  const flags = ['-ptgoAX', '--numeric-ids', '--modify-window=-1', ...onlyDirectories];
+  return run(['rsync', ...flags, `${from}/`, `${to}/`], { ...call, paths, mayFail: isLive });
+}
+
+/**
+ * Makes a directory that has the names of the entries in some directories, and none of their content. Returns its path.
+ * @param directories each ends with a slash
+ */
+export async function makeNames(
+  path: string,
+  directories: readonly string[],
+  listing: Listing,
+  call: Call,
+): Promise<string> {
+  const wanted = new Set(directories.map((one) => (one === './' ? '' : one.slice(0, -1))));
+  const inner = [...listing.keys()].filter((one) => wanted.has(one) || wanted.has(parentOf(one)));
+  const files = [...wanted].flatMap((one) => {
+    const directory = listing.get(one);
+    return directory ? Array.from(filesOf(directory), (file) => file.path) : [];
+  });
+  await fs.mkdir(path);
+  await makeDirectories(path, inner);
+  await runOnPaths(['touch', '--'], files, { ...call, cwd: path });
+  return path;
+}
+
+interface Run extends Call {
+  readonly cwd?: string;
+  /** For its standard input. */
+  readonly paths?: readonly string[];
+  /** Only a full disk counts as a failure. */
+  readonly mayFail?: boolean;
+}
+
+/** Only xargs can pass on a name that is not UTF-8. */
+async function runOnPaths(command: readonly string[], paths: readonly string[], options: Run): Promise<void> {
+  if (paths.length > 0) await run(['xargs', '-0', ...command], { ...options, paths });
+}
+
+async function run([program = '', ...args]: readonly string[], { paths, mayFail, ...options }: Run) {
+  const input = paths && Readable.from([Buffer.from(paths.map((path) => `./${path}\0`).join(''), 'latin1')]);
+  const end = await runProgram(program, args, { ...options, input });
+  if (end.status === 0) return;
+  const failure = programFailure(program, end);
+  if (mayFail !== true || failure.code === 'InsufficientResources') throw failure;
+}

@@ -1,0 +1,135 @@
+/** Gets volumes as they were at one moment. Passes beside the running containers leave little for their pause. */
+
+import { secondsText } from '../../../api/volumes/standby.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import type { Container } from '../../runtime.ts';
+import { inAll } from '../copy-sender.ts';
+import { cannotFit } from '../core/copy-runs.ts';
+import type { Listing } from '../core/listing.ts';
+import type { LocalCopy } from '../directories.ts';
+import { type Paused, PauseTooLong, pidsOf } from '../pauses.ts';
+import { whileThereIsRoom } from './room.ts';
+import { type HomeVolume, type Work, withScratch } from './work.ts';
+
+export interface SetCopy {
+  readonly volume: HomeVolume;
+  /** A set that was just begun. */
+  readonly to: string;
+  /** It shares its blocks with the volume. */
+  readonly isSnapshot: boolean;
+}
+
+/** The result says what each volume held in the pause. Undefined: the pause has reached its limit. */
+export async function copyInOnePause(
+  work: Work,
+  copies: readonly SetCopy[],
+  limitMs: number,
+): Promise<Paused<Listing[]> | undefined> {
+  const { folders } = work.cell.volumes;
+  const running: LocalCopy[] = [];
+  for (const { volume, to, isSnapshot } of copies)
+    running.push(await folders.copyInPasses(volume.data, to, isSnapshot));
+  const catchUp = async (signal: AbortSignal): Promise<void> => {
+    for (const copy of running) await copy.catchUp(signal);
+  };
+  if (copies.every(({ isSnapshot }) => isSnapshot)) {
+    work.tell('makes a snapshot');
+    await catchUp(work.signal);
+  } else {
+    work.tell('copies the data on its disk');
+    await whileThereIsRoom(work, 'the copy', catchUp);
+  }
+  const volumes = copies.map(({ volume }) => volume);
+  return await inPause(work, volumes, limitMs, async (within, containers) => {
+    const listings: Listing[] = [];
+    for (const copy of running) listings.push(await copy.finish(pidsOf(containers), within));
+    return listings;
+  });
+}
+
+/**
+ * Copies the volumes in one pause, and removes the copies afterwards. `use` gets their directories, in the same order.
+ * Undefined: the pause has reached its limit.
+ */
+export function withCopies<T>(
+  work: Work,
+  volumes: readonly HomeVolume[],
+  { limitMs, isSnapshot }: { readonly limitMs: number; readonly isSnapshot: boolean },
+  use: (folders: readonly string[], paused: Paused<Listing[]>) => Promise<T>,
+): Promise<T | undefined> {
+  const copies: SetCopy[] = [];
+  const withCopy = (volume: HomeVolume, next: () => Promise<T | undefined>) =>
+    withScratch(work, volume, (to) => {
+      copies.unshift({ volume, to, isSnapshot });
+      return next();
+    });
+  return inAll(volumes, withCopy, async () => {
+    const paused = await copyInOnePause(work, copies, limitMs);
+    const folders = copies.map(({ to }) => work.cell.volumes.folders.pathOf(to));
+    return paused && (await use(folders, paused));
+  });
+}
+
+/** Undefined: the pause has reached its limit. */
+async function inPause<T>(
+  { cell, signal, failedPausesMs }: Work,
+  volumes: readonly HomeVolume[],
+  limitMs: number,
+  use: (signal: AbortSignal, containers: readonly Container[]) => Promise<T>,
+): Promise<Paused<T> | undefined> {
+  try {
+    return await cell.volumes.whilePaused(
+      volumes.map(({ id }) => id),
+      { limitMs, signal },
+      use,
+    );
+  } catch (error) {
+    if (!(error instanceof PauseTooLong)) throw error;
+    failedPausesMs.push(error.pausedMs);
+    return undefined;
+  }
+}
+
+export interface Passes<T> {
+  /** Copies while the containers run. */
+  live(): Promise<void>;
+  /** Does what the last pass needs and what can be done before the pause. */
+  prepare(): Promise<void>;
+  paused(signal: AbortSignal): Promise<T>;
+}
+
+/** Live passes leave little for the paused one, and only that one is whole. */
+export async function inPasses<T>(
+  work: Work,
+  volumes: readonly HomeVolume[],
+  limitMs: number,
+  passes: Passes<T>,
+) {
+  const { clock } = work.cell;
+  const timedPass = async (): Promise<number> => {
+    const startedAt = clock.monotonic();
+    await passes.live();
+    return clock.monotonic() - startedAt;
+  };
+  const ids = volumes.map(({ id }) => id);
+  let passMs = 0;
+  for (let tries = 0; tries < 2; tries++) {
+    passMs = await timedPass();
+    if (passMs > limitMs / 2) passMs = await timedPass();
+    // A pause of nobody has no limit.
+    if (cannotFit(passMs, limitMs) && (await work.cell.volumes.isInUse(ids, work.signal))) continue;
+    await passes.prepare();
+    work.tell('pauses the containers and reads the rest');
+    const paused = await inPause(work, volumes, limitMs, (signal) => passes.paused(signal));
+    if (paused !== undefined) return paused;
+  }
+  const needs = `to read what has changed takes about ${secondsText(Math.max(passMs, limitMs))}`;
+  throw new SkepError('Timeout', `a pause of ${limitMs / 1_000} s is too short: ${needs}`, {
+    hint: 'allow a longer one with --pause-limit, choose a quieter time, or move the volume to a cell with XFS or btrfs',
+  });
+}
+
+export const pauseTooShort = (limitMs: number): SkepError =>
+  new SkepError('Timeout', `the pause reached its limit of ${limitMs / 1_000} s`, {
+    hint: 'allow a longer one with --pause-limit, or choose a quieter time',
+  });

@@ -1,0 +1,38 @@
+/** Keeps copies and imports from filling the disk of the volumes. */
+import { pause } from '../../../base/clock.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import type { Work } from './work.ts';
+
+/** An import leaves this much to the services that write to the same disk. */
+const reserveMaxBytes = 512 * 2 ** 20;
+
+/** A full disk would stop the services that write to it. */
+export async function requireRoom({ cell }: Work, bytes: number): Promise<void> {
+  const { freeBytes } = await cell.volumes.folders.disk();
+  const mb = (count: number): number => Math.ceil(count / 2 ** 20);
+  if (bytes * 1.1 < freeBytes) return;
+  const message = `a copy of the data needs ${mb(bytes * 1.1)} MiB on the cell, but ${mb(freeBytes)} MiB are free`;
+  throw new SkepError('InsufficientResources', message, {
+    hint: '`skep volume show` lists old copies that you can remove',
+  });
+}
+
+/** Nobody knows how large an archive is, and tar would continue after it has filled the disk. */
+export async function whileThereIsRoom(
+  { cell, signal }: Work,
+  what: 'the archive' | 'the copy',
+  fill: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const [full, over] = [new AbortController(), new AbortController()];
+  const watch = async (): Promise<void> => {
+    do {
+      const { freeBytes, totalBytes } = await cell.volumes.folders.disk();
+      if (freeBytes < Math.min(reserveMaxBytes, totalBytes / 10))
+        throw new SkepError('InsufficientResources', `${what} does not fit on the disk of the cell`, {
+          hint: what === 'the copy' ? 'make room there' : 'make room, or name another cell with --cell CELL',
+        });
+    } while (await pause(cell.clock, 250, over.signal));
+  };
+  watch().catch((error: unknown) => full.abort(error));
+  await fill(AbortSignal.any([signal, full.signal])).finally(() => over.abort());
+}

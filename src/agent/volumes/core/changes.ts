@@ -1,0 +1,166 @@
+/**
+ * Finds what a pass of a copy must bring, so that its cost follows what changed. Size and mtime do not prove that a file
+ * is the same: a write through a shared mapping changes neither. So each file with a new ctime counts as changed.
+ */
+import {
+  ctimeOf,
+  type Directory,
+  type Entry,
+  filesOf,
+  inodeOf,
+  type Listing,
+  makeDirectory,
+  ownEntry,
+  parentOf,
+  parseRecord,
+  recordsOf,
+} from './listing.ts';
+
+/** What the target of a copy has. */
+export interface Held {
+  /** In the records of the source. A file with another record is not as the source has it. */
+  readonly listing: Listing;
+  /** The content of those files has every change before this time, in ms since 1970. */
+  readonly since: number;
+}
+
+export interface Changes {
+  /** Each directory that is busy or has changed files, with only those files. */
+  readonly files: Listing;
+  /** The directories that are new, or whose entries may have come or gone. */
+  readonly busy: readonly string[];
+  /** Entries of the target that the source lacks, or has as another kind. It omits what they hold. */
+  readonly gone: readonly string[];
+}
+
+/** @param mapped inodes of files that a process has mapped for writing */
+export function changesBetween(held: Held, source: Listing, mapped?: ReadonlySet<string>): Changes {
+  const files = new Map<string, Directory>();
+  const gone = [...held.listing.keys()].filter((path) => !source.has(path) && source.has(parentOf(path)));
+  const busy = new Set(gone.map(parentOf));
+  for (const [path, directory] of source) {
+    const old = held.listing.get(path);
+    if (old === directory && directory.changedAt < held.since && !directory.hasMapped && !busy.has(path))
+      continue;
+    const { changed, goneFiles } = old
+      ? compareFiles(old, directory, held.since, mapped)
+      : { changed: directory };
+    for (const one of goneFiles ?? []) gone.push(one);
+    const isNews = old?.record !== directory.record || ctimeOf(ownEntry(directory)) >= held.since;
+    if (isNews || goneFiles?.length !== 0) busy.add(path);
+    if (busy.has(path) || changed.fileCount > 0) files.set(path, changed);
+  }
+  return { files: withOtherNames(files, source), busy: [...busy], gone };
+}
+
+function compareFiles(
+  old: Directory,
+  directory: Directory,
+  since: number,
+  mapped: ReadonlySet<string> | undefined,
+) {
+  const unmatched = new Set(recordsOf(old));
+  const isChanged = (record: string): boolean =>
+    !unmatched.delete(record) ||
+    Number(record.split(' ', 4)[3]) * 1_000 >= since ||
+    mapped?.has(inodeOf(record)) === true;
+  const changed = makeDirectory(directory, recordsOf(directory).filter(isChanged));
+  const present = new Set(Array.from(filesOf(changed), ({ path }) => path));
+  const paths = Array.from(unmatched, (record) => parseRecord(record, directory.path).path);
+  return { changed, goneFiles: paths.filter((path) => !present.has(path)) };
+}
+
+/** A copy keeps a hard link only if it brings all names of the file at once. */
+function withOtherNames(files: Listing, source: Listing): Listing {
+  const lacking = new Map<string, number>();
+  for (const directory of files.values())
+    for (const { inode, links } of directory.hasLinks ? filesOf(directory) : [])
+      lacking.set(inode, (lacking.get(inode) ?? links) - 1);
+  if (![...lacking.values()].some((names) => names > 0)) return files;
+  const all = new Map<string, Directory>();
+  for (const [path, directory] of source) {
+    const changed = files.get(path);
+    const isWanted = (record: string): boolean => (lacking.get(inodeOf(record)) ?? 0) > 0;
+    const names = directory.hasLinks ? recordsOf(directory).filter(isWanted) : [];
+    if (names.length > 0)
+      all.set(path, makeDirectory(directory, [...new Set(names.concat(changed ? recordsOf(changed) : []))]));
+    else if (changed !== undefined) all.set(path, changed);
+  }
+  return all;
+}
+
+/**
+ * What the target has when an earlier copy has left it. The files of a renamed directory keep their old ctimes.
+ * @param wasThere whether the target has this very directory at this path
+ */
+export function heldSince(
+  since: number,
+  source: Listing,
+  wasThere: (path: string, inode: string) => boolean,
+): Held {
+  const listing = new Map<string, Directory>();
+  for (const [path, directory] of since > 0 ? source : [])
+    if ((path === '' || listing.has(parentOf(path))) && wasThere(path, inodeOf(directory.record)))
+      listing.set(path, directory);
+  return { listing, since };
+}
+
+/** No file has this record, so the next pass brings it. */
+const outdated = (record: string): string => `0${record.slice(record.indexOf(' '))}`;
+
+/** The listing of a target that has got all changes but these. */
+export function withoutChanges(source: Listing, changes: Changes, isLeft: (file: Entry) => boolean): Listing {
+  const listing = new Map(source);
+  for (const [path, changed] of changes.files) {
+    const left = new Set(recordsOf(changed).filter((record) => isLeft(parseRecord(record, path))));
+    const directory = source.get(path);
+    if (left.size === 0 || directory === undefined) continue;
+    const records = recordsOf(directory).map((record) => (left.has(record) ? outdated(record) : record));
+    listing.set(path, makeDirectory(directory, records));
+  }
+  return listing;
+}
+
+/** Kind, size, mtime, rights, name and target: all that a copy keeps of a record. */
+const copiedPart = (record: string): string => record.replace(/^(?:\S+ ){4}/, '');
+
+/**
+ * What a target on the same host really has of a directory, by its own listing. Programs may have renamed or replaced
+ * anything while it was copied.
+ */
+export function confirmDirectory(source: Directory | undefined, target: Directory): Directory {
+  const wanted = new Map((source ? recordsOf(source) : []).map((record) => [copiedPart(record), record]));
+  let confirmed = 0;
+  const records = recordsOf(target).map((record) => {
+    const original = wanted.get(copiedPart(record));
+    if (original !== undefined) confirmed += 1;
+    return original ?? outdated(record);
+  });
+  if (source === undefined || !hasSameAttributes(ownEntry(source), ownEntry(target)))
+    return makeDirectory({ ...target, record: outdated(target.record) }, records);
+  const isWhole = confirmed === source.fileCount && confirmed === target.fileCount;
+  return isWhole ? source : makeDirectory(source, records);
+}
+
+const hasSameAttributes = (a: Entry, b: Entry): boolean => a.rights === b.rights && a.mtime === b.mtime;
+
+/**
+ * Whether sizes and mtimes may not show a change of this period: a file whose mtime lies outside it, or a directory that
+ * may have been renamed, which also changes the directory above it.
+ */
+export function hidesChanges(listing: Listing, from: number, to: number): boolean {
+  const isRecent = (entry: Entry): boolean => ctimeOf(entry) > from;
+  const isOutside = (ms: number): boolean => ms < from || ms > to;
+  for (const [path, directory] of listing) {
+    if (directory.changedAt <= from) continue;
+    const parent = path === '' ? undefined : listing.get(parentOf(path));
+    if (parent !== undefined && isRecent(ownEntry(parent)) && isRecent(ownEntry(directory))) return true;
+    for (const file of filesOf(directory))
+      if (file.kind === 'f' && isRecent(file) && isOutside(Number(file.mtime) * 1_000)) return true;
+  }
+  return false;
+}
+
+/** The inodes of files that `/proc/PID/maps` shows as shared and writable. */
+export const mappedInodes = (maps: string): string[] =>
+  [...maps.matchAll(/^\S+ .w.s \S+ \S+ ([1-9]\d*) /gm)].flatMap(([, inode]) => inode ?? []);

@@ -1,0 +1,133 @@
+/**
+ * Makes the snapshots that updates keep. The cell clones a volume while the old instance still runs. After its stop only
+ * the changes are left to clone.
+ */
+import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
+import { type Clock, pause } from '../../base/clock.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import { type Rng, randomName } from '../../base/core/rng.ts';
+import type { Log } from '../../base/log.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { CellVolumes } from './cell-volumes.ts';
+import type { LocalCopy } from './directories.ts';
+import { pidsOf } from './pauses.ts';
+
+/** Other users of the volume are paused for a snapshot, at most for so long. */
+export const snapshotPauseMs = 30_000;
+/** A draft holds the blocks that are overwritten, so it goes when its update does not come. */
+export const draftKeptMs = 3_600_000;
+
+interface Cell {
+  readonly volumes: CellVolumes;
+  readonly clock: Clock;
+  readonly rng: Rng;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+}
+
+/** An incomplete set. The cell removes one that a crash leaves behind. */
+interface Draft {
+  readonly id: string;
+  readonly copy: LocalCopy;
+}
+
+interface Waiting {
+  /** Undefined: it has failed. */
+  readonly draft: Promise<Draft | undefined>;
+  /** Aborts when an update has taken it. */
+  readonly taken: AbortController;
+}
+
+export class UpdateSnapshots {
+  readonly #cell: Cell;
+  /** By the set of which they are snapshots. */
+  readonly #waiting = new Map<string, Waiting>();
+
+  constructor(cell: Cell) {
+    this.#cell = cell;
+  }
+
+  /** Begins the snapshot that a start will take, or brings it up to date. After a failure, that start does all the work. */
+  async prepare(record: AssignedVolume, signal: AbortSignal): Promise<void> {
+    const before = this.#claim(record);
+    const draft = before.then((one) => this.#catchUp(record, one, signal));
+    const waiting = { draft, taken: new AbortController() };
+    this.#waiting.set(record.data, waiting);
+    void this.#keep(record, waiting);
+    await draft;
+    signal.throwIfAborted();
+  }
+
+  /** The caller holds the volume's turn. `at`: the snapshot has every write before this time. */
+  async take(record: AssignedVolume, signal: AbortSignal): Promise<{ id: string; at: number }> {
+    const { volumes } = this.#cell;
+    const running = () => volumes.mounting(record.volumeId, signal);
+    const { id, copy } = (await this.#claim(record)) ?? (await this.#begin(record));
+    try {
+      return await volumes.using(id, async () => {
+        if ((await running()).length > 0) await copy.catchUp(signal);
+        const { at } = await volumes.pauses.during(
+          running,
+          { limitMs: snapshotPauseMs, signal },
+          (within, all) => copy.finish(pidsOf(all), within),
+        );
+        await volumes.folders.complete(id, { signal });
+        return { id, at };
+      });
+    } catch (error) {
+      await this.#remove(id);
+      throw error;
+    }
+  }
+
+  async #claim({ data }: AssignedVolume): Promise<Draft | undefined> {
+    const waiting = this.#waiting.get(data);
+    this.#waiting.delete(data);
+    waiting?.taken.abort();
+    return await waiting?.draft;
+  }
+
+  async #begin(record: AssignedVolume): Promise<Draft> {
+    const { folders } = this.#cell.volumes;
+    const id = randomName(this.#cell.rng);
+    try {
+      await folders.begin({ ...record, id });
+      return { id, copy: await folders.copyInPasses(record.data, id, true) };
+    } catch (error) {
+      await this.#remove(id);
+      throw error;
+    }
+  }
+
+  async #catchUp(record: AssignedVolume, begun: Draft | undefined, signal: AbortSignal) {
+    const { volumes, log } = this.#cell;
+    let draft = begun;
+    try {
+      if (!(await volumes.canSnapshot(record.data))) return undefined;
+      const { id, copy } = (draft ??= await this.#begin(record));
+      await volumes.using(id, () => copy.catchUp(signal));
+      return draft;
+    } catch (error) {
+      log.info('volume.snapshot_not_prepared', { volume: volumeText(record), reason: messageOf(error) });
+      if (draft !== undefined) await this.#remove(draft.id);
+      return undefined;
+    }
+  }
+
+  async #keep(record: AssignedVolume, { draft, taken }: Waiting): Promise<void> {
+    const { volumes, clock, signal } = this.#cell;
+    const { id } = (await draft) ?? {};
+    if (id === undefined) return;
+    const isLate = await volumes.using(id, () =>
+      pause(clock, draftKeptMs, AbortSignal.any([signal, taken.signal])),
+    );
+    if (!isLate || taken.signal.aborted) return;
+    this.#waiting.delete(record.data);
+    await this.#remove(id);
+  }
+
+  #remove(id: string): Promise<void> {
+    const { volumes, signal } = this.#cell;
+    return volumes.folders.remove(id, { signal }).catch(() => undefined);
+  }
+}
