@@ -15,7 +15,7 @@ export const runSshd = (folder: string, address: string): string =>
 
 /** Afterwards root of `from` can type `ssh HOST` for each of `to`. The daemons end with their hosts. */
 export async function sshBetween(rig: Rig, from: string, to: readonly string[]): Promise<void> {
-  const folder = '/etc/bench-ssh';
+  const folder = `/etc/bench-ssh-${from}`;
   await rig.must(from, `${makeSshKeys(folder)} && install -D -m 600 config /root/.ssh/config`);
   const keys = await rig.must(from, `tar -C ${folder} -cz host user.pub | base64 -w0`);
   for (const host of to) {
