@@ -290,3 +290,11 @@ test('cancel says that a volume without its data begins empty, and speaks of no 
   expect([code, out]).toEqual([0, 'Volume data begins empty. What mounts it may start now.\n']);
   expect((await skep('events')).out).toMatch(/data: let it begin empty/);
 });
+
+test('cancel lets a volume begin empty whose first data a restore of the store has cut off', async () => {
+  await seedVolumes(
+    buildVolume('data', 'a', { isNew: true, hold: { text: 'the store was restored', since: 1 } }),
+  );
+  expect((await skep('volume cancel data')).out).toContain('begins empty');
+  expect([...state().volumes.all.values()].map(({ value }) => value.hold)).toEqual([undefined]);
+});

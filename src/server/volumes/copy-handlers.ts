@@ -99,6 +99,8 @@ const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, 
         } as const;
         return { ...idle, ended: { ...one.ended, restore } };
       }
+      // A restore of the store has ended the job that was to bring its data.
+      if (job === undefined && hold !== undefined && one.isNew === true) return idle;
       if (job === undefined)
         throw refusal(
           `no job runs on volume ${text}`,
