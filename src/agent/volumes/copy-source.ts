@@ -116,6 +116,6 @@ export class CopySource {
     signal: AbortSignal,
   ): Promise<void> {
     for (const run of runs)
-      await this.#options.send(from, { ...run, ...how, hasLinks: this.#hasLinks }, signal);
+      await this.#options.send(from, { ...how, ...run, hasLinks: this.#hasLinks }, signal);
   }
 }

@@ -205,6 +205,23 @@ test('with snapshots, a large file that changes is sent once, and after the paus
   expect([(await a.folders.list()).length, (await b.folders.list()).length]).toEqual([1, 2]);
 });
 
+test('without snapshots, a large file that changes all the time is sent once before the pause', async () => {
+  const { copy, home, a, b } = await twoCells();
+  shell(`truncate -s ${largeBytes} table; ${settle}`, home());
+  await copy();
+  const write = () => shell('echo row >>table', home());
+  write();
+  const send = a.copier.send;
+  const sizes: string[] = [];
+  vi.spyOn(a.copier, 'send').mockImplementation(async (...asked) => {
+    if (asked[1].isLive) write();
+    await send(...asked);
+    sizes.push(shell(`cat ${b.folders.root}/*/data/table | wc -c`, home()));
+  });
+  await copy();
+  expect(new Set(sizes).size).toBe(2);
+});
+
 test('without snapshots, nobody is paused when the passes show that the pause cannot fit', async () => {
   const { copy, home, a } = await twoCells();
   shell('echo row >table', home());

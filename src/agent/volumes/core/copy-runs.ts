@@ -20,10 +20,12 @@ export interface CopyRun {
   readonly keeps?: Listing | undefined;
 }
 
-export type PlannedRun = Pick<CopyRun, 'paths' | 'byContent' | 'content' | 'keeps'>;
+export type PlannedRun = Pick<CopyRun, 'paths' | 'byContent' | 'content' | 'maxBytes' | 'keeps'>;
 
 /** Longer lists would take too much memory, and save little. */
 const listMax = 100_000;
+/** To read a file of this size twice costs little. */
+const smallFileBytes = 2 ** 20;
 
 const withEntries = (directory: string): string => (directory === '' ? './' : `${directory}/`);
 
@@ -32,7 +34,7 @@ function filePaths(files: Listing): string[] {
 }
 
 /**
- * The files go first. The second run then skips them, and deletes what is gone.
+ * The files go first. The second run deletes what is gone. It leaves a large file that has changed again to the next pass.
  * @param target `unknown`: it may have any content. `earlier`: it may have entries that no listing shows
  */
 export function runsFor(
@@ -43,7 +45,11 @@ export function runsFor(
   if (target === 'unknown' || totalsOf(files).entries > listMax) return [{ byContent: true, content }];
   const runs = [
     { paths: filePaths(files), byContent: true, content },
-    { paths: target === 'earlier' ? undefined : busy.map(withEntries), byContent: false },
+    {
+      paths: target === 'earlier' ? undefined : busy.map(withEntries),
+      byContent: false,
+      maxBytes: smallFileBytes,
+    },
   ];
   return runs.filter(({ paths }) => paths?.length !== 0);
 }
@@ -60,13 +66,11 @@ export function runsFromClones({ files, busy }: Changes, content: Content, sourc
 
 /** Each clone takes a part of the pause. */
 export const clonesMax = 500;
-/** To read a smaller file twice costs little. */
-const cloneMinBytes = 2 ** 20;
 
 /** The pause clones the changed files above this size, so the passes before it need not read them. */
 export function cloneLimit(changedSizes: readonly number[]): number {
-  const large = changedSizes.filter((size) => size > cloneMinBytes).sort((a, b) => b - a);
-  return large[clonesMax] ?? cloneMinBytes;
+  const large = changedSizes.filter((size) => size > smallFileBytes).sort((a, b) => b - a);
+  return large[clonesMax] ?? smallFileBytes;
 }
 
 export interface LivePass {
