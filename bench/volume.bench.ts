@@ -25,5 +25,6 @@ export async function measure(options: BenchOptions): Promise<Measured> {
     for (const [peer, figures] of Object.entries(measured.peers))
       peers[peer] = { ...peers[peer], ...figures };
   }
+  await hosts.unmountXfs();
   return { ours, peers, samples: 1 };
 }

@@ -50,6 +50,8 @@ export async function volumeHosts() {
       const { standby } = await volume();
       return ((standby && standby.pause?.ms) || Number.NaN) / 1_000;
     },
+    /** The disk of a host stays attached for as long as this one is, and that may outlast the rig. */
+    unmountXfs: () => shell(xfsHost, `umount ${volumeFolder} && rm /var/lib/volumes.img`),
     async removeAll(): Promise<void> {
       await skep('rm db --yes');
       await skep('volume rm data --yes');
