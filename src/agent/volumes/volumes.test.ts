@@ -161,6 +161,15 @@ test('another definition starts after a snapshot, and the volume keeps three', a
   ]);
 });
 
+test('a snapshot of a volume that was measured while it was empty gets its true size', async () => {
+  const world = await runningDb();
+  await world.until(() => world.volume()?.bytes === 0);
+  world.folders.sets.get('s1')?.files.set('rows', 'x'.repeat(1_000));
+  await world.claim('i2', buildDb({ generation: 2 }));
+  await world.until(() => world.volume()?.sets[0]?.bytes !== undefined);
+  expect(world.volume()?.sets[0]?.bytes).toBe(1_000);
+});
+
 test('a cell can neither open nor change a volume of another cell', async () => {
   const { server, putVolume, claim, volume } = await volumeWorld();
   await putVolume({ isNew: true });

@@ -87,7 +87,9 @@ function open(context: CellContext, volume: Volume | undefined, asked: Asked): C
     } as const;
     const isKnown = id === volume.data || volume.sets.some((one) => one.id === id);
     if (!isKnown && before === undefined) dropped = [set];
-    else if (!isKnown) ({ volume: next, dropped } = withSnapshot(next, { ...set, bytes: volume.bytes }));
+    // A young volume may have been measured only while it was empty. The cell measures a set without a size.
+    else if (!isKnown)
+      ({ volume: next, dropped } = withSnapshot(next, { ...set, bytes: volume.bytes || undefined }));
   }
   if (writing !== undefined)
     next = withWriter(next, writing, ({ lrp, lrpEpoch }) => lrpNamed(state, lrp)?.epoch === lrpEpoch);
