@@ -140,7 +140,10 @@ function withFlags(run: CopyRun, work: (flags: string[]) => Promise<void>): Prom
   });
 }
 
-function flagsOf({ paths, byContent, hasLinks, isLive, keeps }: CopyRun, list: string): string[] {
+const isSparse = ({ content }: CopyRun): boolean => content === undefined || content.hasHoles;
+
+function flagsOf(run: CopyRun, list: string): string[] {
+  const { paths, byContent, hasLinks, isLive, keeps } = run;
   const some = [`--files-from=${list}`, '--from0', '--dirs', ...(isLive ? ['--ignore-missing-args'] : [])];
   if (keeps !== undefined) return [...some, '--delete', '--existing', '--ignore-existing'];
   return [
@@ -149,7 +152,9 @@ function flagsOf({ paths, byContent, hasLinks, isLive, keeps }: CopyRun, list: s
     ...(paths === undefined || !byContent ? ['--delete'] : []),
     ...(isLive ? ['--ignore-errors'] : []),
     ...(byContent ? ['--ignore-times'] : []),
-    hasLinks ? '--hard-links' : '--inplace',
+    ...(hasLinks ? ['--hard-links'] : []),
+    // With --sparse too, rsync 3.2 keeps the old bytes where a file now ends in zeros.
+    ...(hasLinks || isSparse(run) ? [] : ['--inplace']),
   ];
 }
 
@@ -157,10 +162,13 @@ function flagsOf({ paths, byContent, hasLinks, isLive, keeps }: CopyRun, list: s
  * A huge file with holes may appear after the survey of a live pass, and would fill the disk. It has changed then, so
  * the next pass sends it.
  */
-function sizeFlags({ content, isLive, maxBytes = Infinity }: CopyRun): string[] {
-  const isSparse = content === undefined || content.hasHoles;
-  const limit = Math.min(maxBytes, isLive && !isSparse ? 2 * content.largestBytes + 2 ** 24 : Infinity);
-  return [...(isSparse ? ['--sparse'] : []), ...(limit === Infinity ? [] : [`--max-size=${limit}`])];
+function sizeFlags(run: CopyRun): string[] {
+  const { content, isLive, maxBytes = Infinity } = run;
+  const limit = Math.min(
+    maxBytes,
+    isLive && content?.hasHoles === false ? 2 * content.largestBytes + 2 ** 24 : Infinity,
+  );
+  return [...(isSparse(run) ? ['--sparse'] : []), ...(limit === Infinity ? [] : [`--max-size=${limit}`])];
 }
 
 /**

@@ -182,6 +182,19 @@ describe('rsync', () => {
     expect(fs.statSync(join(to, 'sparse')).blocks).toBeLessThan(100);
   });
 
+  test('a file that now ends in a hole loses its old end, and the others are still written in place', async () => {
+    const [from, to] = [folder(), folder()];
+    const pass = passes(from, to);
+    shell(from, 'head -c 2M /dev/urandom | tee log >table');
+    await pass();
+    const inode = fs.statSync(join(to, 'table')).ino;
+    shell(from, 'truncate -s 100k log; truncate -s 2M log; echo row >>table; : >../calls');
+    await pass();
+    expect(fs.statSync(join(to, 'table')).ino).toBe(inode);
+    // Newer versions of rsync get the two flags right together.
+    expect(shell(root, 'grep -e --sparse calls')).not.toContain('--inplace');
+  });
+
   test('a file keeps its content when its second name gets other content', async () => {
     const [from, to] = [folder(), folder()];
     const pass = passes(from, to);

@@ -17,6 +17,8 @@ export interface Content {
 const holeMinBytes = 4_096;
 const spotsMax = 64;
 
+export const hasHoles = (size: number, diskBytes: number): boolean => size - diskBytes >= holeMinBytes;
+
 export class ContentTally implements Content {
   hasHoles = false;
   largestBytes = 0;
@@ -25,7 +27,7 @@ export class ContentTally implements Content {
   #stride = 4 * 2 ** 20;
 
   add(path: string, inode: string, size: number, diskBytes: number): void {
-    this.hasHoles ||= size - diskBytes >= holeMinBytes;
+    this.hasHoles ||= hasHoles(size, diskBytes);
     this.largestBytes = Math.max(this.largestBytes, size);
     while (this.#nextAt < size) {
       if (this.spots.push({ path, inode, at: this.#nextAt }) < spotsMax) continue;

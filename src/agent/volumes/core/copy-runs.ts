@@ -1,6 +1,6 @@
 /** Decides which runs of the copying program bring the changes of a pass, and how many passes come before the pause. */
 import type { Changes } from './changes.ts';
-import type { Content } from './copy-content.ts';
+import { type Content, hasHoles } from './copy-content.ts';
 import { filesOf, type Listing, type Totals, totalsOf } from './listing.ts';
 
 /** One run of the copying program. */
@@ -29,8 +29,16 @@ const smallFileBytes = 2 ** 20;
 
 const withEntries = (directory: string): string => (directory === '' ? './' : `${directory}/`);
 
-function filePaths(files: Listing): string[] {
-  return [...files.values()].flatMap((directory) => Array.from(filesOf(directory), ({ path }) => path));
+/** A run that keeps holes writes each file anew. So the other files get a run of their own, which writes only what differs. */
+function fileRuns(files: Listing, content: Content, directories: readonly string[] = []): PlannedRun[] {
+  const [solid, sparse]: [string[], string[]] = [[...directories], []];
+  for (const directory of files.values())
+    for (const { path, size, diskBytes } of filesOf(directory))
+      (hasHoles(size, diskBytes) ? sparse : solid).push(path);
+  return [
+    { paths: sparse, byContent: true, content },
+    { paths: solid, byContent: true, content: { ...content, hasHoles: false } },
+  ];
 }
 
 /**
@@ -44,7 +52,7 @@ export function runsFor(
 ): PlannedRun[] {
   if (target === 'unknown' || totalsOf(files).entries > listMax) return [{ byContent: true, content }];
   const runs = [
-    { paths: filePaths(files), byContent: true, content },
+    ...fileRuns(files, content),
     {
       paths: target === 'earlier' ? undefined : busy.map(withEntries),
       byContent: false,
@@ -59,9 +67,9 @@ export function runsFromClones({ files, busy }: Changes, content: Content, sourc
   const directories = [...files.keys()].map((path) => path || './');
   const runs = [
     { paths: busy.map(withEntries), byContent: false, keeps: source },
-    { paths: directories.concat(filePaths(files)), byContent: true, content },
+    ...fileRuns(files, content, directories),
   ];
-  return runs.filter(({ paths }) => paths.length > 0);
+  return runs.filter(({ paths }) => paths?.length !== 0);
 }
 
 /** Each clone takes a part of the pause. */
