@@ -403,7 +403,7 @@ test('a new volume whose restore has failed starts nothing until an operator say
   await world.put(volumeKey(fresh), failed(fresh));
   expect(await world.skep('volume cancel fresh')).toMatchObject({
     code: 0,
-    text: expect.stringContaining('The restore of fresh is cancelled.'),
+    text: expect.stringContaining('Volume fresh begins empty.'),
   });
   expect(world.volume('fresh')).not.toHaveProperty('hold');
 });

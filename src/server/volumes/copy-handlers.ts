@@ -90,7 +90,9 @@ const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, 
   const [volume] = await changeVolumes(context, call, [params], {
     change(one) {
       const { job, hold, ...idle } = one;
-      const failed = job === undefined && hold !== undefined ? one.ended?.['restore'] : undefined;
+      // A restore of the store ends the job that was to bring the first data, and notes no end.
+      const cutOff = one.isNew === true ? { id: one.id, at: context.clock.now() } : undefined;
+      const failed = job === undefined && hold !== undefined ? (one.ended?.['restore'] ?? cutOff) : undefined;
       if (failed !== undefined) {
         const restore = {
           ...failed,
@@ -99,8 +101,6 @@ const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, 
         } as const;
         return { ...idle, ended: { ...one.ended, restore } };
       }
-      // A restore of the store has ended the job that was to bring its data.
-      if (job === undefined && hold !== undefined && one.isNew === true) return idle;
       if (job === undefined)
         throw refusal(
           `no job runs on volume ${text}`,
