@@ -1,0 +1,155 @@
+/** DRBD's manual warns that loop devices can deadlock. This row looks for that deadlock. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type DataFileSystem, SmallVms, type VmName, vmNames } from '../../kit/small-vms.ts';
+import type { Playable } from '../definition.ts';
+import type { Notes } from '../notes.ts';
+import { Pair } from './pair.ts';
+import { Pieces } from './pieces.ts';
+
+const pieceMs = 10 * 60_000;
+const piecesWanted = 6;
+/** A host that swaps its programs in and out is slow for a while. A deadlock does not end. */
+const stallLimitMs = 5 * 60_000;
+
+interface Counters {
+  readonly mirroredMegabytes: number;
+  /** How often a process had to free memory before it got some. */
+  readonly reclaims: number;
+  readonly oomKills: number;
+  readonly freezes: number;
+}
+
+interface Piece extends Counters {
+  readonly longestStallMs: number;
+  readonly missingRows: number;
+}
+
+const sumOf = (text: string, pattern: RegExp): number =>
+  [...text.matchAll(pattern)].reduce((sum, [, value]) => sum + Number(value), 0);
+
+async function onBoth({ vms }: Pair, commands: (host: VmName) => string): Promise<string> {
+  return (await Promise.all(vmNames.map((host) => vms.shell(host, commands(host), 900_000)))).join('');
+}
+
+async function readCounters(pair: Pair): Promise<Counters> {
+  const text = await onBoth(pair, () => 'cat /proc/vmstat /proc/diskstats');
+  return {
+    // The seventh number is the sectors written. A secondary counts none.
+    mirroredMegabytes: Math.round(sumOf(text, / drbd\d (?:\d+ ){6}(\d+)/g) / 2_048),
+    reclaims: sumOf(text, /^allocstall_\w+ (\d+)/gm),
+    oomKills: sumOf(text, /^oom_kill (\d+)/gm),
+    freezes: pair.events.filter((event) => event.includes('the handler')).length,
+  };
+}
+
+/** Returns the longest time in which one of the databases committed nothing. */
+async function watchCommits(pair: Pair, forMs: number): Promise<number> {
+  const watched = pair.volumes.map(({ ledger }) => ({ ledger, rows: 0, at: Date.now() }));
+  const end = Date.now() + forMs;
+  const isStalled = (): boolean => watched.some(({ at }) => at < end);
+  let longestMs = 0;
+  while (isStalled() && longestMs <= stallLimitMs) {
+    await sleep(500);
+    for (const one of watched) {
+      longestMs = Math.max(longestMs, Date.now() - one.at);
+      if (one.ledger.acknowledged.length > one.rows) one.at = Date.now();
+      one.rows = one.ledger.acknowledged.length;
+    }
+  }
+  return longestMs;
+}
+
+/** The handler, too, must run on a host without free memory, and then a resync. */
+async function separateBriefly({ vms }: Pair): Promise<void> {
+  await sleep(pieceMs / 3);
+  await vms.setSeparated(true);
+  await sleep(15_000);
+  await vms.setSeparated(false);
+}
+
+async function playPiece(pair: Pair): Promise<Piece> {
+  const before = await readCounters(pair);
+  const [longestStallMs] = await Promise.all([watchCommits(pair, pieceMs), separateBriefly(pair)]);
+  if (longestStallMs > stallLimitMs) {
+    const consoles = vmNames.map((host) => pair.vms.consoleOf(host).slice(-20_000));
+    throw new Error(`no commit for five minutes:\n${pair.describe()}\n${consoles.join('\n')}`);
+  }
+  const missing = await Promise.all(pair.volumes.map(({ ledger, record }) => ledger.missingOn(record.home)));
+  const after = await readCounters(pair);
+  return {
+    longestStallMs,
+    missingRows: missing.flat().length,
+    mirroredMegabytes: after.mirroredMegabytes - before.mirroredMegabytes,
+    reclaims: after.reclaims - before.reclaims,
+    oomKills: after.oomKills - before.oomKills,
+    freezes: after.freezes - before.freezes,
+  };
+}
+
+/** A writer in a deadlock would never end its round. */
+async function stopWriters(notes: Notes, pair: Pair): Promise<void> {
+  const stop = 'touch /run/stop; until [ -e /run/stopped ]; do sleep 1; done; wc -l /run/rounds/*';
+  const rounds = [...(await onBoth(pair, () => stop)).matchAll(/(\d+) \/run/g)].map(([, count]) => count);
+  const name = pair.vms.dataFileSystem;
+  notes.say(`${name}: rounds of each writer: ${rounds.join(' ')}`);
+  notes.count(`${name}: rounds of the slowest writer`, Math.min(...rounds.map(Number)), 1, true);
+  const errors = await onBoth(pair, () => 'grep -v Killed /run/errors; true');
+  notes.holds(`${name}: no write fails`, errors === '', errors.slice(0, 500));
+}
+
+async function compareImages(notes: Notes, pair: Pair): Promise<void> {
+  await pair.untilHealthy();
+  const verify = (host: VmName): string => `drbdadm verify v${vmNames.indexOf(host)}; sleep 2
+    while grep -q Verify /proc/drbd; do sleep 1; done; dmesg | grep 'Online verify' | tail -n 4`;
+  const results = await onBoth(pair, verify);
+  const areEqual = /verify +done/.test(results) && !results.includes('out of sync');
+  notes.holds(`${pair.vms.dataFileSystem}: DRBD finds both sides equal`, areEqual, results);
+}
+
+async function playOn(notes: Notes, name: DataFileSystem, number: number): Promise<Pieces<Piece>> {
+  const pieces = new Pieces<Piece>(`mirror-pressure-${name}`);
+  // The volume of each host is mirrored on the other.
+  const pair = new Pair(new SmallVms(number, name), vmNames, 5_000);
+  await pair.start();
+  await onBoth(pair, (host) => `sh /run/pressure.sh ${vmNames.indexOf(host)} >/dev/null 2>&1 &`);
+  do {
+    pieces.add(await playPiece(pair));
+    notes.say(`${name}, piece ${pieces.done.length}: ${JSON.stringify(pieces.done.at(-1))}`);
+  } while (pieces.done.length < piecesWanted);
+
+  const longestStallMs = Math.max(...pieces.done.map((piece) => piece.longestStallMs));
+  const megabytes = pieces.sum((piece) => piece.mirroredMegabytes);
+  notes.time(
+    `${name}, ${megabytes} MB in an hour: the longest wait for a commit`,
+    longestStallMs,
+    stallLimitMs,
+  );
+  notes.count(
+    `${name}: acknowledged rows that are missing`,
+    pieces.sum((piece) => piece.missingRows),
+    0,
+  );
+  notes.count(
+    `${name}: requests that had to free memory`,
+    pieces.sum((piece) => piece.reclaims),
+    1_000,
+    true,
+  );
+  await stopWriters(notes, pair);
+  await compareImages(notes, pair);
+  for (const host of vmNames) await pair.powerOff(host);
+  return pieces;
+}
+
+export const mirrorPressure: Playable = {
+  id: 160,
+  name: 'mirror-pressure',
+  fault:
+    'without Skep: two hosts mirror a file to each other with DRBD. For an hour they write more than their memory holds, on ext4 and on XFS',
+  outcome: 'no writer deadlocks, PostgreSQL keeps every row, and both sides are equal',
+  headline: /the longest wait/,
+  async play(notes) {
+    const played = await Promise.all([playOn(notes, 'ext4', 0), playOn(notes, 'xfs', 1)]);
+    for (const pieces of played) pieces.forget();
+  },
+};
