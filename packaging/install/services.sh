@@ -189,8 +189,8 @@ remove_proxy() {
 remove_networks() {
   id=$(cluster_id)
   if [ -z "$ENGINE" ] || [ -z "$id" ]; then return 0; fi
-  for name in $("$ENGINE" network ls -q --filter "label=skep.cluster=$id"); do
-    quietly "$ENGINE" network rm "$name" || note "the network $name stays: $(tail -n 1 "$WORK/step.log")"
+  for name in $(run_engine network ls -q --filter "label=skep.cluster=$id"); do
+    quietly run_engine network rm "$name" || note "the network $name stays: $(tail -n 1 "$WORK/step.log")"
   done
 }
 

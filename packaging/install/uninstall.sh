@@ -48,10 +48,15 @@ cluster_id() {
   sed -n 's/.*"clusterId": *"\([^"]*\)".*/\1/p' "$(data_folder)/cluster.json" "$(data_folder)/pki/host.json" 2>/dev/null | head -n 1
 }
 
+ENGINE_DEADLINE=300
+
+# An engine that hangs must not hold the removal for ever.
+run_engine() { timeout "$ENGINE_DEADLINE" "$ENGINE" "$@"; }
+
 # This cluster's containers on this host.
 our_containers() {
   id=$(cluster_id)
-  if [ -n "$ENGINE" ] && [ -n "$id" ]; then "$ENGINE" ps -aq --filter "label=skep.cluster=$id"; fi
+  if [ -n "$ENGINE" ] && [ -n "$id" ]; then run_engine ps -aq --filter "label=skep.cluster=$id"; fi
 }
 
 announce_removal() {
@@ -60,7 +65,7 @@ announce_removal() {
   count=$(our_containers | wc -l)
   if [ "$count" -gt 0 ]; then
     echo "  $count containers of this cluster:"
-    "$ENGINE" ps -a --filter "label=skep.cluster=$(cluster_id)" --format '{{.Names}}  {{.Status}}' |
+    run_engine ps -a --filter "label=skep.cluster=$(cluster_id)" --format '{{.Names}}  {{.Status}}' |
       sed 's/^/    /'
   elif [ -z "$ENGINE" ]; then
     echo '  but no containers, because neither Docker nor Podman answers; to remove them too, start it first'
@@ -115,11 +120,14 @@ remove_agent() {
 
 remove_containers() {
   step 'Removing containers' 12
-  ids=$(our_containers)
-  # shellcheck disable=SC2086 # a list of ids
+  retry="if it hangs, restart $ENGINE, then run this again"
+  ids=$(our_containers) || fail "$ENGINE did not list the containers" "$retry"
   if [ -n "$ids" ] && change "remove the containers $(printf '%s' "$ids" | tr '\n' ' ')"; then
-    quietly "$ENGINE" rm -f -v $ids ||
-      fail 'some containers could not be removed' "remove them: $ENGINE rm -f ..., then run this again" "$WORK/step.log"
+    # One at a time: Docker 20.10 can deadlock when several containers leave one network at once.
+    for container in $ids; do
+      quietly run_engine rm -f -v "$container" ||
+        fail "$ENGINE did not remove the container $container" "$retry" "$WORK/step.log"
+    done
   fi
   # Set up again, the cluster goes on with the LRP hello: its image stays as long as its data.
   if [ -n "$PURGE" ] && [ -n "$(all_made demo-image)" ] && change "remove the image $DEMO_IMAGE"; then remove_demo_image; fi
