@@ -1,10 +1,10 @@
 /** Clients that insert numbered rows into PostgreSQL on both hosts, and note each row that it acknowledges. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { run } from '../../kit/e2e-cluster.ts';
+import { eventually, run } from '../../kit/e2e-cluster.ts';
 import type { SmallVms, VmName } from '../../kit/small-vms.ts';
 
-const env = { ...process.env, PGUSER: 'nobody', PGDATABASE: 'postgres', PGCONNECT_TIMEOUT: '60' };
+const env = { ...process.env, PGUSER: 'nobody', PGDATABASE: 'postgres', PGCONNECT_TIMEOUT: '300' };
 
 export class Ledger {
   readonly acknowledged: number[] = [];
@@ -47,11 +47,16 @@ export class Ledger {
   /** The acknowledged rows that this host lacks. */
   async missingOn(host: VmName): Promise<number[]> {
     const wanted = [...this.acknowledged];
+    // A host without free memory can take minutes to start a process for a new client.
+    const stored = await eventually(`the ledger of ${host}`, 300_000, () => this.#readRows(host));
+    return wanted.filter((row) => !stored.has(row));
+  }
+
+  async #readRows(host: VmName): Promise<Set<number>> {
     const words = [...this.#psqlArguments(host), '-c', 'select n from ledger'];
     const { code, stdout, stderr } = await run('psql', words, { env, deadlineMs: 300_000 });
-    if (code !== 0) throw new Error(`psql could not read the ledger on ${host}: ${stderr}`);
-    const stored = new Set(stdout.split('\n').map(Number));
-    return wanted.filter((row) => !stored.has(row));
+    if (code !== 0) throw new Error(`psql ended with ${code}: ${stderr}`);
+    return new Set(stdout.split('\n').map(Number));
   }
 
   #psqlArguments(host: VmName): string[] {
