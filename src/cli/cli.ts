@@ -5,16 +5,16 @@
 
 import type { Command } from 'commander';
 import { checkedRequestId } from '../api/request-id.ts';
-import type { TlsSource } from '../base/certificates.ts';
 import { SkepError } from '../base/core/errors.ts';
-import { type Client, createClient } from '../client/client.ts';
+import { createClient } from '../client/client.ts';
 import type { Tunnel } from '../client/options.ts';
+import { type Address, type Cli, isData, printData } from './cli-parts.ts';
 import type { ContextRenewal } from './context-renewal.ts';
 import { chosenContext, contextVariable, tlsOf } from './contexts.ts';
 import type { NamedContext } from './core/context.ts';
-import { escapeData, escapeLines } from './core/escape.ts';
+import { escapeLines } from './core/escape.ts';
 import { exitCodeOfSignal } from './core/exit-codes.ts';
-import { formatDuration, type Paint, painter, usesColour } from './core/format.ts';
+import { formatDuration, painter, usesColour } from './core/format.ts';
 import { guardedChanges } from './core/spellings.ts';
 import { type Column, renderTable } from './core/table.ts';
 import { type Format, formatOf, type GlobalFlags, mayAsk } from './flags.ts';
@@ -22,34 +22,10 @@ import type { SshTunnel } from './hosts/ssh-tunnel.ts';
 import type { Host, Io } from './io.ts';
 import { wordsOf } from './usage.ts';
 
+export { type Address, type Cli, isData, printData };
+
 export const defaultSocket = '/run/skep/skep.sock';
 const defaultAddress = '127.0.0.1:7400';
-
-export interface Cli extends Pick<Host, 'project'> {
-  readonly io: Io;
-  readonly client: Client;
-  /** The address that the client talks to. */
-  readonly address: Address;
-  /** The context whose certificate the client uses; undefined: none. */
-  readonly context: NamedContext | undefined;
-  readonly flags: GlobalFlags;
-  readonly format: Format;
-  /** `--timeout` is from the operator, and not the default. */
-  readonly isTimeoutTyped: boolean;
-  /** Whether standard output shows colours. */
-  readonly colour: boolean;
-  readonly paint: Paint;
-  /** Aborts at Ctrl-C or SIGTERM. */
-  readonly signal: AbortSignal;
-  /** Prints a line of the result to standard output. */
-  print(line: string): void;
-  /** Prints progress and notes to standard error; silent with -q. */
-  note(line: string): void;
-  /** Like `note`, but also with -q. */
-  warn(line: string): void;
-  /** Only with `--plan`: ends the command in place of this question. */
-  readonly endAtQuestion?: (question: string) => never;
-}
 
 export interface CliOptions {
   /** Output formats that only this command has. */
@@ -181,11 +157,6 @@ async function renewalOf(
   return contextRenewal(io, context, tunnel);
 }
 
-export type Address =
-  | { readonly baseUrl: string }
-  | { readonly socketPath: string }
-  | { readonly servers: readonly string[]; readonly tls: TlsSource; readonly tunnel?: Tunnel | undefined };
-
 type AddressFlags = Pick<GlobalFlags, 'server' | 'context'>;
 
 /**
@@ -261,19 +232,4 @@ export async function printListing<T>(cli: Cli, listing: Listing<T>): Promise<vo
   const maxWidth = format === 'wide' || io.stdout.isTTY !== true ? undefined : io.stdout.columns;
   const options = { headers: flags.headers, wide: format === 'wide', maxWidth };
   for (const line of renderTable(listing.columns, listing.rows, options)) cli.print(line);
-}
-
-/** Prints data as JSON or, with `-o yaml`, as YAML. */
-export async function printData(cli: Cli, data: unknown): Promise<undefined> {
-  if (cli.format === 'yaml') {
-    const { stringify } = await import('./yaml.ts');
-    cli.print(stringify(data).replace(/\n$/, ''));
-  } else {
-    cli.print(escapeData(JSON.stringify(data, null, 2)));
-  }
-}
-
-/** Whether a program reads the output, so that standard output may hold nothing else. */
-export function isData(cli: Cli): boolean {
-  return cli.format === 'json' || cli.format === 'yaml' || cli.format === 'jsonl';
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { messageOf } from '../../src/base/core/errors.ts';
+import { verbs } from '../../src/cli/run/all-verbs.ts';
 import { sortWords } from '../../src/cli/run/program.ts';
 import { pathsOf } from '../../src/compose/translate/disk.ts';
 import { fileItem, lineOf, translated } from '../kit/applications/compose-apps.ts';
@@ -38,7 +39,7 @@ const namedIn = (text: string): string[][] =>
 
 /** `skep` reads two forms before its parser does: `skep help`, and flags alone, which open the terminal UI. */
 function forParser(typed: readonly string[]): readonly string[] {
-  const [first = ''] = sortWords(typed).words;
+  const [first = ''] = sortWords(verbs, typed).words;
   if (first === 'help') return [...typed.slice(1).filter((word) => word !== '--man'), '--help'];
   return /^-(?!-help$|-version$)/.test(first) ? ['ui', ...typed] : typed;
 }

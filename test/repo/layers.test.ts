@@ -140,12 +140,12 @@ test('every import in src respects columns, rings and owners', () => {
   expect(offences(shipped)).toEqual([]);
 });
 
-/** One circle of imports for each that there is, through types too. A module that is loaded on demand closes none. */
+/** One circle of imports for each that there is, also through types and through modules that are loaded on demand. */
 function circles(files: readonly Source[]): string[] {
   const targets = new Map(
     files.map(({ path, text }) => [
       path,
-      imports(text.replaceAll(/\bawait import\(/g, '(')).map((spec) => posix.join(posix.dirname(path), spec)),
+      imports(text).map((spec) => posix.join(posix.dirname(path), spec)),
     ]),
   );
   const done = new Set<string>();
@@ -162,10 +162,13 @@ test('no imports run in a circle', () => {
   expect(circles(shipped)).toEqual([]);
 });
 
-test('a circle through a type is seen', () => {
+test.each([
+  ['a type', "import type { A } from './a.ts';"],
+  ['a module that is loaded on demand', "const { a } = await import('./a.ts');"],
+])('a circle through %s is seen', (_what, text) => {
   const files = [
     { path: 'src/a.ts', text: "import { b } from './b.ts';" },
-    { path: 'src/b.ts', text: "import type { A } from './a.ts';" },
+    { path: 'src/b.ts', text },
   ];
   expect(circles(files)).toEqual(['src/a.ts → src/b.ts → src/a.ts']);
 });

@@ -4,15 +4,8 @@ import type { SinkList, SinkTest } from '../../api/sinks/sink-protocol.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
-import type { CellParts } from '../cell-parts.ts';
 import { sendData } from '../links/send.ts';
-import type { LogStore } from '../logs/log-store.ts';
-
-export interface SinkHost extends Pick<CellParts, 'clock' | 'rng' | 'log' | 'signal'> {
-  readonly config: Pick<CellParts['config'], 'cellId'>;
-  readonly links: Pick<CellParts['links'], 'onSinks' | 'request' | 'tellSinks'>;
-  readonly logs?: LogStore | undefined;
-}
+import type { SinkHost } from './host.ts';
 
 /**
  * Resolves when the signal has aborted and each sink has saved its position.

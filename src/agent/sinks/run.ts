@@ -3,7 +3,7 @@ import type { CellSink, SinkList } from '../../api/sinks/sink-protocol.ts';
 import { toNextBeat, wakeableSleep } from '../../base/clock.ts';
 import type { LogStore } from '../logs/log-store.ts';
 import { beatMs, Feed } from './feed.ts';
-import type { SinkHost } from './follow.ts';
+import type { SinkHost } from './host.ts';
 import { positionFile, removeOldFiles } from './position-file.ts';
 import { openSender } from './senders.ts';
 

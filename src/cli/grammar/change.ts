@@ -4,7 +4,7 @@ import { paths } from '../../api/paths.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Client } from '../../client/client.ts';
 import { requestLine } from '../../client/urls.ts';
-import { type Cli, isData, printData } from '../cli.ts';
+import { type Cli, isData, printData } from '../cli-parts.ts';
 import { escapeLines } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 

@@ -1,7 +1,7 @@
 /** `skep host add`: makes a cluster of bare hosts, or adds them to the current one. */
 import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
-import { plural, shellWord } from '../../base/core/text.ts';
+import { plural } from '../../base/core/text.ts';
 import { ipAddress } from '../../model/ip.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { checkContextName } from '../core/context.ts';
@@ -10,23 +10,21 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
-import { type AddPlan, behindNat, getsRelease, type HostPlan, isNew } from './core/plan.ts';
-import { endText, planLines } from './core/plan-prose.ts';
-import { networkLines } from './core/ports-prose.ts';
+import { type AddPlan, behindNat, getsRelease, type HostPlan } from './core/plan.ts';
+import { endText } from './core/plan-prose.ts';
 import { checkDestination } from './core/ssh-words.ts';
-import { patiently } from './install.ts';
-import { rememberLogins } from './logins.ts';
-import { statusOf, type Visits, withVisits } from './members.ts';
+import { finish } from './finish.ts';
+import { type Visits, withVisits } from './members.ts';
 import {
   type RestoreFlags,
   refuseWithoutRestore,
   restoreOptionsOf,
   withRestoreFlags,
 } from './restore/flags.ts';
-import { refuseTakenName, saveContext, whyUnusable } from './save-context.ts';
-import { allowsReboot, setUp } from './set-up.ts';
-import type { Remote } from './ssh.ts';
-import { type AddOptions, printRefusals, type Survey, survey } from './survey.ts';
+import { refuseTakenName } from './save-context.ts';
+import { setUp } from './set-up.ts';
+import { showPlan } from './show-plan.ts';
+import { type AddOptions, printRefusals, survey } from './survey.ts';
 
 const manual = `
 Logs in to each host with your own ssh: your config, agent, jump hosts and known hosts. It
@@ -190,54 +188,4 @@ async function printHosts(cli: Cli, { hosts }: AddPlan, isIn: (host: HostPlan) =
     return { destination, name, role, address, isInCluster: isIn(host) };
   });
   if (isData(cli)) await printData(cli, rows);
-}
-
-/** @param title in place of the name of the cluster */
-export function showPlan(cli: Cli, { plan, cluster, network, program, etcds }: Survey, title?: string): void {
-  const lines = planLines(plan, {
-    cluster:
-      cluster === undefined
-        ? undefined
-        : cli.context?.context.clusterId === cluster.id
-          ? cli.context.name
-          : cluster.id,
-    version: program?.version ?? '',
-    etcds,
-    hostCount: cluster?.hosts.length ?? 0,
-    pinned: cluster?.server.facts.pinned,
-    isKeyKept: cluster === undefined || cluster.key !== undefined,
-    allowsReboot: plan.hosts.some(isNew) && allowsReboot(program),
-  });
-  for (const line of [...(title === undefined ? lines : lines.with(0, title)), ...networkLines(network)])
-    (isData(cli) ? cli.note : cli.print)(line);
-}
-
-/** Returns whether commands reach the cluster from here. */
-export async function finish(
-  cli: Cli,
-  server: Remote,
-  done: readonly HostPlan[],
-  contextName: string | undefined,
-): Promise<boolean> {
-  const status = await patiently(cli, cli.note, () => statusOf(server));
-  rememberLogins(
-    cli.io,
-    status.clusterId,
-    done.map(({ name, destination }) => [name, destination] as const),
-  );
-  const local =
-    'socketPath' in cli.address
-      ? await cli.client.call('status', {}, { signal: cli.signal }).catch(() => undefined)
-      : undefined;
-  if (local?.clusterId === status.clusterId) return true;
-  const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, contextName, done));
-  const why = await whyUnusable(cli, saved, server, status);
-  if (why === undefined) return true;
-  cli.warn(
-    `skep: the cluster runs, but the context ${saved.name} does not work from here: ${escapeText(why)}`,
-  );
-  cli.warn(
-    `  hint: let this machine reach port 7400 of a server, or work there: ssh -t ${shellWord(server.destination)} skep`,
-  );
-  return false;
 }

@@ -21,6 +21,7 @@ export async function help(host: Host, typed: readonly string[]): Promise<void> 
       manPage(
         await buildProgram(
           host,
+          verbs,
           verbs.map(({ name }) => name),
         ),
         verbs,
@@ -28,9 +29,12 @@ export async function help(host: Host, typed: readonly string[]): Promise<void> 
     );
     return;
   }
-  const { words } = sortWords(typed.filter((word) => word !== 'help'));
-  checkVerb(words[0]);
-  let command = await buildProgram(host, words.slice(0, 1));
+  const { words } = sortWords(
+    verbs,
+    typed.filter((word) => word !== 'help'),
+  );
+  checkVerb(verbs, words[0]);
+  let command = await buildProgram(host, verbs, words.slice(0, 1));
   for (const word of words) command = subcommandOf(command, word) ?? command;
   printHelp(command, host.io.stdout, false);
 }
@@ -42,10 +46,11 @@ export async function complete(io: Io, typed: readonly string[]): Promise<void> 
 }
 
 async function candidates(io: Io, before: readonly string[], last: string): Promise<string[]> {
-  const { words, project } = sortWords(before);
+  const { words, project } = sortWords(verbs, before);
   const host = { io, project, setExit: () => undefined };
   const [verb = '-'] = words;
-  if (!verb.startsWith('-')) return await laterWords(host, await buildProgram(host, [verb]), words, last);
+  if (!verb.startsWith('-'))
+    return await laterWords(host, await buildProgram(host, verbs, [verb]), words, last);
   const flag = before.at(-1) ?? '';
   if (['-f', '--file', '--env-file'].includes(flag)) return [filesAnswer];
   // Every command knows the values of such a flag.

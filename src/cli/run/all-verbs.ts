@@ -1,5 +1,4 @@
 /** All commands of `skep`: those that talk to a cluster, those that care for it, and its programs. */
-import { otherNames } from '../core/spellings.ts';
 import { clusterVerbs, type Verb } from '../verbs.ts';
 
 const programs = 'Programs:';
@@ -35,7 +34,10 @@ export const verbs: readonly Verb[] = [
     summary: 'open the terminal UI (skep alone does)',
     group: programs,
     isProgram: true,
-    load: async () => (await import('./ui-command.ts')).uiCommand,
+    async load() {
+      const { uiCommand } = await import('./ui-command.ts');
+      return (host) => uiCommand(host, verbs);
+    },
   },
   {
     name: 'completion',
@@ -58,13 +60,4 @@ export const verbs: readonly Verb[] = [
     isProgram: true,
     load: async () => (await import('./dev-command.ts')).devCommand,
   },
-];
-
-/** Every first word, for the terminal UI. */
-export const verbsAndOtherNames = [
-  ...verbs,
-  ...[...otherNames].map(([name, words]) => ({
-    ...(words.endsWith(' ls') ? { reads: true as const } : verbs.find((verb) => verb.name === words)),
-    name,
-  })),
 ];

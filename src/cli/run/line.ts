@@ -10,6 +10,7 @@ import { namePlaces } from '../core/short-names.ts';
 import { Instead } from '../grammar/instead.ts';
 import type { Host, Io } from '../io.ts';
 import { allCommands, wordsOf } from '../usage.ts';
+import { verbs } from './all-verbs.ts';
 import { buildProgram, checkVerb, sortWords } from './program.ts';
 
 /**
@@ -23,7 +24,7 @@ export async function runLine(
   earlier?: { readonly project: ProjectFlags | undefined },
 ): Promise<number> {
   let exit = 0;
-  const { words, project = earlier?.project } = sortWords(argv);
+  const { words, project = earlier?.project } = sortWords(verbs, argv);
   const host: Host = {
     io,
     project,
@@ -50,8 +51,8 @@ type TypedFlag = readonly [flag: string, ...value: string[]];
 
 /** @param typed gets each flag that the command reads */
 async function runCommand(host: Host, words: string[], typed: TypedFlag[], mayGuess: boolean): Promise<void> {
-  checkVerb(words[0]);
-  const program = await buildProgram(host, words.slice(0, 1));
+  checkVerb(verbs, words[0]);
+  const program = await buildProgram(host, verbs, words.slice(0, 1));
   const seen: { acting?: Command; helpOf?: Command; isWrong?: boolean } = {};
   for (const command of allCommands(program)) {
     // Commander cannot wait for the module of the help, so the help is printed afterwards.

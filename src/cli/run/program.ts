@@ -8,9 +8,9 @@ import { plainGlobals, valuedGlobals } from '../flags.ts';
 import { spell } from '../grammar/spell.ts';
 import type { Host } from '../io.ts';
 import { allCommands, wrongUse } from '../usage.ts';
-import { verbs } from './all-verbs.ts';
+import type { Verb } from '../verbs.ts';
 
-export function checkVerb(verb: string | undefined): void {
+export function checkVerb(verbs: readonly Verb[], verb: string | undefined): void {
   const names = verbs.map(({ name }) => name);
   if (verb === undefined || verb.startsWith('-') || names.includes(verb)) return;
   const meant = didYouMean(verb, [...names, 'help', ...otherNames.keys()]) ?? '';
@@ -19,7 +19,11 @@ export function checkVerb(verb: string | undefined): void {
 }
 
 /** `skep` with these of its commands. None of them ends the process, or prints without `io`. */
-export async function buildProgram(host: Host, wanted: readonly string[]): Promise<Command> {
+export async function buildProgram(
+  host: Host,
+  verbs: readonly Verb[],
+  wanted: readonly string[],
+): Promise<Command> {
   const { io } = host;
   const program = new Command('skep')
     .description('Turns a set of Linux hosts into one cluster that you run from a terminal.')
@@ -41,7 +45,10 @@ export async function buildProgram(host: Host, wanted: readonly string[]): Promi
 }
 
 /** Flags of every command may stand before the verb, too. This moves them behind it, and takes Compose's out. */
-export function sortWords(argv: readonly string[]): { words: string[]; project: ProjectFlags | undefined } {
+export function sortWords(
+  verbs: readonly Verb[],
+  argv: readonly string[],
+): { words: string[]; project: ProjectFlags | undefined } {
   const leading: string[] = [];
   let project: ProjectFlags | undefined;
   let at = 0;
@@ -62,11 +69,11 @@ export function sortWords(argv: readonly string[]): { words: string[]; project: 
     }
   }
   const rest = inOwnWords(argv.slice(at));
-  const verbLength = isNested(rest[0], rest[1]) ? 2 : 1;
+  const verbLength = isNested(verbs, rest[0], rest[1]) ? 2 : 1;
   return { words: [...rest.slice(0, verbLength), ...leading, ...rest.slice(verbLength)], project };
 }
 
-function isNested(verb = '', next = '-'): boolean {
+function isNested(verbs: readonly Verb[], verb = '', next = '-'): boolean {
   const commands = verbs.find(({ name }) => name === verb)?.commands;
   // Behind `console` there may be a name instead.
   return commands !== undefined && (verb === 'console' ? commands.includes(next) : !next.startsWith('-'));

@@ -8,6 +8,7 @@ import { operatorFiles } from '../../tui/operator-files.ts';
 import { type Cli, isData, runCli } from '../cli.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import type { Verb } from '../verbs.ts';
 
 interface Flags {
   readonly readOnly?: boolean;
@@ -32,7 +33,8 @@ Examples:
   $ skep ui --plain='instances web /state:CRASHED'
   $ skep ui --plain=cells --watch`;
 
-export function uiCommand(host: Host): Command {
+/** @param verbs all commands of `skep`, which the UI completes and runs */
+export function uiCommand(host: Host, verbs: readonly Verb[]): Command {
   const command = new Command('ui')
     .summary('open the terminal UI (skep alone does)')
     .description('Opens the terminal UI.')
@@ -46,14 +48,14 @@ export function uiCommand(host: Host): Command {
     .option('--print-keymap', 'print the current keys as keys.yaml, and end')
     .addHelpText('after', manual)
     .action((flags: Flags) =>
-      runCli(host, command, (cli) => open(cli, flags), {
+      runCli(host, command, (cli) => open(cli, verbs, flags), {
         forwardsInterrupt: flags.plain === undefined,
       }),
     );
   return withGlobals(command);
 }
 
-async function open(cli: Cli, flags: Flags): Promise<number> {
+async function open(cli: Cli, verbs: readonly Verb[], flags: Flags): Promise<number> {
   const { io } = cli;
   if (flags.plain !== undefined) return await plain(cli, flags);
   if (flags.watch === true)
@@ -73,6 +75,7 @@ async function open(cli: Cli, flags: Flags): Promise<number> {
   const { runUi } = await import('./ui.ts');
   return await runUi({
     cli,
+    verbs,
     readOnly: flags.readOnly === true,
     theme: flags.theme,
     files,

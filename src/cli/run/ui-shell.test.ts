@@ -18,7 +18,7 @@ test.each(verbs)('$name has the commands that the table says', async ({ load, co
 });
 
 test('flags are known a moment after they were first asked for', async () => {
-  const { flagsOf } = shellLanguage(io as Io);
+  const { flagsOf } = shellLanguage(io as Io, verbs);
   expect(flagsOf(['scale'])).toBeUndefined();
   await expect.poll(() => flagsOf(['scale'])).toContain('--detach');
   expect(flagsOf(['backup', 'nothing'])).toBeUndefined();
@@ -26,6 +26,6 @@ test('flags are known a moment after they were first asked for', async () => {
 });
 
 test('a plural only reads, and takes no verb that changes something', () => {
-  expect(isReading(shellLanguage(io as Io), ['users'])).toBe(true);
-  expect(sortWords(['users', 'revoke', 'ann']).words).toEqual(['user', 'ls', 'revoke', 'ann']);
+  expect(isReading(shellLanguage(io as Io, verbs), ['users'])).toBe(true);
+  expect(sortWords(verbs, ['users', 'revoke', 'ann']).words).toEqual(['user', 'ls', 'revoke', 'ann']);
 });

@@ -6,23 +6,24 @@ import type { ShellLanguage } from '../../tui/core/app/shell-language.ts';
 import type { RunProgram } from '../../tui/program-link.ts';
 import type { Cli } from '../cli.ts';
 import { parseTime } from '../core/period.ts';
+import { otherNames } from '../core/spellings.ts';
 import { shownFlags } from '../grammar/spell.ts';
 import type { Io } from '../io.ts';
 import { subcommandOf } from '../usage.ts';
-import { verbsAndOtherNames as verbs } from './all-verbs.ts';
+import type { Verb } from '../verbs.ts';
 import { buildProgram, sortWords } from './program.ts';
 
 /** Flags are read from the help of a command, whose module is loaded when somebody types its name. */
-export function shellLanguage(io: Io): ShellLanguage {
+export function shellLanguage(io: Io, verbs: readonly Verb[]): ShellLanguage {
   const known = new Map<string, readonly string[] | undefined>();
   return {
-    verbs,
+    verbs: withOtherNames(verbs),
     parseTime,
     flagsOf(words) {
       const name = words.join(' ');
       if (!known.has(name)) {
         known.set(name, undefined);
-        readFlags(io, sortWords(words).words).then(
+        readFlags(io, verbs, sortWords(verbs, words).words).then(
           (flags) => known.set(name, flags),
           // Nobody can complete what cannot be loaded, and whoever runs it is told why.
           () => undefined,
@@ -33,8 +34,22 @@ export function shellLanguage(io: Io): ShellLanguage {
   };
 }
 
-async function readFlags(io: Io, words: readonly string[]): Promise<readonly string[]> {
-  let command: Command | undefined = await buildProgram({ io, setExit: () => undefined }, words.slice(0, 1));
+/** Every first word. */
+const withOtherNames = (verbs: readonly Verb[]) => [
+  ...verbs,
+  ...[...otherNames].map(([name, words]) => ({
+    ...(words.endsWith(' ls') ? { reads: true as const } : verbs.find((verb) => verb.name === words)),
+    name,
+  })),
+];
+
+async function readFlags(
+  io: Io,
+  verbs: readonly Verb[],
+  words: readonly string[],
+): Promise<readonly string[]> {
+  const host = { io, setExit: () => undefined };
+  let command: Command | undefined = await buildProgram(host, verbs, words.slice(0, 1));
   for (const word of words) command = command && subcommandOf(command, word);
   return (command?.options ?? []).flatMap((option) => (option.hidden ? [] : shownFlags(option).slice(-1)));
 }

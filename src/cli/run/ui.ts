@@ -25,6 +25,7 @@ import { escapeText } from '../core/escape.ts';
 import { type SshTunnel, tunnelOf } from '../hosts/ssh-tunnel.ts';
 import { loadContext } from '../load-context.ts';
 import { serverPass } from '../server-pass.ts';
+import type { Verb } from '../verbs.ts';
 import { holdWarnings } from './held-warnings.ts';
 import { refuseLimited, rolesOf } from './ui-access.ts';
 import { UiClients } from './ui-clients.ts';
@@ -32,6 +33,7 @@ import { clusterEnv, programs, shellLanguage } from './ui-shell.ts';
 
 export interface UiOptions {
   readonly cli: Cli;
+  readonly verbs: readonly Verb[];
   readonly readOnly: boolean;
   readonly theme: string | undefined;
   readonly files: OperatorFiles;
@@ -85,7 +87,7 @@ export async function runUi(options: UiOptions): Promise<number> {
     settings,
     problems: [kept.problem, ...options.problems].filter((text) => text !== ''),
     commandHistory: kept.commandHistory,
-    parts: appParts(pages, keymap, shellLanguage(io)),
+    parts: appParts(pages, keymap, shellLanguage(io, options.verbs)),
     themeOf: themes(terminal),
     charts: lazyCharts(),
     openLogs: (connection, request, signal, timeOf) =>

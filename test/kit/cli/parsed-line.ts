@@ -14,6 +14,7 @@ const host = { io: { env: {}, version: '0', stdout: silent, stderr: silent } } a
 export const wholeProgram = (): Promise<Command> =>
   buildProgram(
     host,
+    verbs,
     verbs.map(({ name }) => name),
   );
 
@@ -30,9 +31,9 @@ export function skepCalls(line: string): string[][] {
 
 /** What the action of the command would get. Throws for a wrong use. */
 export async function parsedLine(argv: readonly string[]) {
-  const { words } = sortWords(argv);
-  checkVerb(words[0]);
-  const program = await buildProgram(host, words.slice(0, 1));
+  const { words } = sortWords(verbs, argv);
+  checkVerb(verbs, words[0]);
+  const program = await buildProgram(host, verbs, words.slice(0, 1));
   let acting = program;
   for (const command of allCommands(program))
     command.action(() => {

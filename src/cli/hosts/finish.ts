@@ -1,0 +1,40 @@
+/** The last step of `skep host add`: saves the logins and the context, and tries it. */
+import { shellWord } from '../../base/core/text.ts';
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import type { HostPlan } from './core/plan.ts';
+import { patiently } from './install.ts';
+import { rememberLogins } from './logins.ts';
+import { statusOf } from './members.ts';
+import { saveContext, whyUnusable } from './save-context.ts';
+import type { Remote } from './ssh.ts';
+
+/** Returns whether commands reach the cluster from here. */
+export async function finish(
+  cli: Cli,
+  server: Remote,
+  done: readonly HostPlan[],
+  contextName: string | undefined,
+): Promise<boolean> {
+  const status = await patiently(cli, cli.note, () => statusOf(server));
+  rememberLogins(
+    cli.io,
+    status.clusterId,
+    done.map(({ name, destination }) => [name, destination] as const),
+  );
+  const local =
+    'socketPath' in cli.address
+      ? await cli.client.call('status', {}, { signal: cli.signal }).catch(() => undefined)
+      : undefined;
+  if (local?.clusterId === status.clusterId) return true;
+  const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, contextName, done));
+  const why = await whyUnusable(cli, saved, server, status);
+  if (why === undefined) return true;
+  cli.warn(
+    `skep: the cluster runs, but the context ${saved.name} does not work from here: ${escapeText(why)}`,
+  );
+  cli.warn(
+    `  hint: let this machine reach port 7400 of a server, or work there: ssh -t ${shellWord(server.destination)} skep`,
+  );
+  return false;
+}
