@@ -58,6 +58,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
     'src/agent/steps/archive.ts',
     'src/cli/copy/',
     'src/cli/hosts/archives.ts',
+    'src/cli/run/bundle.ts',
   ],
   yauzl: ['src/agent/steps/archive.ts'],
   systeminformation: ['src/agent/host/'],
@@ -143,10 +144,7 @@ test('every import in src respects columns, rings and owners', () => {
 /** One circle of imports for each that there is, also through types and through modules that are loaded on demand. */
 function circles(files: readonly Source[]): string[] {
   const targets = new Map(
-    files.map(({ path, text }) => [
-      path,
-      imports(text).map((spec) => posix.join(posix.dirname(path), spec)),
-    ]),
+    files.map(({ path, text }) => [path, imports(text).map((spec) => posix.join(posix.dirname(path), spec))]),
   );
   const done = new Set<string>();
   const from = (path: string, trail: readonly string[]): string[] => {

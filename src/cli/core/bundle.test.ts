@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { redact, tarOf } from './bundle.ts';
+import { redact } from './bundle.ts';
 
 test('every value goes, as it is and as JSON spells it, also inside JSON inside JSON', () => {
   const value = 'hun"ter\\2\n';
@@ -38,14 +38,4 @@ test('no value of four characters or more ever remains', () => {
       }
     }),
   );
-});
-
-test('an archive is in blocks, with a checksum that tar believes', () => {
-  const content = new TextEncoder().encode('x'.repeat(600));
-  const tar = tarOf([{ name: 'a/b.txt', content }], 1_700_000_000_000);
-  expect(tar.length).toBe(512 + 1_024 + 1_024);
-  const header = tar.slice(0, 512);
-  const said = Number.parseInt(new TextDecoder().decode(header.slice(148, 154)), 8);
-  header.fill(32, 148, 156);
-  expect(said).toBe(header.reduce((sum, byte) => sum + byte, 0));
 });

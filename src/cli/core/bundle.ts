@@ -1,4 +1,4 @@
-/** Formats of files that leave a host: the header of a release file, text without secrets, and tar archives. */
+/** Formats of files that leave a host: the header of a release file, and text without secrets. */
 export interface ReleaseHeader {
   readonly version: string;
   /** Version and checksum: `0.2.0-4f2a91c03b77`. */
@@ -53,54 +53,3 @@ function formsOf(value: string): string[] {
 const named =
   /((?:pass(?:word|wd)?|secret|token|api[_-]?key|private[_-]?key|credentials?|authorization)["']?\s*[:=]\s*)(?:"(?:[^"\\]|\\.)*"|'[^']*'|(?:Bearer |Basic )?[^\s,;"'}]+)/gi;
 const inUrls = /(\b[a-z][a-z0-9+.-]*:\/\/)[^\s/:@"']+:[^\s/@"']+@/gi;
-
-// A tar archive (ustar) is made in memory: the doctor's bundle is a few megabytes of text.
-
-interface TarFile {
-  /** At most 100 bytes of ASCII, without a leading slash. */
-  readonly name: string;
-  readonly content: Uint8Array;
-}
-
-const blockBytes = 512;
-
-/** @param at the files' time, milliseconds since 1970 */
-export function tarOf(files: readonly TarFile[], at: number): Uint8Array {
-  const parts = files.flatMap(({ name, content }) => [header(name, content.length, at), padded(content)]);
-  parts.push(new Uint8Array(2 * blockBytes));
-  const archive = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let offset = 0;
-  for (const part of parts) {
-    archive.set(part, offset);
-    offset += part.length;
-  }
-  return archive;
-}
-
-function padded(content: Uint8Array): Uint8Array {
-  const whole = new Uint8Array(Math.ceil(content.length / blockBytes) * blockBytes);
-  whole.set(content);
-  return whole;
-}
-
-/** Numbers are octal text. The checksum counts its own field as spaces. See POSIX, pax. */
-function header(name: string, size: number, at: number): Uint8Array {
-  const block = new Uint8Array(blockBytes);
-  const put = (offset: number, text: string): void => {
-    for (let i = 0; i < text.length; i++) block[offset + i] = text.charCodeAt(i);
-  };
-  const octal = (value: number, width: number): string => `${value.toString(8).padStart(width - 1, '0')}\0`;
-  put(0, name);
-  put(100, octal(0o600, 8));
-  put(108, octal(0, 8));
-  put(116, octal(0, 8));
-  put(124, octal(size, 12));
-  put(136, octal(Math.floor(at / 1_000), 12));
-  put(148, ' '.repeat(8));
-  put(156, '0');
-  put(257, 'ustar\0');
-  put(263, '00');
-  const sum = block.reduce((total, byte) => total + byte, 0);
-  put(148, `${sum.toString(8).padStart(6, '0')}\0 `);
-  return block;
-}

@@ -14,8 +14,10 @@ import { writeDurably } from '../../base/durable.ts';
 import { defaultConfigPath } from '../../daemon/agent-config-file.ts';
 import { defaultEtcd } from '../../daemon/script-path.ts';
 import type { Cli } from '../cli.ts';
-import { redact, tarOf } from '../core/bundle.ts';
+import { redact } from '../core/bundle.ts';
 import type { Examination } from './examine.ts';
+import { pack } from 'tar-stream';
+import { buffer as readAll } from 'node:stream/consumers';
 
 /** How much of the end of each log to include. */
 const tailBytes = 512 * 1024;
@@ -41,7 +43,7 @@ export async function writeBundle(
     name: `skep-report/${name}`,
     content: Buffer.from(redact(text, secrets)),
   }));
-  const archive = gzipSync(tarOf(files, examination.at));
+  const archive = await archiveOf(files, examination.at);
   try {
     await writeDurably(path, archive, { isNew: true });
   } catch (error) {
@@ -51,6 +53,18 @@ export async function writeBundle(
     });
   }
   return { files: files.length, bytes: archive.length };
+}
+
+/** Makes a tar.gz in memory. Only their owner can read the unpacked files. */
+export async function archiveOf(
+  files: readonly { readonly name: string; readonly content: Buffer }[],
+  at: number,
+): Promise<Buffer> {
+  const tar = pack();
+  const packed = readAll(tar);
+  for (const { name, content } of files) tar.entry({ name, mode: 0o600, mtime: new Date(at) }, content);
+  tar.finalize();
+  return gzipSync(await packed);
 }
 
 /** Every value of every environment. Undefined when not all are known: then the bundle leaves out free text. */
