@@ -4,12 +4,11 @@
  * beside it.
  */
 
-import { execFile } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
-import { promisify } from 'node:util';
 import { type Clock, pause } from './clock.ts';
 import { statField } from './core/proc-stat.ts';
+import { runShortProgram } from './short-program.ts';
 
 /**
  * Gives the process session of this process the niceness of the process. Does nothing if the kernel has no such groups,
@@ -59,7 +58,7 @@ export async function yieldToContainers(
     'inactive-or-failed',
     '0',
   ];
-  await promisify(execFile)('busctl', ['call', ...manager, ...unit, ...settings], { timeout: 30_000 }).catch(
+  await runShortProgram('busctl', ['call', ...manager, ...unit, ...settings], { deadlineMs: 30_000 }).catch(
     () => undefined,
   );
 }

@@ -15,8 +15,9 @@ import {
 } from 'node:fs';
 import { access, type FileHandle, open, opendir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
 import { errnoOf } from './core/errno.ts';
+import { messageOf } from './core/errors.ts';
+import { outputOfFailure, runShortProgram } from './short-program.ts';
 
 interface WriteOptions {
   /** Default: only the owner may read and write. The umask does not count. */
@@ -190,6 +191,9 @@ export async function syncTree(path: string, signal: AbortSignal): Promise<void>
   await syncFileSystem(path, signal);
 }
 
+/** A slow disk needs minutes. */
+const syncDeadlineMs = 3_600_000;
+
 /** Makes everything durable on the file system that holds `path`. Does nothing for a path that this host lacks. */
 export async function syncFileSystem(path: string, signal: AbortSignal): Promise<void> {
   if (!existsSync(path)) return;
@@ -199,10 +203,10 @@ export async function syncFileSystem(path: string, signal: AbortSignal): Promise
   );
   // An agent that is not root cannot open the directory of the engine.
   if (!mayRead && path !== dirname(path)) return await syncFileSystem(dirname(path), signal);
-  // Every command loads this file, and few start a program.
-  const { execFile } = await import('node:child_process');
-  await promisify(execFile)('sync', ['-f', path], { signal }).catch((error: Error & { stderr?: string }) => {
-    signal.throwIfAborted();
-    throw new Error(error.stderr?.trim() || error.message);
-  });
+  await runShortProgram('sync', ['-f', path], { deadlineMs: syncDeadlineMs, signal }).catch(
+    (error: unknown) => {
+      signal.throwIfAborted();
+      throw new Error(outputOfFailure(error).stderr.trim() || messageOf(error));
+    },
+  );
 }

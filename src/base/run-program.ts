@@ -1,4 +1,7 @@
-/** Runs a program that moves much data. It ends the program when the signal aborts, and settles only after its end. */
+/**
+ * Runs a program that moves much data. It ends the program when the signal aborts, and settles only after its end.
+ * For a program that only answers, see short-program.ts.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';

@@ -2,14 +2,13 @@
  * Chooses the etcd program of a server. A release brings one, and it runs if it has the minor version that the server
  * had. Otherwise a copy of the earlier program runs, so neither an upgrade nor a rollback changes the format of the data.
  */
-import { execFile } from 'node:child_process';
 import { createReadStream, existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join } from 'node:path';
-import { promisify } from 'node:util';
 import { messageOf } from '../base/core/errors.ts';
 import { writeDurably } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
+import { runShortProgram } from '../base/short-program.ts';
 import { etcdVersionIn, minorOf } from '../model/etcd-version.ts';
 import { etcdDataDirectory } from '../store/core/etcd-args.ts';
 import { findEtcd } from '../store/etcd/etcd-process.ts';
@@ -26,9 +25,9 @@ const versionDeadlineMs = 60_000;
 
 /** Undefined: it does not run here. */
 const versionOf = (program: string): Promise<string | undefined> =>
-  promisify(execFile)(program, ['--version'], {
+  runShortProgram(program, ['--version'], {
     env: { PATH: process.env['PATH'], ETCD_UNSUPPORTED_ARCH: process.arch },
-    timeout: versionDeadlineMs,
+    deadlineMs: versionDeadlineMs,
   }).then(
     ({ stdout }) => etcdVersionIn(stdout),
     () => undefined,

@@ -7,14 +7,14 @@ import { wsDial } from '../base/node/ws-socket.ts';
 import { createClient } from '../client/client.ts';
 import { splitPort, withPort } from '../model/address.ts';
 import { defaultMeshPort } from '../model/mesh.ts';
-import { isUnderSystemd } from '../router/dns/name-server.ts';
 import { memorySchema } from '../router/firewall/core/memory.ts';
 import { FirewallKeeper } from '../router/firewall/keeper.ts';
-import { runProgram } from '../router/kernel/program.ts';
+import { runTool } from '../router/kernel/program.ts';
 import type { AgentContext } from './context.ts';
 import { ownEndpoint } from './mesh/enter.ts';
 import { scriptPath } from './script-path.ts';
 import { readServers } from './serving-file.ts';
+import { isUnderSystemd } from '../base/systemd.ts';
 
 /** ufw takes a third of a second for each rule. */
 const changeDeadlineMs = 10 * 60_000;
@@ -58,7 +58,7 @@ export function startFirewall(context: AgentContext, signal: AbortSignal): Firew
     },
     async change(words) {
       const [program = '', ...args] = [...shell, scriptPath('firewall.sh'), ...words];
-      await runProgram(program, args, { signal, deadlineMs: changeDeadlineMs, title: 'firewall.sh' });
+      await runTool(program, args, { signal, deadlineMs: changeDeadlineMs, title: 'firewall.sh' });
     },
     signal,
   });

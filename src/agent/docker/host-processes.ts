@@ -1,11 +1,10 @@
 /** The processes of containers, by their numbers on this host. */
-import { execFile } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { constants } from 'node:os';
 import { basename } from 'node:path';
-import { promisify } from 'node:util';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { statField } from '../../base/core/proc-stat.ts';
+import { runShortProgram } from '../../base/short-program.ts';
 import { cgroupDirectories, parseCgroupMounts, parseCgroupPaths } from '../core/cgroup-directories.ts';
 import { type CommandProcess, type ProcessTraits, withDescendants } from '../core/command-ending.ts';
 
@@ -75,7 +74,7 @@ export const waitsForChild = (pid: number): boolean => readProc(`${pid}/wchan`) 
 /** Sets these limits to 0. For a process of another user that needs CAP_SYS_RESOURCE. */
 export async function confine(pid: number, names: readonly string[]): Promise<void> {
   const limits = names.map((name) => `--${name}=0`);
-  await promisify(execFile)('prlimit', [`--pid=${pid}`, ...limits], { timeout: 10_000 });
+  await runShortProgram('prlimit', [`--pid=${pid}`, ...limits], { deadlineMs: 10_000 });
 }
 
 /** Does nothing when the process has ended. Throws `InvalidRequest` for an unknown signal. */

@@ -3,7 +3,8 @@
  * two ways, and drops the kill if the end comes first. The kernel logs each kill with the control group of its victim,
  * and the name of that group has the container's id.
  */
-import { execFile } from 'node:child_process';
+
+import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
 import { killedStatus } from '../../model/exit-status.ts';
 import type { Container } from '../runtime.ts';
 
@@ -50,10 +51,8 @@ const names = (log: string, id: string): boolean =>
   [...log.matchAll(/^oom-kill:.*?,task_memcg=([^,]*),/gm)].some(([, group]) => group?.includes(id));
 
 /** The agent's service may not read /dev/kmsg. A host without journald gives no lines, and the engine's word stands. */
-function readJournal(since: number): Promise<string> {
+async function readJournal(since: number): Promise<string> {
   const from = `--since=@${Math.floor(since / 1_000)}`;
   const words = ['--dmesg', '--quiet', '--output=cat', from, '--grep=^oom-kill:'];
-  return new Promise((resolve) => {
-    execFile('journalctl', words, { timeout: deadlineMs }, (_error, lines) => resolve(lines));
-  });
+  return (await runShortProgram('journalctl', words, { deadlineMs }).catch(outputOfFailure)).stdout;
 }

@@ -3,12 +3,12 @@
  * `docker login` has stored on this host for the user of the agent.
  */
 
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
+import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
 import { splitImage } from '../../model/image-name.ts';
 
 /** In the format of the header `X-Registry-Auth`. */
@@ -81,15 +81,17 @@ const hostOf = (name: string): string => name.replace(/^https?:\/\//, '').replac
 /** Undefined when the program has no login for this registry, or does not work. */
 async function askHelper(name: string, registry: string, log: Log): Promise<RegistryLogin | undefined> {
   const program = `docker-credential-${name}`;
-  const { promise, resolve, reject } = Promise.withResolvers<string>();
-  const child = execFile(program, ['get'], { timeout: helperDeadlineMs }, (error, output) => {
-    // Without a login the program says so in its output and exits with status 1.
-    if (error === null || /credentials not found/i.test(output)) resolve(error === null ? output : '{}');
-    else reject(new Error(`${error.message} ${output}`.trim().slice(0, 500)));
-  });
-  child.stdin?.on('error', () => undefined).end(registry);
+  const answer = runShortProgram(program, ['get'], { deadlineMs: helperDeadlineMs, input: registry }).then(
+    ({ stdout }) => stdout,
+    (error: unknown) => {
+      const { stdout } = outputOfFailure(error);
+      // Without a login the program says so in its output and exits with status 1.
+      if (/credentials not found/i.test(stdout)) return '{}';
+      throw new Error(`${messageOf(error)} ${stdout}`.trim().slice(0, 500));
+    },
+  );
   try {
-    const { Username: username = '', Secret: secret } = JSON.parse(await promise) as Record<string, string>;
+    const { Username: username = '', Secret: secret } = JSON.parse(await answer) as Record<string, string>;
     if (!secret) return undefined;
     if (username === tokenName) return { identitytoken: secret, serveraddress: registry };
     return { username, password: secret, serveraddress: registry };

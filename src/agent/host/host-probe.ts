@@ -3,7 +3,6 @@
  * changes nothing. Each question has a deadline, and if one fails, the others still work.
  */
 
-import { execFile } from 'node:child_process';
 import { constants, existsSync } from 'node:fs';
 import { access, mkdtemp, open, readFile, rm, statfs } from 'node:fs/promises';
 import { request } from 'node:http';
@@ -14,6 +13,7 @@ import type { Clock } from '../../base/clock.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { runShortProgram } from '../../base/short-program.ts';
 import { type EngineFacts, type HostProbe, volumePrograms } from '../core/host-doctor.ts';
 import {
   type IsolationInfo,
@@ -249,9 +249,8 @@ async function askClock(): Promise<boolean> {
 
 /** Undefined when the program is missing or fails. Without systemd that is normal. */
 function output(command: string, args: readonly string[]): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    execFile(command, [...args], { timeout: deadlineMs - 500 }, (error, stdout) =>
-      resolve(error === null ? stdout : undefined),
-    );
-  });
+  return runShortProgram(command, args, { deadlineMs: deadlineMs - 500 }).then(
+    ({ stdout }) => stdout,
+    () => undefined,
+  );
 }

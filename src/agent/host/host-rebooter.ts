@@ -1,15 +1,14 @@
 /** Reboots this host through systemd, and finds out whether its packages ask for that. */
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { release } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { hostBootHere, hostUptimeMs } from '../../base/host-boot.ts';
+import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
+import { isUnderSystemd } from '../../base/systemd.ts';
 import type { Rebooter } from '../reboots.ts';
-import { isUnderSystemd } from './release-installer.ts';
 
 const unit = 'skep-reboot';
 const systemdDeadlineMs = 10_000;
@@ -28,7 +27,7 @@ export function hostRebooter(): Rebooter | undefined {
 }
 
 const run = (program: string, ...args: string[]) =>
-  promisify(execFile)(program, args, { timeout: systemdDeadlineMs });
+  runShortProgram(program, args, { deadlineMs: systemdDeadlineMs });
 
 /** The unit of the agent lacks the right to reboot. The pause lets the answer reach the operator. */
 async function reboot(): Promise<void> {
@@ -43,8 +42,8 @@ async function reboot(): Promise<void> {
       'sleep 2; systemctl reboot',
     );
   } catch (error) {
-    const { stdout } = await run('systemctl', 'is-system-running').catch((end: { stdout?: string }) => end);
-    if (stdout?.trim() === 'stopping') return;
+    const { stdout } = await run('systemctl', 'is-system-running').catch(outputOfFailure);
+    if (stdout.trim() === 'stopping') return;
     await run('systemctl', 'is-active', '--quiet', unit).catch(() => {
       throw new SkepError('InvalidStateTransition', `systemd did not start the reboot: ${messageOf(error)}`);
     });

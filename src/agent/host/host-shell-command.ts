@@ -6,8 +6,8 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
+import { isUnderSystemd } from '../../base/systemd.ts';
 import { consoleVariable } from '../console/program.ts';
-import { isUnderSystemd } from './release-installer.ts';
 
 export interface HostCommand {
   readonly file: string;

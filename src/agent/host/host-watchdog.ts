@@ -1,11 +1,11 @@
 /** A shell for each duty watches the agent. It starts Node only when the duty is due, so a pause costs little. */
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { promisify } from 'node:util';
 import { untilAborted } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
+import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
 import type { SecretDirectory } from '../secrets/directory.ts';
 import type { Duty, Watchdog } from '../volumes/watchdog.ts';
 
@@ -18,7 +18,8 @@ flock 0
 
 const noteName = 'duty.json';
 const systemdDeadlineMs = 10_000;
-const run = promisify(execFile);
+/** A duty may wait for the engine and then run a command for an hour, and an earlier watchdog may try it first. */
+const dutyDeadlineMs = 3 * 3_600_000;
 
 interface Options {
   /** In memory: a command may hold a password, the disk may be full, and a reboot ends every pause. */
@@ -49,10 +50,10 @@ export function hostWatchdog(options: Options): Watchdog {
   /** Its watchdog may have failed, or died with the agent. */
   async function finish(id: string, duty: Duty | undefined): Promise<void> {
     try {
-      await run('sh', await shellWords(id, 0));
+      await runShortProgram('sh', await shellWords(id, 0), { deadlineMs: dutyDeadlineMs });
     } catch (error) {
       log.warn('volume.duty_failed', {
-        reason: (error as { stderr?: string }).stderr?.trim() || messageOf(error),
+        reason: outputOfFailure(error).stderr.trim() || messageOf(error),
       });
       if (duty?.kind === 'after') failed.set(id, duty);
     }
@@ -107,7 +108,7 @@ async function startApart(id: string, words: readonly string[], { hasSystemd, lo
     const unit = [`--unit=skep-watchdog-${id}`, '--description=Skep: ends a pause if the agent cannot'];
     const flags = ['--quiet', '--collect', ...unit, ...settings.map((one) => `--property=${one}`)];
     try {
-      await run('systemd-run', [...flags, 'sh', ...words], { timeout: systemdDeadlineMs });
+      await runShortProgram('systemd-run', [...flags, 'sh', ...words], { deadlineMs: systemdDeadlineMs });
       return;
     } catch (error) {
       log.warn('volume.watchdog_without_unit', { reason: messageOf(error) });

@@ -2,7 +2,6 @@
  * Opens a login shell on this host, on its own terminal. It ends with the agent at the latest, because its terminal
  * does.
  */
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
@@ -11,11 +10,11 @@ import { setPriority } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ReadStream } from 'node:tty';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { type Clock, pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { statField } from '../../base/core/proc-stat.ts';
 import type { Log } from '../../base/log.ts';
+import { runShortProgram } from '../../base/short-program.ts';
 import type { OpenHostShell } from '../host.ts';
 import type { ProcessStream, TerminalSize } from '../runtime.ts';
 import { type HostCommand, hostCommand } from './host-shell-command.ts';
@@ -218,7 +217,7 @@ function send(pid: number, signalName: string): void {
 
 /** If the unit has already ended, systemctl reports an error, which does not matter. */
 async function killUnit(unit: string, signalName: string, log: Log): Promise<void> {
-  await promisify(execFile)('systemctl', ['kill', `--signal=${signalName}`, unit], {
-    timeout: systemctlDeadlineMs,
+  await runShortProgram('systemctl', ['kill', `--signal=${signalName}`, unit], {
+    deadlineMs: systemctlDeadlineMs,
   }).catch((error: unknown) => log.debug('host_shell.kill_unit', { unit, reason: messageOf(error) }));
 }

@@ -4,21 +4,23 @@
  * the next agent can read.
  */
 
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import type { UpgradeReport } from '../../api/auth/server-shapes.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
+import { runShortProgram } from '../../base/short-program.ts';
+import { isUnderSystemd } from '../../base/systemd.ts';
 import type { Installer, InstallerAction } from '../host.ts';
 
 /** No installation takes this long. */
 const runDeadlineMs = 15 * 60_000;
 const pollMs = 200;
+const systemdLimits = { deadlineMs: 120_000 };
 const reportLines = 40;
 const lineChars = 500;
 const unit = 'skep-upgrade';
@@ -125,7 +127,7 @@ async function receive(
 /** A killed installation leaves its file behind, so the unit decides. install.sh itself also refuses to run twice. */
 async function refuseSecond(folder: string): Promise<void> {
   if (!isUnderSystemd() || !existsSync(join(folder, 'running'))) return;
-  const isActive = await promisify(execFile)('systemctl', ['is-active', '--quiet', unit]).then(
+  const isActive = await runShortProgram('systemctl', ['is-active', '--quiet', unit], systemdLimits).then(
     () => true,
     () => false,
   );
@@ -135,19 +137,11 @@ async function refuseSecond(folder: string): Promise<void> {
   });
 }
 
-export const isUnderSystemd = (): boolean =>
-  existsSync('/run/systemd/system') && process.env['INVOCATION_ID'] !== undefined;
-
 async function launch(folder: string, args: readonly string[]): Promise<void> {
   const command = ['-c', script, folder, ...args];
   if (isUnderSystemd()) {
-    await promisify(execFile)('systemd-run', [
-      '--quiet',
-      '--collect',
-      `--unit=${unit}`,
-      'sh',
-      ...command,
-    ]).catch((error: unknown) => {
+    const words = ['--quiet', '--collect', `--unit=${unit}`, 'sh', ...command];
+    await runShortProgram('systemd-run', words, systemdLimits).catch((error: unknown) => {
       throw new SkepError(
         'InvalidStateTransition',
         `systemd did not start the upgrade: ${messageOf(error)}`,

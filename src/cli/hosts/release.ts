@@ -2,15 +2,14 @@
  * Makes the release file for hosts, in memory. The program is that of this command or of a host of the cluster. Node
  * comes from npm, and etcd from find-etcd.ts, so this machine need not be Linux.
  */
-import { execFile } from 'node:child_process';
 import type { KeyObject } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { promisify } from 'node:util';
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { runShortProgram } from '../../base/short-program.ts';
 import type { Cli } from '../cli.ts';
 import { pinning, releaseFileBytes, sha256Of } from '../upgrade/release-bytes.ts';
 import { downloadFiles, type Files, packFiles, unpackFiles } from './archives.ts';
@@ -156,7 +155,7 @@ async function runTool(
   cwd: string,
 ): Promise<void> {
   const env = { ...io.env, SKEP_RELEASE_KEY: '' };
-  await promisify(execFile)(command, words, { cwd, env, signal, timeout: toolDeadlineMs }).catch(
+  await runShortProgram(command, words, { cwd, env, signal, deadlineMs: toolDeadlineMs }).catch(
     (error: unknown) => {
       throw new SkepError(
         'Internal',

@@ -3,21 +3,21 @@
  * so. It holds no definition of an LRP or task, and every value of every environment is removed from all texts.
  */
 
-import { execFile } from 'node:child_process';
 import { open } from 'node:fs/promises';
 import { release, type } from 'node:os';
 import { join } from 'node:path';
+import { buffer as readAll } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
+import { pack } from 'tar-stream';
 import { metricsPath } from '../../api/paths.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
+import { runShortProgram } from '../../base/short-program.ts';
 import { defaultConfigPath } from '../../daemon/agent-config-file.ts';
 import { defaultEtcd } from '../../daemon/script-path.ts';
 import type { Cli } from '../cli.ts';
 import { redact } from '../core/bundle.ts';
 import type { Examination } from './examine.ts';
-import { pack } from 'tar-stream';
-import { buffer as readAll } from 'node:stream/consumers';
 
 /** How much of the end of each log to include. */
 const tailBytes = 512 * 1024;
@@ -203,11 +203,7 @@ async function tail(path: string): Promise<string> {
   }
 }
 
-function run(command: string, args: readonly string[]): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const options = { timeout: programDeadlineMs, maxBuffer: 16 * 1024 * 1024 };
-    execFile(command, [...args], options, (error, stdout) =>
-      error === null ? resolve(stdout) : reject(error),
-    );
-  });
+async function run(command: string, args: readonly string[]): Promise<string> {
+  const limits = { deadlineMs: programDeadlineMs, maxOutputBytes: 16 * 1024 * 1024 };
+  return (await runShortProgram(command, args, limits)).stdout;
 }

@@ -1,11 +1,11 @@
 /** Finds the engine of the user's `docker` command, so that Skep reads an image where `docker build` has put it. */
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { connectEngine, type Engine, type EngineAddress, findEngine } from '../../agent/docker/engine.ts';
 import { cleanLine } from '../../base/core/clean-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { silentLog } from '../../base/log.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
+import { outputOfFailure, type ProgramOutput, runShortProgram } from '../../base/short-program.ts';
 import { ProgramSocket } from './program-socket.ts';
 
 const askMaxMs = 30_000;
@@ -59,14 +59,9 @@ function reasonIn(stderr: string): string {
 }
 
 /** Both texts are empty when `docker` is not installed. */
-function askDocker(
-  args: readonly string[],
-  signal: AbortSignal,
-): Promise<{ stdout: string; stderr: string }> {
-  return new Promise((resolve, reject) => {
-    const limits = { signal: AbortSignal.any([signal, AbortSignal.timeout(askMaxMs)]) };
-    execFile('docker', args, limits, (error, stdout, stderr) =>
-      signal.aborted ? reject(signal.reason) : resolve({ stdout: error ? '' : stdout, stderr }),
-    );
+function askDocker(args: readonly string[], signal: AbortSignal): Promise<ProgramOutput> {
+  return runShortProgram('docker', args, { deadlineMs: askMaxMs, signal }).catch((error: unknown) => {
+    signal.throwIfAborted();
+    return { stdout: '', stderr: outputOfFailure(error).stderr };
   });
 }

@@ -1,11 +1,11 @@
 /** The WireGuard interface of this host, and what else the mesh asks of its kernel. */
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { routesMax } from '../../api/mesh/mesh-joining.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
 import { networkRange } from '../../model/ip.ts';
 import { meshInterface } from '../../model/mesh.ts';
 import { scriptPath } from '../script-path.ts';
@@ -76,15 +76,12 @@ function probe(host: string): Promise<number | undefined> {
   });
 }
 
-function run(program: string, args: readonly string[], input = ''): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const limits = { timeout: runDeadlineMs, killSignal: 'SIGKILL' } as const;
-    const child = execFile(program, args, limits, (error, output, said) => {
-      if (error === null) return resolve(output);
-      const reason = errnoOf(error) === 'ENOENT' ? `${program} is not installed` : said.trim();
-      reject(new SkepError('Unavailable', reason.replaceAll('\n', '; ') || `${program} has failed`));
-    });
-    // A program that ends early closes its input. Its status says why.
-    child.stdin?.on('error', () => undefined).end(input);
-  });
+async function run(program: string, args: readonly string[], input = ''): Promise<string> {
+  try {
+    return (await runShortProgram(program, args, { deadlineMs: runDeadlineMs, input })).stdout;
+  } catch (error) {
+    const reason =
+      errnoOf(error) === 'ENOENT' ? `${program} is not installed` : outputOfFailure(error).stderr.trim();
+    throw new SkepError('Unavailable', reason.replaceAll('\n', '; ') || `${program} has failed`);
+  }
 }

@@ -2,9 +2,8 @@
  * Keeps the names of services in /etc/hosts, for programs of the host itself. Every resolver reads that file. A name
  * server in the settings of the host would also reach the containers that others start, which may not ask it.
  */
-import { execFile } from 'node:child_process';
 import { stat } from 'node:fs/promises';
-import { promisify } from 'node:util';
+import { runShortProgram } from '../../base/short-program.ts';
 
 const hosts = '/etc/hosts';
 const commandMs = 30_000;
@@ -25,7 +24,7 @@ export function keepEtcHosts(script: string, names: string): (now: number) => Pr
     if (times !== seen) {
       // The service of the agent may not write to /etc.
       const words = ['--quiet', '--collect', '--pipe', '/bin/sh', script, hosts, names];
-      await promisify(execFile)('systemd-run', words, { timeout: commandMs });
+      await runShortProgram('systemd-run', words, { deadlineMs: commandMs });
     }
     seen = times;
     waitUntil = 0;

@@ -9,6 +9,7 @@ import { messageOf } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
+import { isUnderSystemd } from '../../base/systemd.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
 import { serviceZone } from '../../model/service.ts';
 import { type Asker, type PlainNames, plainNames, viewOf, viewProbe } from '../core/name-views.ts';
@@ -19,7 +20,6 @@ import { keepEtcHosts } from './etc-hosts.ts';
 import {
   bringUp,
   detachedNameServer,
-  isUnderSystemd,
   keepsOldNames,
   type NameServer,
   startFailure,

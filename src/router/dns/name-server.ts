@@ -2,12 +2,12 @@
  * The name servers as processes. systemd has a unit for each. Without systemd the agent starts them, and they
  * outlive it. It ends only those that an agent has started.
  */
-import { execFile, spawn } from 'node:child_process';
-import { closeSync, existsSync, openSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { closeSync, openSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
-import { promisify } from 'node:util';
 import { type Clock, pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
+import { runShortProgram } from '../../base/short-program.ts';
 
 export interface NameServer {
   /** Starts it, unless it runs. Rejects with the reason when that fails. */
@@ -37,7 +37,7 @@ const answerMs = 3_000;
 const pollMs = 20;
 
 const run = async (file: string, args: readonly string[]): Promise<void> => {
-  await promisify(execFile)(file, args, { timeout: commandMs });
+  await runShortProgram(file, args, { deadlineMs: commandMs });
 };
 
 const withSbin = () => ({
@@ -47,17 +47,13 @@ const withSbin = () => ({
 
 /** Before version 2.88, dnsmasq adds the names of a changed file, and keeps the old ones. If in doubt, it does. */
 export async function keepsOldNames(): Promise<boolean> {
-  const { stdout } = await promisify(execFile)('dnsmasq', ['--version'], {
+  const { stdout } = await runShortProgram('dnsmasq', ['--version'], {
     env: withSbin(),
-    timeout: commandMs,
+    deadlineMs: commandMs,
   }).catch(() => ({ stdout: '' }));
   const [, major, minor] = /version (\d+)\.(\d+)/.exec(stdout) ?? [];
   return !(Number(major) * 1_000 + Number(minor) >= 2_088);
 }
-
-/** Whether systemd runs this agent, and so its name servers too. */
-export const isUnderSystemd = (): boolean =>
-  existsSync('/run/systemd/system') && process.env['INVOCATION_ID'] !== undefined;
 
 export function systemdNameServer({ which }: NameServerOptions): NameServer {
   const unit = `skep-dns@${which}.service`;

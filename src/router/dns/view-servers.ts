@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import { isPortInUse } from '../../base/port-in-use.ts';
+import { isUnderSystemd } from '../../base/systemd.ts';
 import {
   keyInConf,
   type PlainNames,
@@ -17,7 +18,7 @@ import {
   viewFiles,
   viewPorts,
 } from '../core/name-views.ts';
-import { bringUp, isUnderSystemd, type NameServer, startFailure } from './name-server.ts';
+import { bringUp, type NameServer, startFailure } from './name-server.ts';
 import { putText } from './text-file.ts';
 
 export interface ViewServersOptions {

@@ -26,7 +26,7 @@ import {
 } from '../routes/core/public-address.ts';
 import { hostNetwork, isUp, neighbourAt, proxyAnswers } from './address-probe.ts';
 import { Keepalived, type KeepalivedOptions } from './keepalived.ts';
-import { runProgram } from './program.ts';
+import { runTool } from './program.ts';
 
 export interface AddressKeeperOptions extends KeepalivedOptions {
   /** The address by which the cluster knows this host. */
@@ -140,7 +140,7 @@ export class AddressKeeper implements Addresses {
   async #load(rules: string): Promise<void> {
     if (rules === this.#rules) return;
     const { signal } = this.#options;
-    await runProgram('nft', ['-f', '-'], { input: rules, signal });
+    await runTool('nft', ['-f', '-'], { input: rules, signal });
     this.#rules = rules;
   }
 
@@ -150,7 +150,7 @@ export class AddressKeeper implements Addresses {
     // A keepalived that was killed leaves its addresses behind.
     for (const { address, interface: name } of this.#offered) {
       if (duties.some((duty) => duty.address === address)) continue;
-      await failureOf(runProgram('ip', ['address', 'del', `${address}/32`, 'dev', name], this.#options));
+      await failureOf(runTool('ip', ['address', 'del', `${address}/32`, 'dev', name], this.#options));
     }
     this.#offered = duties;
   }

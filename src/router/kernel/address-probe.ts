@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { Clock } from '../../base/clock.ts';
 import { aliveRequest, type HostNetwork, type ProxyUse } from '../routes/core/public-address.ts';
-import { runProgram } from './program.ts';
+import { runTool } from './program.ts';
 
 const arpMs = 500;
 const discardPort = 9;
@@ -22,7 +22,7 @@ interface IpInterface {
 /** Also has the interfaces without a link: an address must not go to another one because a cable is out. */
 export async function hostNetwork(own: string, signal: AbortSignal): Promise<HostNetwork> {
   const ip = async (...words: string[]): Promise<unknown> =>
-    JSON.parse(await runProgram('ip', ['-4', '-json', ...words], { signal }));
+    JSON.parse(await runTool('ip', ['-4', '-json', ...words], { signal }));
   const addresses = ((await ip('address')) as IpInterface[]).flatMap((one) =>
     one.addr_info.map(({ local, prefixlen }) => ({ name: one.ifname, local, bits: prefixlen })),
   );
@@ -39,11 +39,11 @@ export async function neighbourAt(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  await runProgram('ip', ['neighbour', 'flush', 'to', address], { signal });
+  await runTool('ip', ['neighbour', 'flush', 'to', address], { signal });
   const socket = createSocket('udp4').on('error', () => undefined);
   socket.send('', discardPort, address);
   await clock.sleep(arpMs, signal).finally(() => socket.close());
-  return /lladdr (\S+)/.exec(await runProgram('ip', ['neighbour', 'show', 'to', address], { signal }))?.[1];
+  return /lladdr (\S+)/.exec(await runTool('ip', ['neighbour', 'show', 'to', address], { signal }))?.[1];
 }
 
 /** The same question that keepalived asks. */

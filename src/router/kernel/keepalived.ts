@@ -6,7 +6,7 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { runProgram } from './program.ts';
+import { runTool } from './program.ts';
 
 export interface KeepalivedOptions {
   readonly folder: string;
@@ -49,19 +49,19 @@ export class Keepalived {
     await rm(this.#conf, { force: true });
     const pid = await this.#pid('main');
     if (pid === undefined) return;
-    if (this.#options.hasSystemd) await runProgram('systemctl', ['stop', unit], this.#options);
+    if (this.#options.hasSystemd) await runTool('systemctl', ['stop', unit], this.#options);
     else process.kill(pid);
     await this.#until('stop', async () => (await this.#pid('main')) === undefined);
   }
 
   async requireInstalled(): Promise<void> {
-    await runProgram('keepalived', ['--version'], this.#options);
+    await runTool('keepalived', ['--version'], this.#options);
   }
 
   async #start(): Promise<void> {
     const { hasSystemd, clock, signal } = this.#options;
     await this.requireInstalled();
-    if (hasSystemd) await runProgram('systemctl', ['start', unit], { signal });
+    if (hasSystemd) await runTool('systemctl', ['start', unit], { signal });
     else await this.#launch();
     await this.#until('start', async () => (await this.#pid('vrrp')) !== undefined);
     await clock.sleep(startMs, signal);

@@ -13,7 +13,7 @@ import { nameServers } from '../core/names.ts';
 import type { Flows, Kernel } from '../kernel-port.ts';
 import { hasDockerChains } from './network-probe.ts';
 import { NftSession } from './nft-session.ts';
-import { listenTo, type RunOptions, runProgram } from './program.ts';
+import { listenTo, type RunOptions, runTool } from './program.ts';
 import {
   readClaims,
   readConnections,
@@ -50,18 +50,18 @@ export function linuxKernel(options: KernelOptions): Kernel {
     foreignRoutes: async (range, run) =>
       foreignRoutes(
         range,
-        readRoutes(await runProgram('ip', ['-4', '-json', 'route', 'show', 'table', 'all'], run)),
+        readRoutes(await runTool('ip', ['-4', '-json', 'route', 'show', 'table', 'all'], run)),
       ),
     prepare: (range, run) => prepare(options, range, run),
     load: async (rules, run) => {
       if (session.takes(rules)) await session.change(rules);
-      else await runProgram('nft', ['-f', '-'], { ...run, input: rules });
+      else await runTool('nft', ['-f', '-'], { ...run, input: rules });
     },
     refusal,
     hasRules,
     hasDockerLostRules: (run) => hasDockerLostRules(join(folder, 'docker-with-rules'), run),
     claims: async (run) => {
-      const all = readClaims(await runProgram('nft', ['list', 'set', 'bridge', 'skep', 'claims'], run));
+      const all = readClaims(await runTool('nft', ['list', 'set', 'bridge', 'skep', 'claims'], run));
       const present = all.filter(({ port }) => existsSync(`/sys/class/net/${port}`));
       return { present, gone: all.filter((one) => !present.includes(one)) };
     },
@@ -85,21 +85,21 @@ export function linuxKernel(options: KernelOptions): Kernel {
     },
     connectionsTo: async (address, run) => {
       const wanted = ['-L', '-p', 'tcp', '--state', 'ESTABLISHED', '-r', address];
-      return (await runProgram('conntrack', wanted, run)).split('\n').filter((line) => line !== '').length;
+      return (await runTool('conntrack', wanted, run)).split('\n').filter((line) => line !== '').length;
     },
     connections: async (run) =>
-      readConnections(await runProgram('conntrack', ['-L', '-p', 'tcp', '--state', 'ESTABLISHED'], run)),
+      readConnections(await runTool('conntrack', ['-L', '-p', 'tcp', '--state', 'ESTABLISHED'], run)),
     arrivedTries: async (run) =>
-      readTries(await runProgram('nft', ['--numeric-protocol', 'list', 'set', 'ip', 'skep', 'tries'], run)),
-    listeners: async (run) => readListeners(await runProgram('ss', ['-Hltunp'], run)),
+      readTries(await runTool('nft', ['--numeric-protocol', 'list', 'set', 'ip', 'skep', 'tries'], run)),
+    listeners: async (run) => readListeners(await runTool('ss', ['-Hltunp'], run)),
   };
 }
 
 /** An empty transaction needs the same rights as a full one. */
 async function obstacle(run: RunOptions): Promise<string | undefined> {
   try {
-    await runProgram('ip', ['-4', 'rule', 'show'], run);
-    await runProgram('nft', ['-f', '-'], {
+    await runTool('ip', ['-4', 'rule', 'show'], run);
+    await runTool('nft', ['-f', '-'], {
       ...run,
       input: 'add table ip skep-probe\ndelete table ip skep-probe\n',
     });
@@ -112,7 +112,7 @@ async function obstacle(run: RunOptions): Promise<string | undefined> {
 
 /** Throws when nft gives no answer, because that says nothing about the kernel. */
 async function refusal(rules: string, run: RunOptions): Promise<string | undefined> {
-  const said = await runProgram('sh', ['-c', 'nft --check -f - 2>&1 || [ $? = 1 ]'], {
+  const said = await runTool('sh', ['-c', 'nft --check -f - 2>&1 || [ $? = 1 ]'], {
     ...run,
     input: rules,
   });
@@ -144,7 +144,7 @@ async function hasRules(binds: boolean, run: RunOptions): Promise<boolean> {
   const question = tables.map((table) => `flush chain ${table} loaded`).join('; ');
   let listed: string;
   try {
-    listed = await runProgram('sh', ['-c', lookAtRules, 'sh', question], run);
+    listed = await runTool('sh', ['-c', lookAtRules, 'sh', question], run);
   } catch (error) {
     if (run.signal.aborted) throw error;
     return false;
@@ -183,10 +183,10 @@ async function prepare(
   const line = `${[range, ...nameServers(range)].join(' ')}\n`;
   const path = join(folder, 'range');
   const before = readOptional(path);
-  if (before !== undefined && before !== line) await runProgram('sh', [script, folder, 'remove'], run);
+  if (before !== undefined && before !== line) await runTool('sh', [script, folder, 'remove'], run);
   if (before !== line) await writeDurably(path, line, { mode: 0o640 });
-  if (unit !== undefined && existsSync(unit)) await runProgram('systemctl', ['restart', basename(unit)], run);
-  else await runProgram('sh', [script, folder], run);
+  if (unit !== undefined && existsSync(unit)) await runTool('systemctl', ['restart', basename(unit)], run);
+  else await runTool('sh', [script, folder], run);
 }
 
 async function setUpBridges(bridges: ReadonlySet<string>, run: RunOptions): Promise<void> {
@@ -195,11 +195,11 @@ async function setUpBridges(bridges: ReadonlySet<string>, run: RunOptions): Prom
     // Link-local frames pass by the rules. If a bridge learned from them, it would send a neighbour's frames to the
     // forger's port, where the rules drop them. An older ip does not know the option.
     const words = ['link', 'set', bridge, 'type', 'bridge', 'no_linklocal_learn', '1'];
-    await runProgram('ip', words, run).catch(() => undefined);
+    await runTool('ip', words, run).catch(() => undefined);
   }
   for (const port of [...bridges].flatMap(portsWithoutHairpin)) {
     // The container may have ended meanwhile. The agent's service may only read /sys, so a program sets the mode.
-    await runProgram('bridge', ['link', 'set', 'dev', port, 'hairpin', 'on'], run).catch(() => undefined);
+    await runTool('bridge', ['link', 'set', 'dev', port, 'hairpin', 'on'], run).catch(() => undefined);
   }
 }
 
@@ -220,7 +220,7 @@ function portsWithoutHairpin(bridge: string): string[] {
 /** conntrack fails when there is nothing to delete. */
 async function forgetFlows(flows: Flows, run: RunOptions): Promise<void> {
   for (const filter of flows.kind === 'early' ? await earlyFilters(flows.ports, run) : filtersOf(flows)) {
-    await runProgram('conntrack', ['-D', ...filter], run).catch((error: unknown) => {
+    await runTool('conntrack', ['-D', ...filter], run).catch((error: unknown) => {
       if (run.signal.aborted || !messageOf(error).includes(' 0 flow entries')) throw error;
     });
   }
@@ -232,7 +232,7 @@ async function earlyFilters(ports: readonly number[], run: RunOptions): Promise<
   const own = new Set(
     Object.values(networkInterfaces()).flatMap((all = []) => all.map((one) => one.address)),
   );
-  return readDestinations(await runProgram('conntrack', ['-L', ...untouched], run))
+  return readDestinations(await runTool('conntrack', ['-L', ...untouched], run))
     .filter(({ address, port }) => own.has(address) && ports.includes(port))
     .map(({ address, port }) => [...untouched, '-d', address, '--orig-port-dst', String(port)]);
 }

@@ -9,7 +9,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { foreignRoutes } from '../core/foreign-routes.ts';
 import { nameServers } from '../core/names.ts';
 import type { NetworkProbe } from '../core/network-doctor.ts';
-import { type RunOptions, runProgram } from './program.ts';
+import { type RunOptions, runTool } from './program.ts';
 import { readDroppingChains, readRoutes } from './read-tools.ts';
 import { hasRoutingRules } from './routing-rules.ts';
 
@@ -38,11 +38,11 @@ export async function probeNetwork(options: NetworkProbeOptions): Promise<Networ
       find(async (run) =>
         foreignRoutes(
           range,
-          readRoutes(await runProgram('ip', ['-4', '-json', 'route', 'show', 'table', 'all'], run)),
+          readRoutes(await runTool('ip', ['-4', '-json', 'route', 'show', 'table', 'all'], run)),
         ),
       ),
       find((run) => isThere('nft', ['list', 'chain', 'ip', 'skep', 'loaded'], /No such file/, run)),
-      find(async (run) => hasRoutingRules(await runProgram('ip', ['-4', 'rule', 'show'], run))),
+      find(async (run) => hasRoutingRules(await runTool('ip', ['-4', 'rule', 'show'], run))),
       find(() => silentAmong(nameServers(range), answers)),
       find(droppingChains),
       find(readSourceCheck),
@@ -63,7 +63,7 @@ export async function probeNetwork(options: NetworkProbeOptions): Promise<Networ
 
 /** What HAProxy says about its version and its features. */
 export const probeProxy = (options: Limits): Promise<Found<string>> =>
-  found(options, (run) => runProgram('haproxy', ['-vv'], run));
+  found(options, (run) => runTool('haproxy', ['-vv'], run));
 
 async function silentAmong(
   servers: readonly string[],
@@ -94,7 +94,7 @@ const programs = { nft: '--version', ip: '-V', conntrack: '--version', dnsmasq: 
 async function missingPrograms(run: RunOptions): Promise<string[]> {
   const asked = Object.entries(programs).map(async ([program, flag]) => {
     try {
-      await runProgram(program, [flag], run);
+      await runTool(program, [flag], run);
       return [];
     } catch (error) {
       return messageOf(error).endsWith('is not installed') ? [program] : [];
@@ -111,7 +111,7 @@ async function isThere(
   run: RunOptions,
 ): Promise<boolean> {
   try {
-    await runProgram(program, args, run);
+    await runTool(program, args, run);
     return true;
   } catch (error) {
     if (none.test(messageOf(error))) return false;
@@ -122,11 +122,11 @@ async function isThere(
 async function droppingChains(
   run: RunOptions,
 ): Promise<{ family: string; table: string; name: string; rules: string }[]> {
-  const chains = readDroppingChains(await runProgram('nft', ['-j', 'list', 'chains'], run));
+  const chains = readDroppingChains(await runTool('nft', ['-j', 'list', 'chains'], run));
   return await Promise.all(
     chains.map(async (chain) => ({
       ...chain,
-      rules: await runProgram('nft', ['list', 'table', chain.family, chain.table], run),
+      rules: await runTool('nft', ['list', 'table', chain.family, chain.table], run),
     })),
   );
 }

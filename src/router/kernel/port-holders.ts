@@ -3,15 +3,13 @@
  * the agent listens itself.
  */
 
-import { execFile } from 'node:child_process';
 import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { promisify } from 'node:util';
+import { runShortProgram } from '../../base/short-program.ts';
 import { withPort } from '../../model/address.ts';
 import { type HeldPort, type PortHolder, portKey } from '../held-ports.ts';
 
-const run = promisify(execFile);
 const commandMs = 30_000;
 const proxy = '/lib/systemd/systemd-socket-proxyd';
 
@@ -56,16 +54,19 @@ export function socketUnitArguments(wanted: HeldPort, hasIpv6: boolean): string[
 export const socketUnits: PortHolder = {
   async held({ signal }) {
     const words = ['list-units', '--type=socket', '--state=active', '--plain', '--no-legend', 'skep-port-*'];
-    const { stdout } = await run('systemctl', words, { signal, timeout: commandMs });
+    const { stdout } = await runShortProgram('systemctl', words, { signal, deadlineMs: commandMs });
     return stdout.split('\n').flatMap((line) => portOfUnit(line.trim().split(/\s+/)[0] ?? '') ?? []);
   },
   async hold(wanted, { signal }) {
     const hasIpv6 = networkInterfaces()['lo']?.some(({ address }) => address === '::1') === true;
-    await run('systemd-run', socketUnitArguments(wanted, hasIpv6), { signal, timeout: commandMs });
+    await runShortProgram('systemd-run', socketUnitArguments(wanted, hasIpv6), {
+      signal,
+      deadlineMs: commandMs,
+    });
   },
   async release(held, { signal }) {
     // With a pattern it is no error if somebody has stopped them already.
-    await run('systemctl', ['stop', `${unitOf(held)}.*`], { signal, timeout: commandMs });
+    await runShortProgram('systemctl', ['stop', `${unitOf(held)}.*`], { signal, deadlineMs: commandMs });
   },
 };
 

@@ -1,12 +1,13 @@
 /** Runs the programs that speak to the kernel: nft, ip, bridge, conntrack, ss. */
-import { type ExecFileException, execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { type Clock, pause } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
+import { ProgramError, runShortProgram } from '../../base/short-program.ts';
 
 /** Thousands of services take half a second. */
 const usualDeadlineMs = 20_000;
-const mostOutput = 64 * 1024 * 1024;
+const maxOutputBytes = 64 * 1024 * 1024;
 
 export interface RunOptions {
   readonly signal: AbortSignal;
@@ -17,31 +18,25 @@ export interface RunOptions {
 }
 
 /** Returns what the program prints. Throws `Unavailable` with the first line of its complaint when it fails. */
-export function runProgram(program: string, args: readonly string[], options: RunOptions): Promise<string> {
-  const { deadlineMs = usualDeadlineMs, title = program } = options;
-  return new Promise((resolve, reject) => {
-    const limits = { timeout: deadlineMs, killSignal: 'SIGKILL', maxBuffer: mostOutput } as const;
-    const child = execFile(
-      program,
-      [...args],
-      { ...limits, signal: options.signal },
-      (error, output, complaint) => {
-        if (error === null) return resolve(output);
-        if (options.signal.aborted) return reject(options.signal.reason as Error);
-        reject(new SkepError('Unavailable', `${title} ${reasonOf(error, complaint, deadlineMs)}`));
-      },
-    );
-    // A program that ends early closes its input. Its exit status says why.
-    child.stdin?.on('error', () => undefined);
-    child.stdin?.end(options.input ?? '');
-  });
+export async function runTool(
+  program: string,
+  args: readonly string[],
+  options: RunOptions,
+): Promise<string> {
+  const { signal, input, deadlineMs = usualDeadlineMs, title = program } = options;
+  try {
+    return (await runShortProgram(program, args, { deadlineMs, signal, input, maxOutputBytes })).stdout;
+  } catch (error) {
+    if (!(error instanceof ProgramError)) throw error;
+    throw new SkepError('Unavailable', `${title} ${reasonOf(error, deadlineMs)}`);
+  }
 }
 
-function reasonOf(error: ExecFileException, complaint: string, deadlineMs: number): string {
-  if (error.code === 'ENOENT') return 'is not installed';
-  if (error.killed === true) return `did not end within ${deadlineMs / 1_000} s`;
-  const [line = ''] = complaint.trim().split('\n');
-  return line === '' ? `failed with status ${error.code}` : `says: ${line}`;
+function reasonOf({ code, signal, isLate, stderr }: ProgramError, deadlineMs: number): string {
+  if (code === 'ENOENT') return 'is not installed';
+  if (isLate) return `did not end within ${deadlineMs / 1_000} s`;
+  const [line = ''] = stderr.trim().split('\n');
+  return line === '' ? `failed with status ${code ?? signal}` : `says: ${line}`;
 }
 
 const restartMs = 1_000;

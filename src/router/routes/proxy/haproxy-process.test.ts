@@ -1,12 +1,12 @@
-import { execFile, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { systemClock } from '../../../base/node/system-clock.ts';
+import { runShortProgram } from '../../../base/short-program.ts';
 import { HaproxyProcess, howItEnded } from './haproxy-process.ts';
 
 test('a master that is silent after a reload has not ended', async ({ signal }) => {
@@ -115,6 +115,6 @@ test.for([
 });
 
 test('a time limit is named as the cause', async () => {
-  const late = promisify(execFile)('sleep', ['100'], { timeout: 1 });
+  const late = runShortProgram('sleep', ['100'], { deadlineMs: 1 });
   expect(await late.catch(howItEnded)).toMatch(/^did not end within 20 s/);
 });

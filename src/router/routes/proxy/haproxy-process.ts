@@ -3,12 +3,11 @@
  * Its sockets are in our directory, so nothing here can reach another HAProxy of the host.
  */
 
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { type Clock, pause } from '../../../base/clock.ts';
+import { outputOfFailure, ProgramError, runShortProgram } from '../../../base/short-program.ts';
 import { readStats, type Stats } from '../core/haproxy-stats.ts';
 
 export interface ProcessOptions {
@@ -180,20 +179,18 @@ export class HaproxyProcess {
   }
 
   async #systemctl(verb: string, unit: string): Promise<void> {
-    const limits = { timeout: startMs, signal: this.#options.signal };
-    await promisify(execFile)('systemctl', [verb, unit], limits).catch(
-      (cause: { readonly stderr?: string }) => {
-        throw new Error(cause.stderr?.split('\n')[0] || `${unit} does not ${verb}`, { cause });
-      },
-    );
+    const limits = { deadlineMs: startMs, signal: this.#options.signal };
+    await runShortProgram('systemctl', [verb, unit], limits).catch((cause: unknown) => {
+      throw new Error(outputOfFailure(cause).stderr.split('\n')[0] || `${unit} does not ${verb}`, { cause });
+    });
   }
 
   #execute(args: readonly string[]): Promise<{ stdout: string }> {
     const env = { PATH: `${process.env['PATH'] ?? ''}:/usr/local/sbin:/usr/sbin` };
-    return promisify(execFile)('haproxy', args, {
+    return runShortProgram('haproxy', args, {
       env,
       cwd: '/',
-      timeout: startMs,
+      deadlineMs: startMs,
       signal: this.#options.signal,
     });
   }
@@ -204,16 +201,16 @@ export class HaproxyProcess {
       await this.#execute(args);
       return undefined;
     } catch (error) {
-      const ended = error as Ended;
-      const { code, stderr = '' } = ended;
+      if (!(error instanceof ProgramError)) throw error;
+      const { code, stderr } = error;
       if (code === 'ENOENT')
         throw new Error('haproxy is not installed: apt-get install haproxy', { cause: error });
       const complaint = /^\[ALERT\].*? : (?:config : )?(.*)/m.exec(stderr)?.[1];
       if (complaint !== undefined) return complaint;
-      // It has not run at all, or the agent stops.
+      // It has not run at all.
       if (typeof code === 'string') throw error;
       throw new Error(
-        `${args.includes('-c') ? 'the check by HAProxy' : 'the start of HAProxy'} ${howItEnded(ended)}`,
+        `${args.includes('-c') ? 'the check by HAProxy' : 'the start of HAProxy'} ${howItEnded(error)}`,
         { cause: error },
       );
     }
@@ -239,18 +236,9 @@ export class HaproxyProcess {
   }
 }
 
-/** What `execFile` tells about a program that has failed. */
-interface Ended {
-  readonly code?: unknown;
-  readonly signal?: string | null;
-  /** By its time limit. */
-  readonly killed?: boolean;
-  readonly stderr?: string;
-}
-
 /** For a HAProxy that has failed without an alert. */
-export function howItEnded({ code, signal, killed, stderr = '' }: Ended): string {
-  if (killed === true) return `did not end within ${startMs / 1_000} s. This host may be too busy: uptime`;
+export function howItEnded({ code, signal, isLate, stderr }: ProgramError): string {
+  if (isLate) return `did not end within ${startMs / 1_000} s. This host may be too busy: uptime`;
   if (signal === 'SIGKILL') return 'was killed. This host may lack memory: journalctl -k';
   const last = stderr.split('\n').findLast((line) => line.trim() !== '' && !line.startsWith('[NOTICE]'));
   return `has ended with ${signal ?? `status ${String(code)}`}${last === undefined ? '' : `: ${last}`}`;
