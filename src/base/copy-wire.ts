@@ -5,8 +5,9 @@
  */
 import { z } from 'zod';
 import { type Clock, within } from './clock.ts';
-import { errorBodyOf, errorFromBody, SkepError } from './core/errors.ts';
+import { SkepError } from './core/errors.ts';
 import type { Socket } from './socket.ts';
+import { Wire } from './wire.ts';
 
 /** rsync reads a large file in silence, and so do sync and find. The socket notices a dead end much sooner. */
 const silenceMs = 3_600_000;
@@ -66,28 +67,21 @@ export type CopyMessage = z.infer<typeof messageSchema>;
 export type CopyMessageOf<K extends CopyMessage['kind']> = Extract<CopyMessage, { kind: K }>;
 
 export class CopyWire {
-  readonly #socket: Socket;
+  readonly #wire: Wire<CopyMessage>;
   readonly #clock: Clock;
-  readonly #messages: AsyncIterator<string | Uint8Array>;
 
   constructor(socket: Socket, clock: Clock) {
-    this.#socket = socket;
+    this.#wire = new Wire(socket, messageSchema, { lost, unexpected });
     this.#clock = clock;
-    this.#messages = socket.messages[Symbol.asyncIterator]();
   }
 
   send(message: CopyMessage | Uint8Array): Promise<void> {
-    return this.#inTime(this.#socket.send(message instanceof Uint8Array ? message : JSON.stringify(message)));
+    return this.#inTime(this.#wire.send(message));
   }
 
   /** Throws the error of the other end. */
-  async next(): Promise<CopyMessage | Uint8Array> {
-    const next = await this.#inTime(this.#messages.next());
-    if (next.done === true) throw new SkepError('Unavailable', 'the connection was lost');
-    if (typeof next.value !== 'string') return next.value;
-    const message = parsed(next.value);
-    if (message.kind === 'error') throw errorFromBody(message);
-    return message;
+  next(): Promise<CopyMessage | Uint8Array> {
+    return this.#inTime(this.#wire.next());
   }
 
   async receive<K extends CopyMessage['kind']>(...kinds: K[]): Promise<CopyMessageOf<K>> {
@@ -105,13 +99,11 @@ export class CopyWire {
 
   /** Runs the work. If it throws, the other end learns why. */
   async use(work: () => Promise<void>): Promise<void> {
-    await work().catch((error: unknown) =>
-      this.send({ kind: 'error', error: errorBodyOf(error) }).catch(() => undefined),
-    );
+    await work().catch((error: unknown) => this.#inTime(this.#wire.sendError(error)).catch(() => undefined));
   }
 
   close(): void {
-    this.#socket.close(1000, 'the stream has ended');
+    this.#wire.close();
   }
 
   async *#chunks(): AsyncGenerator<Uint8Array> {
@@ -126,6 +118,7 @@ export class CopyWire {
   }
 }
 
+const lost = () => new SkepError('Unavailable', 'the connection was lost');
 const unexpected = () => new SkepError('Unavailable', 'a message does not belong to this copy');
 
 export function oneOf<K extends CopyMessage['kind']>(
@@ -134,12 +127,4 @@ export function oneOf<K extends CopyMessage['kind']>(
 ): CopyMessageOf<K> {
   if (message instanceof Uint8Array || !kinds.includes(message.kind as K)) throw unexpected();
   return message as CopyMessageOf<K>;
-}
-
-function parsed(text: string): CopyMessage {
-  try {
-    return messageSchema.parse(JSON.parse(text));
-  } catch {
-    throw unexpected();
-  }
 }

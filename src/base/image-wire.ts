@@ -22,8 +22,10 @@ import {
 } from '../model/image-content.ts';
 import { free, freeWhole } from './buffers.ts';
 import { type Clock, within } from './clock.ts';
-import { errorBodyOf, errorFromBody, SkepError } from './core/errors.ts';
+import { SkepError } from './core/errors.ts';
+import { readJson } from './core/read-json.ts';
 import type { Socket } from './socket.ts';
+import { Wire } from './wire.ts';
 
 /** The largest message is an offer. */
 export const wireMaxBytes = 2 * configMaxBytes;
@@ -60,20 +62,21 @@ type Message = z.infer<typeof messageSchema>;
 export type WireMessage<K extends Message['kind']> = Extract<Message, { kind: K }>;
 
 export class ImageWire {
-  readonly #socket: Socket;
+  readonly #wire: Wire<Message>;
   readonly #clock: Clock;
   readonly #peer: string;
-  readonly #messages: AsyncIterator<string | Uint8Array>;
   readonly #ended = new AbortController();
   /** Aborts when the socket has ended. */
   readonly signal: AbortSignal = this.#ended.signal;
 
   /** @param peer the other end, for messages */
   constructor(socket: Socket, peer: string, clock: Clock, signal?: AbortSignal) {
-    this.#socket = socket;
+    this.#wire = new Wire(socket, messageSchema, {
+      lost: () => this.#lost(),
+      unexpected: () => this.#unexpected(),
+    });
     this.#clock = clock;
     this.#peer = peer;
-    this.#messages = socket.messages[Symbol.asyncIterator]();
     const end = (): void => this.close();
     void socket.closed.then(end);
     signal?.addEventListener('abort', end, { signal: this.signal });
@@ -81,12 +84,12 @@ export class ImageWire {
   }
 
   async send(message: Message | Uint8Array, deadlineMs = serverDeadlineMs): Promise<void> {
-    const sent = this.#socket.send(message instanceof Uint8Array ? message : JSON.stringify(message));
+    const sent = this.#wire.send(message);
     // An end that has left may have said why.
     await this.#inTime(
       deadlineMs,
       sent.catch(async () => {
-        for (;;) await this.#next();
+        for (;;) await this.#wire.next();
       }),
     );
   }
@@ -96,14 +99,14 @@ export class ImageWire {
     kinds: readonly K[],
     deadlineMs = serverDeadlineMs,
   ): Promise<WireMessage<K>> {
-    const message = await this.#inTime(deadlineMs, this.#next());
+    const message = await this.#inTime(deadlineMs, this.#wire.next());
     if (message instanceof Uint8Array || !kinds.includes(message.kind as K)) throw this.#unexpected();
     return message as WireMessage<K>;
   }
 
   /** It is still compressed. */
   async receivePiece(deadlineMs = serverDeadlineMs): Promise<Uint8Array> {
-    const message = await this.#inTime(deadlineMs, this.#next());
+    const message = await this.#inTime(deadlineMs, this.#wire.next());
     if (message instanceof Uint8Array) return message;
     throw this.#unexpected();
   }
@@ -122,23 +125,13 @@ export class ImageWire {
 
   /** Tells the other end why, and closes. The socket first sends what waits. */
   fail(error: unknown): void {
-    this.#socket.send(JSON.stringify({ kind: 'error', error: errorBodyOf(error) })).catch(() => undefined);
+    this.#wire.sendError(error).catch(() => undefined);
     this.close();
   }
 
   close(): void {
     this.#ended.abort(this.#lost());
-    this.#socket.close(1000, 'the stream has ended');
-  }
-
-  async #next(): Promise<Message | Uint8Array> {
-    const next = await this.#messages.next();
-    if (next.done === true) throw this.#lost();
-    if (typeof next.value !== 'string') return next.value;
-    const message = readJson(messageSchema, next.value);
-    if (message === undefined) throw this.#unexpected();
-    if (message.kind === 'error') throw errorFromBody(message);
-    return message;
+    this.#wire.close();
   }
 
   #inTime<T>(ms: number, work: Promise<T>): Promise<T> {
@@ -152,15 +145,6 @@ export class ImageWire {
 
   #unexpected(): SkepError {
     return new SkepError('Unavailable', `${this.#peer} sent a message that does not belong to an image`);
-  }
-}
-
-/** Undefined when it is no JSON of this shape. */
-export function readJson<T>(schema: z.ZodType<T>, text: string): T | undefined {
-  try {
-    return schema.parse(JSON.parse(text));
-  } catch {
-    return undefined;
   }
 }
 

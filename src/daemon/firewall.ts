@@ -1,9 +1,10 @@
 /** Builds the keeper of the firewall on packaging/firewall.sh and the servers' API. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readJson } from '../base/core/read-json.ts';
 import { writeDurably } from '../base/durable.ts';
-import { readJson } from '../base/image-wire.ts';
 import { wsDial } from '../base/node/ws-socket.ts';
+import { isUnderSystemd } from '../base/systemd.ts';
 import { createClient } from '../client/client.ts';
 import { splitPort, withPort } from '../model/address.ts';
 import { defaultMeshPort } from '../model/mesh.ts';
@@ -14,7 +15,6 @@ import type { AgentContext } from './context.ts';
 import { ownEndpoint } from './mesh/enter.ts';
 import { scriptPath } from './script-path.ts';
 import { readServers } from './serving-file.ts';
-import { isUnderSystemd } from '../base/systemd.ts';
 
 /** ufw takes a third of a second for each rule. */
 const changeDeadlineMs = 10 * 60_000;

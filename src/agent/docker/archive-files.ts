@@ -7,7 +7,8 @@ import { createGunzip } from 'node:zlib';
 import type { z } from 'zod';
 import { free, freeing } from '../../base/buffers.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { contentOf, readJson } from '../../base/image-wire.ts';
+import { readJson } from '../../base/core/read-json.ts';
+import { contentOf } from '../../base/image-wire.ts';
 import { configMaxBytes, type ImageArchive, type Layer, type SavedImage } from '../../model/image-content.ts';
 import { isZstd, unpackZstd } from './zstd-frames.ts';
 

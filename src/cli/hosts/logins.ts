@@ -3,8 +3,8 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
+import { readJson } from '../../base/core/read-json.ts';
 import { writeDurablySync } from '../../base/durable.ts';
-import { readJson } from '../../base/image-wire.ts';
 import type { Io } from '../io.ts';
 
 function fileOf({ env }: Io, clusterId: string): string {

@@ -2,7 +2,7 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { readJson } from '../../base/image-wire.ts';
+import { readJson } from '../../base/core/read-json.ts';
 import { splitPort } from '../../model/address.ts';
 import type { Cli } from '../cli.ts';
 import { pinOf } from '../upgrade/release-bytes.ts';

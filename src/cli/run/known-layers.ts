@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import type { KnownLayers } from '../../agent/docker/archive-files.ts';
-import { readJson } from '../../base/image-wire.ts';
+import { readJson } from '../../base/core/read-json.ts';
 import { digestSchema } from '../../model/image-content.ts';
 
 const keptMax = 2_000;

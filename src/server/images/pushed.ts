@@ -7,8 +7,8 @@
  */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
+import { readJson } from '../../base/core/read-json.ts';
 import { someOf } from '../../base/core/text.ts';
-import { readJson } from '../../base/image-wire.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { digestSchema } from '../../model/image-content.ts';
 import { fullImageName, isExact } from '../../model/image-name.ts';

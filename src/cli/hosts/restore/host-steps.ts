@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs';
 import { Writable } from 'node:stream';
 import { type RecoveryView, recoveryViewSchema } from '../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../base/core/errors.ts';
-import { readJson } from '../../../base/image-wire.ts';
+import { readJson } from '../../../base/core/read-json.ts';
 import type { Move } from '../../../model/recovery.ts';
 import type { Cli } from '../../cli.ts';
 import { awaitInstaller, patiently } from '../install.ts';

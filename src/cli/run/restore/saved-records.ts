@@ -1,7 +1,7 @@
 /** Reads from a backup of the store what the plan of a restore tells. */
 import { z } from 'zod';
 import { SkepError } from '../../../base/core/errors.ts';
-import { readJson } from '../../../base/image-wire.ts';
+import { readJson } from '../../../base/core/read-json.ts';
 import { splitPort, withPort } from '../../../model/address.ts';
 import { userSchema } from '../../../model/auth.ts';
 import { newestFormat } from '../../../model/capabilities.ts';

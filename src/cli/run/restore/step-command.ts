@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../base/core/errors.ts';
-import { readJson } from '../../../base/image-wire.ts';
+import { readJson } from '../../../base/core/read-json.ts';
 import type { AgentConfig } from '../../../daemon/core/agent-config.ts';
 import { type Cli, runCli } from '../../cli.ts';
 import { withGlobals } from '../../flags.ts';
