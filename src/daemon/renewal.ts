@@ -1,5 +1,6 @@
 /** Renews certificates before they expire, after two thirds of their life, and logs failures. */
 import { type Clock, pause } from '../base/clock.ts';
+import { exactBackoffMs } from '../base/core/backoff.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
 import type { AgentContext } from './context.ts';
@@ -43,8 +44,8 @@ export async function keepRenewed(
         log.error('agent.certificate_not_renewed', { hoursLeft, reason: messageOf(error), hint });
       }
     }
-    const mostMs = clock.now() < certificates.endsAt ? lookEveryMs : expiredRetryMs;
-    const pauseMs = failures === 0 ? lookEveryMs : Math.min(mostMs, firstRetryMs * 2 ** (failures - 1));
+    const maxMs = clock.now() < certificates.endsAt ? lookEveryMs : expiredRetryMs;
+    const pauseMs = failures === 0 ? lookEveryMs : exactBackoffMs({ firstMs: firstRetryMs, maxMs }, failures);
     const until = woken === undefined ? signal : AbortSignal.any([signal, woken]);
     await pause(clock, pauseMs, until);
   }

@@ -1,4 +1,6 @@
 /** Decides what a certificate needs next, and how long Skep waits after a failure. */
+
+import { exactBackoffMs } from '../../base/core/backoff.ts';
 import {
   type Attempt,
   dayMs,
@@ -61,11 +63,10 @@ export function attemptOf({ attempt }: RouteCertificate, { changedAt }: HttpsSet
 }
 
 const minuteMs = 60_000;
-const doubled = (firstMs: number, times: number, maxMs: number): number =>
-  Math.min(firstMs * 2 ** times, maxMs);
 
 /** Let's Encrypt blocks a name after five failures in an hour. These waits allow four. */
-export const afterOrderMs = (orders: number): number => doubled(5 * minuteMs, orders, 360 * minuteMs);
+export const afterOrderMs = (orders: number): number =>
+  exactBackoffMs({ firstMs: 5 * minuteMs, maxMs: 360 * minuteMs }, orders + 1);
 
 /** Stored before the order, so that leaders that keep dying do not flood the CA. */
 export function ordering(attempt: Attempt, now: number): Attempt {
@@ -87,8 +88,8 @@ const quietChecks = 2;
 export function failed(attempt: Attempt, { reason, stage, waitMs = 0 }: Failure, now: number): Attempt {
   const { failures, orders } = attempt;
   const ownMs = {
-    check: doubled(2_000, failures, 2 * minuteMs),
-    contact: doubled(10_000, failures, 5 * minuteMs),
+    check: exactBackoffMs({ firstMs: 2_000, maxMs: 2 * minuteMs }, failures + 1),
+    contact: exactBackoffMs({ firstMs: 10_000, maxMs: 5 * minuteMs }, failures + 1),
     order: afterOrderMs(orders),
   }[stage];
   return {

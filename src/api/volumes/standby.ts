@@ -1,4 +1,6 @@
 /** The decisions about standby copies: where one goes, when it is due, and how a refresh changes the record. */
+
+import { exactBackoffMs } from '../../base/core/backoff.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import type { Standby, StandbySetting } from '../../model/volume-standby.ts';
@@ -55,7 +57,7 @@ export function refreshAt(
     pause && !isFirst && (isCopyInPlace || (failed !== undefined && pause.ranOut === true))
       ? pause.at + restFactor * pause.ms
       : 0;
-  const waitMs = Math.min(everyMs, retryFirstMs * 2 ** ((failed?.count ?? 1) - 1));
+  const waitMs = exactBackoffMs({ firstMs: retryFirstMs, maxMs: everyMs }, failed?.count ?? 1);
   const last = volume.ended?.['copy'];
   // Each try reads the changed files. So one that did not pause rests as long as one that ran out.
   if (last !== undefined && failed?.expectedMs !== undefined)
