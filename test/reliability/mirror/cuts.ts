@@ -127,7 +127,8 @@ async function playOn(
     const piece = { cut, ...(await playCut(pair, rng, play)) };
     pieces.add(piece);
     notes.say(`${name}, cut ${pieces.done.length}: ${JSON.stringify(piece)}`);
-    if (piece.missingRows > 0) throw new Error(`${piece.missingRows} rows are lost:\n${pair.describe()}`);
+    if (piece.missingRows > 0)
+      throw new Error(`${piece.missingRows} rows are lost:\n${await pair.describe()}`);
   }
   const { missingRows } = await playCut(pair, seededRng(seed), thawBeforeKill);
   notes.count(`${name}: rows that a thaw before the kill loses`, missingRows, 1, true);

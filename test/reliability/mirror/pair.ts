@@ -67,11 +67,7 @@ export class Pair {
     await this.vms.create();
     this.#answerHandlers();
     await Promise.all(vmNames.map((host) => this.#boot(host)));
-    for (const { minor, record } of this.volumes) {
-      await Promise.all(vmNames.map((host) => this.vms.shell(host, `sh /run/steps.sh create ${minor}`)));
-      const connected = `until grep -q '${minor}: cs:Connected' /proc/drbd; do sleep 1; done`;
-      await this.vms.shell(record.home, `${connected}; sh /run/steps.sh format ${minor}`);
-    }
+    await Promise.all(this.volumes.map((volume) => this.#create(volume)));
     for (const host of vmNames) void this.#runAgent(host);
     await this.untilHealthy();
   }
@@ -102,7 +98,7 @@ export class Pair {
   /** Throws with the last events when that does not come within ten minutes. */
   async until(what: string, holds: () => boolean): Promise<void> {
     for (const end = Date.now() + 600_000; !holds(); await sleep(50))
-      if (Date.now() > end) throw new Error(`ten minutes without ${what}:\n${this.describe()}`);
+      if (Date.now() > end) throw new Error(`ten minutes without ${what}:\n${await this.describe()}`);
   }
 
   async untilCommits({ ledger }: Volume): Promise<void> {
@@ -118,9 +114,12 @@ export class Pair {
     }
   }
 
-  describe(): string {
+  /** The last events, and where the writes of each host wait. */
+  async describe(): Promise<string> {
     const states = this.volumes.map(({ record, devices }) => JSON.stringify([record, ...devices]));
-    return [...this.events.slice(-30), ...states].join('\n');
+    const look = async (host: VmName): Promise<string> =>
+      `${host}: ${await this.vms.shell(host, 'sh /run/blocked.sh').catch(() => this.vms.consoleOf(host).slice(-20_000))}`;
+    return [...this.events.slice(-30), ...states, ...(await Promise.all(vmNames.map(look)))].join('\n');
   }
 
   #isPaired({ record, devices }: Volume): boolean {
@@ -128,15 +127,22 @@ export class Pair {
     return isConnected && record.pairedStart === this.#starts[otherVm(record.home)];
   }
 
+  async #create({ minor, record }: Volume): Promise<void> {
+    await Promise.all(vmNames.map((host) => this.vms.shell(host, `sh /run/steps.sh create ${minor}`)));
+    const connected = `until grep -q '${minor}: cs:Connected' /proc/drbd; do sleep 1; done`;
+    await this.vms.shell(record.home, `${connected}; sh /run/steps.sh format ${minor}`);
+  }
+
   async #boot(host: VmName): Promise<void> {
     this.#starts[host] += 1;
     await this.vms.powerOn(host);
     const resources = this.volumes.map(({ minor }) => resourceFile(this.vms, minor));
     const files = {
-      'drbd.conf': ['global { usage-count no; }', ...resources].join('\n'),
+      'drbd.conf': ['global { usage-count no; cmd-timeout-short 120; }', ...resources].join('\n'),
       store: this.vms.address('inner', 'test'),
       'steps.sh': script('steps.sh'),
       'pressure.sh': script('pressure.sh'),
+      'blocked.sh': script('blocked.sh'),
     };
     const writes = Object.entries(files).map(([name, text]) => `cat >/run/${name} <<'FILE'\n${text}\nFILE`);
     await this.vms.shell(host, writes.join('\n'));

@@ -3,13 +3,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type DataFileSystem, SmallVms, type VmName, vmNames } from '../../kit/small-vms.ts';
 import type { Playable } from '../definition.ts';
 import type { Notes } from '../notes.ts';
-import { Pair } from './pair.ts';
+import { Pair, type Volume } from './pair.ts';
 import { Pieces } from './pieces.ts';
 
 const pieceMs = 10 * 60_000;
 const piecesWanted = 6;
-/** A host that swaps its programs in and out is slow for a while. A deadlock does not end. */
-const stallLimitMs = 5 * 60_000;
+/** A host that swaps its programs in and out is slow for a while. A deadlock does not end, and `until` gives up. */
+const stallLimitMs = 10 * 60_000;
+const describeAfterMs = 150_000;
 
 interface Counters {
   readonly mirroredMegabytes: number;
@@ -42,42 +43,45 @@ async function readCounters(pair: Pair): Promise<Counters> {
   };
 }
 
-/** Returns the longest time in which one of the databases committed nothing. */
-async function watchCommits(pair: Pair, forMs: number): Promise<number> {
-  const watched = pair.volumes.map(({ ledger }) => ({ ledger, rows: 0, at: Date.now() }));
-  const end = Date.now() + forMs;
-  const isStalled = (): boolean => watched.some(({ at }) => at < end);
+/** Returns the longest time in which the database committed nothing. It says where a long wait hangs. */
+async function watchCommits(notes: Notes, pair: Pair, { ledger }: Volume): Promise<number> {
   let longestMs = 0;
-  while (isStalled() && longestMs <= stallLimitMs) {
-    await sleep(500);
-    for (const one of watched) {
-      longestMs = Math.max(longestMs, Date.now() - one.at);
-      if (one.ledger.acknowledged.length > one.rows) one.at = Date.now();
-      one.rows = one.ledger.acknowledged.length;
-    }
+  for (const end = Date.now() + pieceMs; Date.now() < end; ) {
+    const rows = ledger.acknowledged.length;
+    const since = Date.now();
+    const report = setTimeout(() => void pair.describe().then((text) => notes.say(text)), describeAfterMs);
+    await pair.until('a commit', () => ledger.acknowledged.length > rows);
+    clearTimeout(report);
+    longestMs = Math.max(longestMs, Date.now() - since);
   }
   return longestMs;
 }
 
-/** The handler, too, must run on a host without free memory, and then a resync. */
-async function separateBriefly({ vms }: Pair): Promise<void> {
-  await sleep(pieceMs / 3);
-  await vms.setSeparated(true);
-  await sleep(15_000);
-  await vms.setSeparated(false);
+/** The handler, too, must run on a host without free memory. The second cut meets the hosts while they reconnect. */
+async function separateAtTimes({ vms }: Pair): Promise<void> {
+  for (const [afterMs, forMs] of [
+    [100_000, 15_000],
+    [10_000, 8_000],
+    [200_000, 15_000],
+    [25_000, 8_000],
+  ]) {
+    await sleep(afterMs);
+    await vms.setSeparated(true);
+    await sleep(forMs);
+    await vms.setSeparated(false);
+  }
 }
 
-async function playPiece(pair: Pair): Promise<Piece> {
+async function playPiece(notes: Notes, pair: Pair): Promise<Piece> {
   const before = await readCounters(pair);
-  const [longestStallMs] = await Promise.all([watchCommits(pair, pieceMs), separateBriefly(pair)]);
-  if (longestStallMs > stallLimitMs) {
-    const consoles = vmNames.map((host) => pair.vms.consoleOf(host).slice(-20_000));
-    throw new Error(`no commit for five minutes:\n${pair.describe()}\n${consoles.join('\n')}`);
-  }
+  const [stalls] = await Promise.all([
+    Promise.all(pair.volumes.map((volume) => watchCommits(notes, pair, volume))),
+    separateAtTimes(pair),
+  ]);
   const missing = await Promise.all(pair.volumes.map(({ ledger, record }) => ledger.missingOn(record.home)));
   const after = await readCounters(pair);
   return {
-    longestStallMs,
+    longestStallMs: Math.max(...stalls),
     missingRows: missing.flat().length,
     mirroredMegabytes: after.mirroredMegabytes - before.mirroredMegabytes,
     reclaims: after.reclaims - before.reclaims,
@@ -113,7 +117,7 @@ async function playOn(notes: Notes, name: DataFileSystem, number: number): Promi
   await pair.start();
   await onBoth(pair, (host) => `sh /run/pressure.sh ${vmNames.indexOf(host)} >/dev/null 2>&1 &`);
   do {
-    pieces.add(await playPiece(pair));
+    pieces.add(await playPiece(notes, pair));
     notes.say(`${name}, piece ${pieces.done.length}: ${JSON.stringify(pieces.done.at(-1))}`);
   } while (pieces.done.length < piecesWanted);
 
