@@ -1,14 +1,8 @@
 /** A tree of steps in one line, for plans, diffs and details. Each field shows, so that each change is found. */
 import { shellWord } from '../../base/core/text.ts';
+import { goDuration } from '../../base/core/words.ts';
 import { hidden } from '../../model/shown-command.ts';
 import { childrenOf, isLeaf, type Leaf, mapLeaves, type Step, stepsOf } from '../../model/step-tree.ts';
-
-/** As Diego prints it: `500ms`, `2s`, `5m0s`. */
-export function goDuration(ms: number): string {
-  if (ms < 1_000) return `${ms}ms`;
-  const [hours, minutes] = [Math.floor(ms / 3_600_000), Math.floor(ms / 60_000) % 60];
-  return `${hours > 0 ? `${hours}h` : ''}${ms >= 60_000 ? `${minutes}m` : ''}${(ms % 60_000) / 1_000}s`;
-}
 
 const optionsText = (options: Readonly<Record<string, string | number | boolean | undefined>>): string =>
   Object.entries(options)

@@ -1,6 +1,7 @@
 /** Sentences about schedules that the servers, the commands and the terminal UI share. */
 
 import { shellWord } from '../../base/core/text.ts';
+import { exactSpan } from '../../base/core/words.ts';
 import { argsOf, type Job, lastBadRun, type Run, type ScheduleSpec } from '../../model/schedule.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { isOpenTask, type Task } from '../../model/task.ts';
@@ -31,21 +32,10 @@ export function jobText(job: Job): string {
   return args === '' ? placeText(job) : `${placeText(job)}: ${args}`;
 }
 
-/** Exact, as people type it: `1h30m`. */
-export function durationText(ms: number): string {
-  const parts = [
-    [Math.floor(ms / 3_600_000), 'h'],
-    [Math.floor(ms / 60_000) % 60, 'm'],
-    [Math.floor(ms / 1_000) % 60, 's'],
-    [ms % 1_000, 'ms'],
-  ] as const;
-  return parts.map(([count, unit]) => (count === 0 ? '' : `${count}${unit}`)).join('');
-}
-
 export const rulesText = ({ startWithinMs, timeLimitMs, overlap }: Omit<ScheduleSpec, 'job'>): string =>
   [
-    `starts at most ${durationText(startWithinMs)} late`,
-    timeLimitMs === undefined ? 'no time limit' : `time limit ${durationText(timeLimitMs)}`,
+    `starts at most ${exactSpan(startWithinMs)} late`,
+    timeLimitMs === undefined ? 'no time limit' : `time limit ${exactSpan(timeLimitMs)}`,
     overlap === true ? 'runs may overlap' : 'no overlap',
   ].join(', ');
 

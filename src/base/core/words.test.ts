@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { naturalKey, roughSpan, spanOf } from './words.ts';
+import { exactSpan, goDuration, naturalKey, roughSpan, spanOf } from './words.ts';
 
 const sorted = (names: readonly string[]): string[] =>
   [...names].sort((a, b) => (naturalKey(a) < naturalKey(b) ? -1 : naturalKey(a) > naturalKey(b) ? 1 : 0));
@@ -61,4 +61,14 @@ test.each([
   [86_400_000 * 3, '3 d'],
 ])('a span of %d ms is %s', (ms, said) => {
   expect(spanOf(ms)).toBe(said);
+});
+
+test.each([
+  [0, '0s', '0s'],
+  [500, '500ms', '500ms'],
+  [1_500, '1s500ms', '1.5s'],
+  [5_400_000, '1h30m', '1h30m0s'],
+  [172_800_000, '48h', '48h0m0s'],
+])('%d ms are exactly %s, and %s in Go', (ms, exact, inGo) => {
+  expect([exactSpan(ms), goDuration(ms)]).toEqual([exact, inGo]);
 });

@@ -6,7 +6,7 @@ const units: readonly (readonly [ms: number, word: string])[] = [
   [1_000, 's'],
 ];
 
-/** `3 s`, `5 min`, `2 h`, `4 d`: in the largest unit that fits, rounded down, never negative. */
+/** Rough: `3 s`, `5 min`, `2 h`, `4 d`, in the largest unit that fits, rounded down, never negative. */
 export function spanOf(ms: number): string {
   const [size, word] = units.find(([unitMs]) => ms >= unitMs) ?? [1_000, 's'];
   return `${Math.max(0, Math.floor(ms / size))} ${word}`;
@@ -15,16 +15,33 @@ export function spanOf(ms: number): string {
 /** For sentences that stay on a screen, which does not count seconds: `<1 min`, `5 min`. */
 export const calmSpan = (ms: number): string => (ms < 60_000 ? '<1 min' : spanOf(ms));
 
+/** `calmSpan` for narrow columns: `<1m`, `9m`, `5h`, `6d`. */
+export const roughSpan = (ms: number): string => calmSpan(ms).replace(' min', 'm').replace(' ', '');
+
+/** Exact, as people type it: `500ms`, `1h30m`, `48h`. */
+export function exactSpan(ms: number): string {
+  const parts = [
+    [Math.floor(ms / 3_600_000), 'h'],
+    [Math.floor(ms / 60_000) % 60, 'm'],
+    [Math.floor(ms / 1_000) % 60, 's'],
+    [ms % 1_000, 'ms'],
+  ] as const;
+  return parts.map(([count, unit]) => (count === 0 ? '' : `${count}${unit}`)).join('') || '0s';
+}
+
+/** As Go writes it, and so Compose and Diego: `500ms`, `1.5s`, `5m0s`. Only for texts that must equal theirs. */
+export function goDuration(ms: number): string {
+  if (ms === 0) return '0s';
+  if (ms < 1_000) return `${ms}ms`;
+  const hours = Math.floor(ms / 3_600_000);
+  const minutes = Math.floor(ms / 60_000) % 60;
+  const seconds = Number(((ms % 60_000) / 1_000).toFixed(9));
+  return `${hours > 0 ? `${hours}h` : ''}${ms >= 60_000 ? `${minutes}m` : ''}${seconds}s`;
+}
+
 /** `once`, `3 times`. */
 export function times(count: number): string {
   return count === 1 ? 'once' : `${count} times`;
-}
-
-/** For screens that do not count seconds: `<1m`, `9m`, `5h`, `6d`. */
-export function roughSpan(ms: number): string {
-  const minutes = Math.floor(Math.max(0, ms) / 60_000);
-  if (minutes < 60) return minutes === 0 ? '<1m' : `${minutes}m`;
-  return minutes < 1_440 ? `${Math.floor(minutes / 60)}h` : `${Math.floor(minutes / 1_440)}d`;
 }
 
 // People expect `web/2` before `web/10`, and capital letters beside small ones. Each name is turned into a key once,

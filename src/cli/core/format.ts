@@ -1,5 +1,7 @@
 /** Ages, amounts, times and colours for people. */
 
+import { exactSpan } from '../../base/core/words.ts';
+
 export type ColourMode = 'auto' | 'always' | 'never';
 
 /** The flag counts first, then NO_COLOR, then FORCE_COLOR or CLICOLOR_FORCE, then whether it is a terminal. */
@@ -15,14 +17,14 @@ export function usesColour(
   return isTerminal && env['TERM'] !== 'dumb';
 }
 
-const codes = { red: 31, green: 32, yellow: 33, cyan: 36, dim: 2, bold: 1 } as const;
-export type Colour = keyof typeof codes;
+export const paintCodes = { red: 31, green: 32, yellow: 33, cyan: 36, dim: 2, bold: 1 } as const;
+export type Colour = keyof typeof paintCodes;
 
 export type Paint = (colour: Colour, text: string) => string;
 
 /** Colours text, or leaves it as it is. */
 export function painter(isOn: boolean): Paint {
-  return (colour, text) => (isOn ? `\u001b[${codes[colour]}m${text}\u001b[0m` : text);
+  return (colour, text) => (isOn ? `\u001b[${paintCodes[colour]}m${text}\u001b[0m` : text);
 }
 
 const palette = [36, 33, 32, 35, 34, 96, 93, 92, 95, 94] as const;
@@ -40,18 +42,12 @@ const minute = 60 * second;
 const hour = 60 * minute;
 const day = 24 * hour;
 
-/** A length of time in its two largest units: `45s`, `3m20s`, `2h5m`, `4d3h`. */
+/** `exactSpan`, cut to the two largest units, and with days: `45s`, `3m20s`, `2h5m`, `4d3h`. */
 export function formatDuration(ms: number): string {
-  const whole = Math.max(0, ms);
-  if (whole < minute) return `${Math.floor(whole / second)}s`;
-  if (whole < hour) return pair(whole, minute, 'm', second, 's');
-  if (whole < day) return pair(whole, hour, 'h', minute, 'm');
-  return pair(whole, day, 'd', hour, 'h');
-}
-
-function pair(ms: number, large: number, largeUnit: string, small: number, smallUnit: string): string {
-  const rest = Math.floor((ms % large) / small);
-  return `${Math.floor(ms / large)}${largeUnit}${rest === 0 ? '' : `${rest}${smallUnit}`}`;
+  const step = ms < hour ? second : ms < day ? minute : hour;
+  const whole = Math.max(0, ms - (ms % step));
+  if (whole < day) return exactSpan(whole);
+  return `${Math.floor(whole / day)}d${whole % day === 0 ? '' : exactSpan(whole % day)}`;
 }
 
 /** How long ago, for columns. */

@@ -91,6 +91,7 @@ describe('amounts', () => {
     [60_000, '1m'],
     [200_000, '3m20s'],
     [7_500_000, '2h5m'],
+    [86_460_000, '1d'],
     [360_000_000, '4d4h'],
   ])('%d ms', (ms, text) => expect(formatDuration(ms)).toBe(text));
   test('ages, sizes, times', () => {

@@ -1,4 +1,6 @@
 /** An LRP in the keys of a Compose service, as far as they reach. */
+
+import { goDuration } from '../../base/core/words.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import { lrpNameOf, serviceNamesOf } from '../../model/application-names.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
@@ -7,7 +9,6 @@ import { fillReferences } from '../../model/references.ts';
 import type { SecretUse } from '../../model/secret.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
-import { durationText } from '../read/units.ts';
 
 /** Text in which a variable is meant as one. In all other text, the export doubles each `$`. */
 export class Interpolated {
@@ -26,7 +27,7 @@ export const variablesOf = (lrp: DesiredLrpSpec): string[] =>
 
 export const isMountedAsFile = ({ env, ref }: SecretUse): boolean => (env ?? ref) === undefined;
 
-const span = (ms: number | undefined) => (ms === undefined ? undefined : durationText(ms));
+const span = (ms: number | undefined) => (ms === undefined ? undefined : goDuration(ms));
 const size = (mb: number | undefined) => (mb ? `${mb}M` : undefined);
 
 export function composeService({

@@ -1,6 +1,7 @@
 /** A project as `docker compose config` prints it: with units, and without the content of its secrets. */
+
+import { goDuration } from '../../base/core/words.ts';
 import type { Project } from './project.ts';
-import { durationText } from './units.ts';
 
 const durations = /^(interval|timeout|start_period|start_interval|stop_grace_period|delay|monitor|window)$/;
 const sizes = /^(memory|mem_limit|mem_reservation|memswap_limit|shm_size|size|rate)$/;
@@ -24,7 +25,7 @@ export function printable(project: Project): Record<string, unknown> {
 
 function withUnits(value: unknown, key: string): unknown {
   if (typeof value === 'number') {
-    if (durations.test(key)) return durationText(value);
+    if (durations.test(key)) return goDuration(value);
     return sizes.test(key) ? String(value) : key === 'mode' ? `0${value.toString(8)}` : value;
   }
   if (typeof value !== 'object' || value === null || key.startsWith('x-')) return value;

@@ -40,15 +40,6 @@ export function durationMs(text: string): number | undefined {
   return rest === '' && total < 9e12 ? Math.round(total * 1e6) / 1e6 : undefined;
 }
 
-export function durationText(ms: number): string {
-  if (ms === 0) return '0s';
-  if (ms < 1000) return `${ms}ms`;
-  const hours = Math.floor(ms / 3_600_000);
-  const minutes = Math.floor(ms / 60_000) % 60;
-  const seconds = Number(((ms % 60_000) / 1000).toFixed(9));
-  return `${hours > 0 ? `${hours}h` : ''}${ms >= 60_000 ? `${minutes}m` : ''}${seconds}s`;
-}
-
 /** `512m`, `1.5GB` or `1GiB`: all count in 1024s. -1 means no limit. */
 export function byteCount(text: string): number | undefined {
   if (text === '-1') return -1;

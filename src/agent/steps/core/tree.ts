@@ -3,7 +3,7 @@
  * restarts continues from there.
  */
 import { z } from 'zod';
-import { goDuration } from '../../../api/lrps/steps-text.ts';
+import { goDuration } from '../../../base/core/words.ts';
 import {
   childrenOf,
   isLeaf,

@@ -3,13 +3,13 @@
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import type { RunView, ScheduleView } from '../../../api/schedules/schedule-routes.ts';
 import {
-  durationText,
   jobText,
   nextText,
   resultText,
   scheduleProblemText,
   slotsText,
 } from '../../../api/schedules/schedule-text.ts';
+import { exactSpan } from '../../../base/core/words.ts';
 import { isBad, lastBadRun } from '../../../model/schedule.ts';
 import type { Command } from '../app/command-settings.ts';
 import { say } from '../dialogs/plan-lines.ts';
@@ -123,7 +123,7 @@ function runRow(timeZone: string, run: RunView, pages: PageFactories): Row {
     values: {
       run: slotsText(timeZone, run),
       result: resultText(run),
-      ...(seconds && { took: durationText(seconds * 1_000) }),
+      ...(seconds && { took: exactSpan(seconds * 1_000) }),
       ...(cellId && { cell: cellId }),
     },
     severity: isBad(run) ? 'bad' : undefined,
