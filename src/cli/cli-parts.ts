@@ -3,7 +3,7 @@ import type { TlsSource } from '../base/certificates.ts';
 import type { Client } from '../client/client.ts';
 import type { Tunnel } from '../client/options.ts';
 import type { NamedContext } from './core/context.ts';
-import { escapeData } from './core/escape.ts';
+import { escapeData, type Line, verbatim } from './core/escape.ts';
 import type { Paint } from './core/format.ts';
 import type { Format, GlobalFlags } from './flags.ts';
 import type { Host, Io } from './io.ts';
@@ -24,12 +24,12 @@ export interface Cli extends Pick<Host, 'project'> {
   readonly paint: Paint;
   /** Aborts at Ctrl-C or SIGTERM. */
   readonly signal: AbortSignal;
-  /** Prints a line of the result to standard output. */
-  print(line: string): void;
+  /** Prints a line of the result to standard output. Like `note` and `warn`, it escapes a string. */
+  print(line: Line): void;
   /** Prints progress and notes to standard error; silent with -q. */
-  note(line: string): void;
+  note(line: Line): void;
   /** Like `note`, but also with -q. */
-  warn(line: string): void;
+  warn(line: Line): void;
   /** Only with `--plan`: ends the command in place of this question. */
   readonly endAtQuestion?: (question: string) => never;
 }
@@ -43,9 +43,9 @@ export type Address =
 export async function printData(cli: Cli, data: unknown): Promise<undefined> {
   if (cli.format === 'yaml') {
     const { stringify } = await import('./yaml.ts');
-    cli.print(stringify(data).replace(/\n$/, ''));
+    cli.print(verbatim(stringify(data).replace(/\n$/, '')));
   } else {
-    cli.print(escapeData(JSON.stringify(data, null, 2)));
+    cli.print(verbatim(escapeData(JSON.stringify(data, null, 2))));
   }
 }
 

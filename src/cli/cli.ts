@@ -12,7 +12,7 @@ import { type Address, type Cli, isData, printData } from './cli-parts.ts';
 import type { ContextRenewal } from './context-renewal.ts';
 import { chosenContext, contextVariable, tlsOf } from './contexts.ts';
 import type { NamedContext } from './core/context.ts';
-import { escapeLines } from './core/escape.ts';
+import { escapeLines, shownText } from './core/escape.ts';
 import { exitCodeOfSignal } from './core/exit-codes.ts';
 import { formatDuration, painter, usesColour } from './core/format.ts';
 import { guardedChanges } from './core/spellings.ts';
@@ -92,9 +92,9 @@ export async function runCli(
     }),
     paint: painter(colour),
     signal: interrupt.signal,
-    print: (line) => void io.stdout.write(`${line}\n`),
-    note: (line) => void (flags.quiet === true || io.stderr.write(`${line}\n`)),
-    warn: (line) => void io.stderr.write(`${line}\n`),
+    print: (line) => void io.stdout.write(`${shownText(line)}\n`),
+    note: (line) => void (flags.quiet === true || io.stderr.write(`${shownText(line)}\n`)),
+    warn: (line) => void io.stderr.write(`${shownText(line)}\n`),
   };
   try {
     const code = await runWork(cli, command, work);

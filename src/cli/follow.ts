@@ -7,6 +7,7 @@ import { pause } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { type Retry, retried } from '../client/retry.ts';
 import type { Cli } from './cli.ts';
+import { escapeText } from './core/escape.ts';
 import { exitCodes } from './core/exit-codes.ts';
 import { formatDuration } from './core/format.ts';
 import { clip } from './core/table.ts';
@@ -122,7 +123,7 @@ export function pictureOf({ io: { stderr, env }, flags }: Cli): Picture {
     draw(lines) {
       if (!isShown || lines.join('\n') === drawn) return;
       drawn = lines.join('\n');
-      draw(lines.map((line) => clip(line, (stderr.columns ?? 80) - 1)));
+      draw(lines.map((line) => clip(escapeText(line), (stderr.columns ?? 80) - 1)));
     },
   };
 }

@@ -3,7 +3,6 @@ import type { RouteList } from '../api/routes/edge-routes.ts';
 import { type EdgeChange, edgeLacks, type Lack } from '../api/status/in-force.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Cli } from './cli.ts';
-import { escapeText } from './core/escape.ts';
 import { exitCodes } from './core/exit-codes.ts';
 import { follow } from './follow.ts';
 
@@ -40,10 +39,9 @@ export function tellLacks(cli: Cli, lacks: readonly Lack[], hint: string): numbe
   if (lacks.length === 0) return exitCodes.done;
   const isUnderWay = lacks.every((lack) => lack.isUnderWay);
   cli.warn(`skep: the change is stored, but it is not in force${isUnderWay ? ' yet' : ''}:`);
-  for (const text of new Set(lacks.map((lack) => lack.text))) cli.warn(escapeText(`  ${text}`));
+  for (const text of new Set(lacks.map((lack) => lack.text))) cli.warn(`  ${text}`);
   const goesOn = `Skep keeps trying. To see how far it is: ${hint}`;
-  for (const text of new Set(lacks.map(({ remedy = goesOn }) => remedy)))
-    cli.warn(escapeText(`  hint: ${text}`));
+  for (const text of new Set(lacks.map(({ remedy = goesOn }) => remedy))) cli.warn(`  hint: ${text}`);
   return isUnderWay ? exitCodes.timedOut : exitCodes.partial;
 }
 

@@ -9,7 +9,7 @@ import type { CallLimits } from '../client/client.ts';
 import { instanceName } from '../model/instance-name.ts';
 import { planLines } from './cells/plan-prose.ts';
 import { type Cli, isData, printData } from './cli.ts';
-import { escapeText } from './core/escape.ts';
+import { escapeText, painted } from './core/escape.ts';
 import { whileAnswering } from './feeds.ts';
 import { mayAsk } from './flags.ts';
 
@@ -28,16 +28,18 @@ export async function printPlan(cli: Cli, plan: Plan): Promise<void> {
   }
   const { paint, flags, format } = cli;
   for (const line of planLines(plan, { paint, headers: flags.headers, wide: format === 'wide' })) {
-    cli.print(line);
+    cli.print(painted(line));
   }
-  for (const text of plan.warnings ?? []) cli.print(paint('yellow', `Warning: ${escapeText(text)}`));
+  for (const text of plan.warnings ?? []) cli.print(painted(paint('yellow', `Warning: ${escapeText(text)}`)));
 }
 
 /**
  * Resolves when the operator answers yes. Throws `Cancelled` for another answer, and `InvalidRequest` with the right
  * flag when there is nobody to ask.
+ * @param lines the question, as one line or several
  */
-export async function confirm(cli: Cli, question: string): Promise<void> {
+export async function confirm(cli: Cli, lines: string | readonly string[]): Promise<void> {
+  const question = [lines].flat().map(escapeText).join('\n');
   cli.endAtQuestion?.(question);
   if (cli.flags.yes === true) return;
   if (!mayAsk(cli)) throw nobodyAnswers(question, '--yes', 'add --yes to answer yes');
@@ -51,7 +53,7 @@ export async function confirm(cli: Cli, question: string): Promise<void> {
  * @param flag the one that agrees without a question
  */
 export async function confirmName(cli: Cli, name: string, { flag }: { flag: string }): Promise<void> {
-  const question = `To continue, type the name ${name}:`;
+  const question = `To continue, type the name ${escapeText(name)}:`;
   cli.endAtQuestion?.(question);
   const hint = `to agree without a question, add ${flag} --yes`;
   if (!mayAsk(cli)) throw nobodyAnswers(question, flag, hint);
@@ -71,7 +73,8 @@ async function ask(cli: Cli, question: string): Promise<string> {
 }
 
 /** @param flag the one that answers without a question */
-export async function askFor(cli: Cli, question: string, flag: string): Promise<string> {
+export async function askFor(cli: Cli, line: string, flag: string): Promise<string> {
+  const question = escapeText(line);
   if (!mayAsk(cli)) throw nobodyAnswers(question, flag, `add ${flag}`);
   const answer = await ask(cli, `${question} `);
   cli.signal.throwIfAborted();
@@ -84,7 +87,7 @@ export async function readPassword(cli: Cli, what = 'Password'): Promise<string>
   if (stdin.isTTY !== true) return (await readUntil(cli)).replace(/\r?\n$/, '');
   if (!mayAsk(cli)) throw nobodyAnswers('Password:', '--password-stdin', 'add --password-stdin < FILE');
   stdin.setRawMode?.(true);
-  stderr.write(`${what} (not shown): `);
+  stderr.write(`${escapeText(what)} (not shown): `);
   const typed = await readUntil(cli, new RegExp(`[\r\n${cancelKeys}]`));
   stdin.setRawMode?.(false);
   stderr.write('\n');

@@ -4,7 +4,6 @@ import { filterText } from '../../api/alerts/alert-text.ts';
 import { type ChannelKind, channelKinds, parseChannelUrl } from '../../api/alerts/channel-url.ts';
 import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect, inFlags } from '../lrps/spec-flags.ts';
@@ -83,8 +82,8 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   const { channel, signingKey, notes } = await inFlags(
     cli.client.call('addAlertChannel', { body }, { signal: cli.signal }),
   );
-  cli.note(escapeText(`Channel ${channel.name} (${kind}, ${channel.shown}) gets ${filterText(channel)}.`));
-  for (const note of notes) cli.warn(escapeText(`Note: ${note}.`));
+  cli.note(`Channel ${channel.name} (${kind}, ${channel.shown}) gets ${filterText(channel)}.`);
+  for (const note of notes) cli.warn(`Note: ${note}.`);
   if (/^http:\/\/[^/]*@/i.test(url)) cli.warn('Without TLS, everybody on the way can read the login.');
   if (kind === 'webhook' && flags.type === undefined) {
     cli.note(

@@ -2,7 +2,6 @@
 import { Command } from 'commander';
 import { noChannelText, reachesNobody } from '../../api/alerts/alert-text.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -50,10 +49,10 @@ async function remove(cli: Cli, name: string): Promise<undefined> {
   const { channels } = await client.call('listAlerts', {}, { signal });
   const channel = channels.find((one) => one.name === name);
   // The server refuses an unknown name.
-  if (channel !== undefined) await confirm(cli, escapeText(`Remove channel ${name} (${channel.shown})?`));
+  if (channel !== undefined) await confirm(cli, `Remove channel ${name} (${channel.shown})?`);
   const { revision } = await client.call('removeAlertChannel', { params: { name } }, { signal });
   if (isData(cli)) await printData(cli, { name, revision });
-  cli.note(escapeText(`Channel ${name} is removed.`));
+  cli.note(`Channel ${name} is removed.`);
   if (channel?.kind === 'heartbeat')
     cli.note('Remove its check at the receiver too, or that raises an alarm.');
   else if (reachesNobody(channels.filter((one) => one !== channel))) cli.warn(`Now ${noChannelText}.`);

@@ -10,7 +10,6 @@ import {
 } from '../../api/alerts/alert-text.ts';
 import type { Mute } from '../../model/alert.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
@@ -82,7 +81,7 @@ async function list(cli: Cli): Promise<undefined> {
   await table(muteColumns(now), mutes);
   // A terminal would cut the reason off in a column.
   for (const channel of channels.filter(({ health }) => health === 'failing')) {
-    cli.warn(escapeText(`${channel.name} is ${healthText(channel, now)}`));
+    cli.warn(`${channel.name} is ${healthText(channel, now)}`);
   }
   if (reachesNobody(channels)) cli.note(`Note: ${noChannelText}. To add one: skep alert add URL`);
   else if (firing.length === 0) cli.note('No alert fires.');

@@ -3,7 +3,6 @@ import { Command, Option } from 'commander';
 import { mutedText } from '../../api/alerts/alert-text.ts';
 import { shellWord } from '../../base/core/text.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
@@ -50,10 +49,8 @@ async function mute(cli: Cli, target: string | undefined, flags: Flags): Promise
   const answer = await inFlags(cli.client.call('muteAlerts', { body }, { signal: cli.signal }));
   if (isData(cli)) await printData(cli, answer.mute);
   const undo = `skep alert unmute${target === undefined ? '' : ` ${shellWord(target)}`}`;
-  cli.note(
-    escapeText(`Muted ${mutedText(answer.mute)} for ${formatDuration(flags.for)}. To end it: ${undo}`),
-  );
-  for (const note of answer.notes) cli.warn(escapeText(`Note: ${note}.`));
+  cli.note(`Muted ${mutedText(answer.mute)} for ${formatDuration(flags.for)}. To end it: ${undo}`);
+  for (const note of answer.notes) cli.warn(`Note: ${note}.`);
 }
 
 export function unmuteCommand(host: Host): Command {
@@ -68,5 +65,5 @@ export function unmuteCommand(host: Host): Command {
 async function unmute(cli: Cli, target: string | undefined): Promise<undefined> {
   const { ended } = await cli.client.call('unmuteAlerts', { query: { target } }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, ended);
-  for (const one of ended) cli.note(escapeText(`The mute of ${mutedText(one)} has ended.`));
+  for (const one of ended) cli.note(`The mute of ${mutedText(one)} has ended.`);
 }

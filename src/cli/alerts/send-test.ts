@@ -4,7 +4,6 @@ import { noChannelText } from '../../api/alerts/alert-text.ts';
 import type { RouteOutput } from '../../api/endpoints.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
@@ -39,8 +38,7 @@ async function testAll(cli: Cli, given: readonly string[]): Promise<number> {
 export async function sendTest(cli: Cli, name: string): Promise<TestResult> {
   const result = await cli.client.call('testAlertChannel', { params: { name } }, { signal: cli.signal });
   const { server, tookMs, failure } = result;
-  if (failure === undefined)
-    cli.note(escapeText(`${name} accepted the test from ${server} in ${tookMs} ms.`));
-  else cli.warn(escapeText(`The test of ${name} from ${server} failed: ${failure}`));
+  if (failure === undefined) cli.note(`${name} accepted the test from ${server} in ${tookMs} ms.`);
+  else cli.warn(`The test of ${name} from ${server} failed: ${failure}`);
   return result;
 }

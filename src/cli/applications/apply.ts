@@ -5,7 +5,7 @@ import type { RouteInput } from '../../api/endpoints.ts';
 import { startsWithoutText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
+import { painted } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { whileAnswering } from '../feeds.ts';
 import { askPlan, confirm, confirmName } from '../prompt.ts';
@@ -67,10 +67,14 @@ export async function planAndApply(
   const first = await planned(request).catch((error: unknown) => refuseOlderServer(cli, error));
   const plan = (await besides?.amend(first)) ?? first;
   const lines = plan.hasChanges
-    ? [...applicationPlanLines(plan, cli.paint), ...(besides?.remarks ?? []), ...(besides?.lines ?? [])]
+    ? [
+        ...applicationPlanLines(plan, cli.paint).map(painted),
+        ...(besides?.remarks ?? []),
+        ...(besides?.lines ?? []),
+      ]
     : [
         `${name} runs this already: there is nothing to do.`,
-        ...warningLines(plan, cli.paint),
+        ...warningLines(plan, cli.paint).map(painted),
         ...(besides?.lines ?? []),
       ];
   if (flags.plan === true) {
@@ -139,12 +143,10 @@ export async function askAboutPlan(
   );
   if (losing.length + missing.length === 0 || deleteData === true)
     return await confirm(cli, planQuestion(plan));
-  for (const text of missing) cli.warn(escapeText(text));
+  for (const text of missing) cli.warn(text);
   for (const { name, deletes } of losing)
     cli.warn(
-      escapeText(
-        `This deletes the data of ${name} in ${deletes.join(', ')}: its image keeps data there, and no volume is mounted.`,
-      ),
+      `This deletes the data of ${name} in ${deletes.join(', ')}: its image keeps data there, and no volume is mounted.`,
     );
   await confirmName(cli, plan.name, { flag: '--delete-data' });
 }

@@ -8,7 +8,6 @@ import { someOf } from '../../base/core/text.ts';
 import { type ProcessGuid } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
@@ -128,11 +127,12 @@ export async function listServices(cli: Cli, given: string): Promise<undefined> 
   const rows = cli.format === 'name' ? services : services.flatMap(withSidecarRows);
   await printListing(cli, { columns: serviceColumns, rows, nameOf: ({ guid }) => guid, none });
   if (cli.format === 'name') return undefined;
-  if (addresses.length > 0) cli.note(escapeText(`Addresses: ${addresses.join(', ')}`));
-  for (const { text } of view.follow ? followLines(view.follow) : []) cli.note(escapeText(`Git: ${text}`));
+  if (addresses.length > 0) cli.note(`Addresses: ${addresses.join(', ')}`);
+  for (const { text } of view.follow ? followLines(view.follow) : []) cli.note(`Git: ${text}`);
   if (state === 'up' || state === 'down') return undefined;
   const what = apply.kind === 'down' ? 'skep down' : `Revision ${revision}`;
-  cli.print(`\n${what} by ${escapeText(apply.by)} ${state === 'failed' ? 'failed' : 'is in progress'}:`);
+  cli.print('');
+  cli.print(`${what} by ${apply.by} ${state === 'failed' ? 'failed' : 'is in progress'}:`);
   for (const line of stepLines(apply.steps)) cli.print(`  ${line}`);
   return undefined;
 }

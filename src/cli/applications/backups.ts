@@ -5,7 +5,6 @@ import type { BackupExtension } from '../../compose/translate/extension.ts';
 import { targetKey } from '../../model/backup-target.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { setUp } from '../volumes/backup.ts';
 import { findVolume } from '../volumes/find.ts';
@@ -70,11 +69,9 @@ export async function setBackups(cli: Cli, domain: string, due: readonly DueBack
       await setUp(aside, await findVolume(cli, text), { ...same, to, in: runIn, pauseLimit });
     } catch (error) {
       if (!(error instanceof SkepError) || cli.signal.aborted) throw error;
-      cli.warn(escapeText(`skep: volume ${text} did not get its backup settings: ${messageOf(error)}`));
+      cli.warn(`skep: volume ${text} did not get its backup settings: ${messageOf(error)}`);
       cli.warn(
-        escapeText(
-          `  hint: ${error.hint ?? 'repeat `skep up`'}. Keys for a target: skep volume backup ${text} --help`,
-        ),
+        `  hint: ${error.hint ?? 'repeat `skep up`'}. Keys for a target: skep volume backup ${text} --help`,
       );
       code = exitCodes.partial;
     }

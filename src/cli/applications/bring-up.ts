@@ -10,7 +10,6 @@ import type { CellId } from '../../model/ids.ts';
 import { fullImageName } from '../../model/image-name.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { type RehearseFlags, rehearseRequest } from '../rehearsals/rehearse.ts';
 import { type SnapshotFlag, waiverOf } from '../updates/snapshot-flag.ts';
@@ -63,7 +62,7 @@ export async function bringUp(cli: Cli, whole: Loaded, flags: UpFlags): Promise<
     ...waiverOf(flags),
   };
   if (flags.rehearse === true) {
-    for (const warning of warnings) cli.warn(escapeText(`Warning: ${warning}`));
+    for (const warning of warnings) cli.warn(`Warning: ${warning}`);
     return await rehearseRequest(cli, spec.name, wish, flags);
   }
   const backups = await dueBackups(cli, spec.name, loaded.backups);

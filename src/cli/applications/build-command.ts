@@ -7,7 +7,6 @@ import { dockerPlatform } from '../../compose/translate/build-platform.ts';
 import type { Build } from '../../compose/translate/builds.ts';
 import { splitImage } from '../../model/image-name.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { confirm } from '../prompt.ts';
 import { ask, type BuildOptions, failedBuild, runBuilder } from './build-docker.ts';
 
@@ -36,7 +35,7 @@ export async function runBuildCommand(cli: Cli, build: Build, where: Where): Pro
   if ((await stat(directory).catch(() => undefined))?.isDirectory() !== true)
     throw new SkepError('InvalidRequest', `${directory}, the build context of ${service}, is no directory`);
   // No newline of the file may begin a line that looks like one of ours.
-  cli.warn(`Warning: ${escapeText(commandWarning(build, where))}`);
+  cli.warn(`Warning: ${commandWarning(build, where)}`);
   await confirm(cli, 'Run it?');
   const output = outputOf(build);
   // Otherwise a builder that puts its image elsewhere would leave us with the one of an earlier run.

@@ -8,7 +8,7 @@ import { readJson } from '../../base/core/read-json.ts';
 import { familyOf } from '../../base/cpu-share.ts';
 import type { Build } from '../../compose/translate/builds.ts';
 import type { Cli } from '../cli.ts';
-import { escapeLines, escapeText } from '../core/escape.ts';
+import { escapeLines, verbatim } from '../core/escape.ts';
 
 const buildMaxMs = 6 * 3_600_000;
 const askMaxMs = 60_000;
@@ -25,7 +25,7 @@ export interface BuildOptions {
 export async function runBuild(cli: Cli, build: Build, options: BuildOptions): Promise<void> {
   const { service, image, args, input, env } = build;
   const { folder, platform, pull } = options;
-  cli.note(escapeText(`Building ${image} for ${service}`));
+  cli.note(`Building ${image} for ${service}`);
   // Podman's `docker` has no such number.
   const release = Number(/^Docker version (\d+)/.exec((await ask(cli, ['--version'])) ?? '')?.[1]);
   const asksForBuildKit = release < buildxRelease && !build.needsOldBuilder && !cli.io.env['DOCKER_BUILDKIT'];
@@ -55,7 +55,7 @@ export async function runBuilder(
     if (cli.flags.quiet !== true) cli.io.stderr.write(escapeLines(text));
   };
   const code = await run(cli, words, { ...call, maxMs: buildMaxMs, onOutput });
-  if (code !== 0 && cli.flags.quiet === true) cli.warn(escapeLines(last.trimEnd()));
+  if (code !== 0 && cli.flags.quiet === true) cli.warn(verbatim(escapeLines(last.trimEnd())));
   return { code, last };
 }
 

@@ -16,7 +16,6 @@ import { cellLabels } from '../../model/cell-labels.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { fullImageName, splitImage } from '../../model/image-name.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { pushAll } from '../images/push.ts';
 import { ifAllowed } from '../lookup.ts';
@@ -136,9 +135,7 @@ function platformOf(cli: Cli, { service, platforms }: Build, { arch, isPinned }:
   const platform = fitting ?? platforms[0] ?? wanted;
   if (!isPinned || (platforms.length > 0 && fitting === undefined)) return { platform, arch: undefined };
   cli.note(
-    escapeText(
-      `Skep builds ${service} for ${platform}, so it runs only on such cells. To choose another CPU architecture, set "platform".`,
-    ),
+    `Skep builds ${service} for ${platform}, so it runs only on such cells. To choose another CPU architecture, set "platform".`,
   );
   return { platform, arch };
 }
@@ -162,9 +159,7 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
       if (pushed?.isOnCells === false) site.missing.add(name);
       for (const one of [...inputs.bases, build])
         if (one.command) site.warnings.add(commandWarning(one, { folder: site.folder, platform }));
-      cli.note(
-        escapeText(`skep up builds ${image} first. If that changes the image, it updates ${service} too.`),
-      );
+      cli.note(`skep up builds ${image} first. If that changes the image, it updates ${service} too.`);
     } else {
       await make(site, build, inputs, platform);
       // If a file has changed meanwhile, nobody knows which version is in the image. No later sources get this name.
@@ -181,9 +176,7 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
   if (pushed?.id !== undefined && pushed.id === (await pushedAs(cli, before))?.id) return before;
   if (/:built-[a-f\d]{12}$/.test(before))
     cli.note(
-      escapeText(
-        `An older release built the image of ${service}, and kept no hash of its sources. So a new build may replace it once, even if they are the same.`,
-      ),
+      `An older release built the image of ${service}, and kept no hash of its sources. So a new build may replace it once, even if they are the same.`,
     );
   return name;
 }

@@ -4,7 +4,6 @@ import type { Finding } from '../../compose/read/finding.ts';
 import { printable } from '../../compose/read/printable.ts';
 import { routeName } from '../../model/route.ts';
 import { type Cli, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import type { Loaded } from './load.ts';
 import { defaultLines, settingLines } from './plan-end.ts';
@@ -12,9 +11,7 @@ import { defaultLines, settingLines } from './plan-end.ts';
 /** `compose.yml:12: warning: services.web.ipc: …`, as editors and compilers have it. */
 export function printFindings(cli: Cli, findings: readonly Finding[]): void {
   for (const { severity, file, line, key, text } of findings) {
-    const all = escapeText(
-      [line === 0 ? file : `${file}:${line}`, severity, key, text].filter(Boolean).join(': '),
-    );
+    const all = [line === 0 ? file : `${file}:${line}`, severity, key, text].filter(Boolean).join(': ');
     if (severity === 'note') cli.note(all);
     else cli.warn(all);
   }
@@ -27,7 +24,7 @@ export async function printCheck(cli: Cli, { reading, findings, spec }: Loaded):
   // Beside the findings, because programs read standard output as a Compose file.
   for (const route of spec?.routes ?? []) {
     const settings = settingsOf({ ...route, users: route.users?.map(({ name }) => name) });
-    cli.note(escapeText([`${routeName(route)} routes to ${targetsText(route)}`, ...settings].join('; ')));
+    cli.note([`${routeName(route)} routes to ${targetsText(route)}`, ...settings].join('; '));
   }
   printFindings(cli, findings);
   if (reading !== undefined && spec !== undefined)

@@ -7,7 +7,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import { edgeInForce } from '../in-force.ts';
@@ -109,6 +108,6 @@ async function printPlan(cli: Cli, view: ApplicationView, forget: boolean): Prom
     ...keptVolumes.map((volume) => `keeps    volume ${volume}`),
   ];
   if (isData(cli)) await printData(cli, { name, services, addresses, keptVolumes, forget });
-  else for (const line of lines) cli.print(escapeText(line));
+  else for (const line of lines) cli.print(line);
   return state === 'down' && !forget ? exitCodes.done : exitCodes.changes;
 }

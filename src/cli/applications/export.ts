@@ -51,16 +51,10 @@ async function write(cli: Cli, name: string): Promise<undefined> {
   let text = spec === undefined ? exportLrps(name, byHand) : exportApplication(await withBackups(cli, spec));
   if (spec === undefined) {
     cli.warn(
-      escapeText(
-        `No file made ${names}. \`skep up\` of this file makes LRPs named ${name}_SERVICE, so remove the old ones first. Their routes are not in the file.`,
-      ),
+      `No file made ${names}. \`skep up\` of this file makes LRPs named ${name}_SERVICE, so remove the old ones first. Their routes are not in the file.`,
     );
   } else if (byHand.length > 0) {
-    cli.warn(
-      escapeText(
-        `No file made ${names}, so they are only a comment in the file. \`skep up\` leaves them alone.`,
-      ),
-    );
+    cli.warn(`No file made ${names}, so they are only a comment in the file. \`skep up\` leaves them alone.`);
     text += `\n# These LRPs were made by hand:\n${describe(name, byHand).replace(/^(?=.)/gm, '# ')}`;
   }
   if (isData(cli) && cli.format !== 'yaml') await printData(cli, parse(text));

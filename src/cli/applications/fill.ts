@@ -4,7 +4,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { askFor, mayAsk } from '../prompt.ts';
 import { fillVolume } from '../volumes/archive.ts';
 import type { Loaded } from './load.ts';
@@ -41,7 +40,7 @@ export async function fillVolumes(
   }
   for (const { volume, path, isReplaced } of due) {
     const id = { domain: spec.name, name: volume };
-    cli.note(escapeText(`Filling volume ${volumeText(id)} from ${path}`));
+    cli.note(`Filling volume ${volumeText(id)} from ${path}`);
     await fillVolume(cli, id, path, { cell: cellFor(spec, plan, volume), isReplaced });
   }
   return due.map(({ volume }) => volume);
@@ -50,12 +49,10 @@ export async function fillVolumes(
 /** `--yes` is no answer here, because the volume may hold what users have written since. */
 async function wantsRefill(cli: Cli, domain: string, name: string, path: string): Promise<boolean> {
   const text = volumeText({ domain, name });
-  const question = escapeText(
-    `Replace the data of volume ${text} by ${path}? The old data is kept as an old copy. [y/N]`,
-  );
+  const question = `Replace the data of volume ${text} by ${path}? The old data is kept as an old copy. [y/N]`;
   if (cli.flags.yes !== true && mayAsk(cli) && /^y(es)?$/i.test(await askFor(cli, question, '--refill')))
     return true;
-  cli.warn(escapeText(`Volume ${text} keeps its data. To replace that by ${path}: skep up --refill ${name}`));
+  cli.warn(`Volume ${text} keeps its data. To replace that by ${path}: skep up --refill ${name}`);
   return false;
 }
 

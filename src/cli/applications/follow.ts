@@ -3,7 +3,6 @@
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import type { WaitFlags } from '../flags.ts';
 import { type Change, follow, whenChanged } from '../follow.ts';
@@ -102,20 +101,20 @@ async function tellEnd(
   if (failed === undefined) {
     const code = (await inForce?.()) ?? exitCodes.done;
     if (code !== exitCodes.done) return code;
-    const where = addresses.length === 0 ? '' : `, at ${escapeText(addresses.join(', '))}`;
+    const where = addresses.length === 0 ? '' : `, at ${addresses.join(', ')}`;
     cli.note(apply.kind === 'down' ? `${name} is down.` : `${name} is up: revision ${revision}${where}.`);
     if (watchedUntil !== undefined) tellWatch(cli, watchedUntil, `skep apps ${name}`);
     return exitCodes.done;
   }
   const what = apply.kind === 'down' ? `${name} is not down` : `revision ${revision} of ${name} failed`;
-  cli.warn(escapeText(`skep: ${what}: ${failed.name}: ${failed.text}`));
+  cli.warn(`skep: ${what}: ${failed.name}: ${failed.text}`);
   const guid = failed.kind === 'service' ? services.find((one) => one.name === failed.name)?.guid : undefined;
   if (guid !== undefined)
     cli.warn(
       `  hint: skep why ${guid}, and skep logs ${guid}${failed.action === 'update' ? ' --previous' : ''}`,
     );
   const lrp = guid && (await ifAny(cli.client.call('getLrp', { params: { guid } }, { signal: cli.signal })));
-  if (lrp?.rollout?.data !== undefined) cli.warn(escapeText(`Warning: ${lrp.rollout.data}`));
+  if (lrp?.rollout?.data !== undefined) cli.warn(`Warning: ${lrp.rollout.data}`);
   const isMixed = apply.steps.some(({ state, action }) => state === 'done' && action !== 'keep');
   if (apply.kind !== 'down' && isMixed && history.some(({ outcome }) => outcome === 'done'))
     cli.warn(`  hint: what was done stays. To undo that too: skep rollback --app ${name}`);
@@ -135,7 +134,7 @@ export async function untilHealthy(
     const open = view.services
       .filter((one) => only?.includes(one.name) ?? true)
       .filter(({ wanted, ready, completed }) => ready + completed < wanted);
-    const why = escapeText(open.map((one) => `${one.name}: ${one.why || 'starts'}`).join('; '));
+    const why = open.map((one) => `${one.name}: ${one.why || 'starts'}`).join('; ');
     const isBroken = open.some(({ health }) => health !== 'ok');
     return { view, open, why, isBroken, isDone: open.length === 0 || isBroken || detach === true };
   };
@@ -150,6 +149,9 @@ export async function untilHealthy(
   });
   if (isData(cli)) await printData(cli, view);
   else if (cli.format === 'name') cli.print(name);
-  if (isBroken) cli.warn(`skep: ${name} is not healthy: ${why}\n  hint: skep why ${open[0]?.guid}`);
+  if (isBroken) {
+    cli.warn(`skep: ${name} is not healthy: ${why}`);
+    cli.warn(`  hint: skep why ${open[0]?.guid}`);
+  }
   return isBroken ? exitCodes.failed : exitCodes.done;
 }

@@ -5,6 +5,7 @@ import { lineOf, specOf } from '../../../test/kit/applications/compose-apps.ts';
 import { TestInput } from '../../../test/kit/cli/cli-run.ts';
 import { inDirectory } from '../../../test/kit/cli/in-directory.ts';
 import { unpackDirectory } from '../../base/directory-archive.ts';
+import { shownText } from '../core/escape.ts';
 import { type FileOptions, loadApplication } from './load.ts';
 
 function load(options: FileOptions = {}, typed = '') {
@@ -71,7 +72,7 @@ test('it says which files it reads, and chooses none by a broken .env', async ()
   const { signal } = new AbortController();
   for (const env of [{}, { COMPOSE_ENV_FILES: 'other' }])
     await loadApplication(
-      { io: { env, stdin: new TestInput(false) }, signal, note: (text) => notes.push(text) },
+      { io: { env, stdin: new TestInput(false) }, signal, note: (text) => notes.push(shownText(text)) },
       {},
     );
   expect(notes).toEqual([

@@ -15,7 +15,6 @@ import type { Disk } from '../../compose/translate/disk.ts';
 import { type Translation, translate, withoutStored } from '../../compose/translate/translate.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { collect } from '../lrps/spec-flags.ts';
 import { loadDisk } from './disk.ts';
 import { ifAny } from './find.ts';
@@ -70,7 +69,7 @@ export async function loadApplication(cli: Surroundings, options: FileOptions): 
   const given = { read: textOf, shell: io.env, envFiles: options.envFile };
   const choice = options.file === undefined ? chosen(given, options.name) : undefined;
   if (choice?.refusals.length) return { findings: choice.refusals, builds: [], fills: [] };
-  if (choice !== undefined) cli.note?.(escapeText(choiceText(choice)));
+  if (choice !== undefined) cli.note?.(choiceText(choice));
   const files = options.file ?? choice?.files ?? [];
   if (files.includes('-')) texts.set('-', options.input ?? (await readInput(cli)));
   const sorted = sortFiles(files, textOf);
@@ -95,7 +94,7 @@ export async function loadApplication(cli: Surroundings, options: FileOptions): 
     if (reading !== undefined) meant = await meantBy({ client, signal }, reading, name, services);
   }
   refuseOddName(meant.name);
-  if (meant.remark !== undefined) cli.note?.(escapeText(meant.remark));
+  if (meant.remark !== undefined) cli.note?.(meant.remark);
   const read = readAs(meant);
   if (read.reading === undefined) return { findings: read.findings, builds: [], fills: [] };
   const loaded = await translated({ client, signal, io }, read.reading, read.findings, sorted);

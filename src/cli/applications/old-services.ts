@@ -16,7 +16,6 @@ import { titleOf } from '../../compose/take-over/review.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { serviceNamesOf } from '../../model/application-names.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { type EngineInfo, listContainers, noManager, readContainers, readSwarm } from '../local-engine.ts';
 
 const lookEveryMs = 250;
@@ -66,7 +65,7 @@ export class OldServices {
     const up = withJoiners(among(own, olds), own).filter(({ isUp }) => isUp);
     if (up.length === 0) return;
     const local = await io.localEngine(signal);
-    note(escapeText(`Stopping the old ${up.map(titleOf).join(', ')}`));
+    note(`Stopping the old ${up.map(titleOf).join(', ')}`);
     await this.#update(up, stoppedSpec);
     const containers = up.flatMap((old) => old.containers).filter(({ State }) => State.Running);
     await Promise.all(

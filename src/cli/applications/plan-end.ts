@@ -5,7 +5,6 @@ import { hasNoPolicy } from '../../compose/translate/deploy.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 
 /** The defaults that differ from Compose on purpose. */
 export function defaultLines(project: Project, { services }: ApplicationSpec): string[] {
@@ -36,7 +35,7 @@ export const settingLines = (
   project: Project,
   spec: ApplicationSpec,
   cells?: readonly CellPresence[],
-): string[] => cellSettingLines(project, spec, cells).map(escapeText);
+): string[] => cellSettingLines(project, spec, cells);
 
 /** Only what no cell of the cluster allows yet. */
 export async function missingSettings(

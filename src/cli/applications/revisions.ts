@@ -7,7 +7,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { RevisionFacts } from '../../model/application-record.ts';
 import { type Cli, printListing } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import type { PolicyFlags } from '../updates/policy-flags.ts';
 import { waiverOf } from '../updates/snapshot-flag.ts';
@@ -42,7 +41,7 @@ export async function printRevisions(
     nameOf: ({ number }) => String(number),
     none: `${name} has no revision`,
   });
-  for (const { text } of follow ? followLines(follow) : []) cli.note(escapeText(`Git: ${text}`));
+  for (const { text } of follow ? followLines(follow) : []) cli.note(`Git: ${text}`);
   return undefined;
 }
 
@@ -92,11 +91,9 @@ export async function rollBackApplication(
   if (ofOne !== undefined && flags.plan === true) cli.note(`All of ${name} would return; ${ofOne}`);
   const said = target.message === '' ? '' : `, "${target.message}"`;
   cli.note(
-    escapeText(
-      `Revision ${target.number} is ${formatAge(target.at, cli.io.clock.now())} old, by ${target.by}${said}.`,
-    ),
+    `Revision ${target.number} is ${formatAge(target.at, cli.io.clock.now())} old, by ${target.by}${said}.`,
   );
-  if (target.text !== undefined) cli.warn(escapeText(`It failed before: ${target.text}`));
+  if (target.text !== undefined) cli.warn(`It failed before: ${target.text}`);
   const besides = flags.data === true ? await withData(cli, view, target) : undefined;
   return await planAndApply(cli, name, { to: target.number, ...waiverOf(flags) }, flags, besides);
 }

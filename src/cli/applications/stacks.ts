@@ -17,7 +17,7 @@ import {
 import { importStack, type SwarmSecret, secretsOf } from '../../compose/import/swarm.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeData, escapeText } from '../core/escape.ts';
+import { escapeData } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { type EngineInfo, type LocalEngine, noManager, readContainers, readSwarm } from '../local-engine.ts';
 import { confirm } from '../prompt.ts';
@@ -34,7 +34,7 @@ async function surroundings({ client, signal, warn }: Cli, engine: LocalEngine) 
     engine.get<Network[]>('/networks'),
     engine.get<{ Volumes?: EngineVolume[] | null }>('/volumes'),
   ]);
-  for (const { cellId, why } of silent) warn(escapeText(`Cell ${cellId} does not answer: ${why}`));
+  for (const { cellId, why } of silent) warn(`Cell ${cellId} does not answer: ${why}`);
   return { cells, networks, volumes: listed.Volumes ?? [] };
 }
 
@@ -56,9 +56,7 @@ export async function importSwarm(cli: Cli, names: readonly string[], { to }: Im
   for (const { ID, Description } of swarm.nodes)
     if (!facts.cells.some(({ nodeId }) => nodeId === ID))
       cli.warn(
-        escapeText(
-          `Node ${Description?.Hostname ?? ID} is no cell of Skep, so Skep cannot reach its volumes and secrets.`,
-        ),
+        `Node ${Description?.Hostname ?? ID} is no cell of Skep, so Skep cannot reach its volumes and secrets.`,
       );
   const files = stacks.map((stack) => importStack(facts, stack));
   return await finish(cli, files, to, secretsOf(facts, stacks));
@@ -115,15 +113,13 @@ async function finish(
     notes: file.notes,
   }));
   if (isData(cli)) await printData(cli, results);
-  else for (const { path } of results.filter(({ isWritten }) => isWritten)) cli.print(escapeText(path));
+  else for (const { path } of results.filter(({ isWritten }) => isWritten)) cli.print(path);
   const networks = await declareNetworks(
     cli,
     files.flatMap(({ externalNetworks }) => externalNetworks),
   );
   const hasSecrets = await takeSecrets(cli, secrets);
-  cli.note(
-    escapeText(`Review each file. Then move one at a time: skep up -f ${results[0]?.path} --take-over`),
-  );
+  cli.note(`Review each file. Then move one at a time: skep up -f ${results[0]?.path} --take-over`);
   return networks && hasSecrets && results.every(({ isWritten }) => isWritten)
     ? exitCodes.done
     : exitCodes.partial;
@@ -138,9 +134,7 @@ function write(cli: Cli, { application, text, others, notes }: ImportedFile, fol
   ];
   const taken = all.findLast((one) => existsSync(one.path));
   if (taken !== undefined) {
-    cli.warn(
-      escapeText(`${taken.path} exists, so ${application} was not written. Move that away, or add --to DIR.`),
-    );
+    cli.warn(`${taken.path} exists, so ${application} was not written. Move that away, or add --to DIR.`);
     return { path, isWritten: false };
   }
   for (const one of all) {
@@ -153,7 +147,7 @@ function write(cli: Cli, { application, text, others, notes }: ImportedFile, fol
       });
     }
   }
-  for (const note of notes) cli.warn(escapeText(`${path}: ${note}`));
+  for (const note of notes) cli.warn(`${path}: ${note}`);
   return { path, isWritten: true };
 }
 
@@ -167,11 +161,11 @@ async function declareNetworks(
   if (fresh.length === 0) return true;
   try {
     await client.call('updateSettings', { body: { networks: [...networks, ...fresh] } }, { signal });
-    note(escapeText(`Declared these external networks in Skep: ${fresh.join(', ')}.`));
+    note(`Declared these external networks in Skep: ${fresh.join(', ')}.`);
     return true;
   } catch (error) {
     signal.throwIfAborted();
-    warn(escapeText(`The networks ${fresh.join(', ')} were not declared: ${messageOf(error)}`));
+    warn(`The networks ${fresh.join(', ')} were not declared: ${messageOf(error)}`);
     return false;
   }
 }
@@ -186,13 +180,13 @@ async function takeSecrets(cli: Cli, secrets: readonly SwarmSecret[]): Promise<b
   );
   const fresh = secrets.filter(({ name }) => !rows.some((row) => row.name === name));
   for (const { name } of secrets.filter((one) => !fresh.includes(one)))
-    cli.note(escapeText(`Skep has a secret ${name} already, and keeps its value.`));
+    cli.note(`Skep has a secret ${name} already, and keeps its value.`);
   const readable = fresh.flatMap(({ name, holders }) => (holders.length > 0 ? name : []));
   const question = `Read the values of ${readable.join(', ')} from running containers, and keep them as secrets of Skep?`;
   const refusal =
     readable.length === 0
       ? undefined
-      : await confirm(cli, escapeText(question)).then(
+      : await confirm(cli, question).then(
           () => undefined,
           (error: SkepError) => (error.code === 'Cancelled' ? 'you said no' : 'nobody agreed; add --yes'),
         );
@@ -203,9 +197,7 @@ async function takeSecrets(cli: Cli, secrets: readonly SwarmSecret[]): Promise<b
     if (why === undefined) continue;
     hasAll = false;
     cli.warn(
-      escapeText(
-        `Secret ${secret.name} was not read: ${why}. To set it yourself: skep secret set ${secret.name} < FILE`,
-      ),
+      `Secret ${secret.name} was not read: ${why}. To set it yourself: skep secret set ${secret.name} < FILE`,
     );
   }
   return hasAll;
@@ -221,7 +213,7 @@ async function take(
     try {
       const body = { ...holder, cellId: holder.cellId as CellId };
       await client.call('importSecret', { params: { name }, body }, { signal, deadlineMs: askDeadlineMs });
-      note(escapeText(`Read secret ${name} on ${holder.cellId}.`));
+      note(`Read secret ${name} on ${holder.cellId}.`);
       return undefined;
     } catch (error) {
       signal.throwIfAborted();

@@ -6,7 +6,6 @@ import type { Project } from '../../compose/read/project.ts';
 import { refuseUnseenData, type TakeOverFacts, titleOf } from '../../compose/take-over/review.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { ifAllowed } from '../lookup.ts';
 import type { ApplyFlags, ApplyRequest, Besides } from './apply.ts';
 import { applicationIfAny } from './find.ts';
@@ -71,9 +70,7 @@ export async function warnOfOld(cli: Cli, move: Move): Promise<void> {
   const names = found?.own.filter(({ isUp }) => isUp).map(titleOf) ?? [];
   if (found === undefined || (names.length === 0 && found.elsewhere === undefined)) return;
   cli.warn(
-    escapeText(
-      `Docker still runs ${names.join(', ') || `the stack ${spec.name}`}. Without --take-over both would run, and a new service waits while an old one has its volume.`,
-    ),
+    `Docker still runs ${names.join(', ') || `the stack ${spec.name}`}. Without --take-over both would run, and a new service waits while an old one has its volume.`,
   );
   if (names.length > 0) await ifAllowed(gatherTakeOverFacts(cli, move, found));
 }

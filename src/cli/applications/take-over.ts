@@ -29,7 +29,6 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import { routeName } from '../../model/route.ts';
 import { allMounts } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { follow, whenChanged } from '../follow.ts';
 import { settleEdge } from '../in-force.ts';
@@ -189,7 +188,7 @@ class TakeOver {
       watching = this.#stopAwaited(AbortSignal.any([cli.signal, ended.signal]));
     };
     const shown = { ...planned(), spec: withoutPorts(spec, this.#up('first', 'port')) };
-    const lines = [...takeOverLines(scene).map(escapeText), ...(besides.lines ?? [])];
+    const lines = [...takeOverLines(scene), ...(besides.lines ?? [])];
     try {
       return await planAndApply(cli, spec.name, shown, flags, {
         ...besides,
@@ -223,7 +222,7 @@ class TakeOver {
         open = open.filter((old) => !due.includes(old));
       } catch (error) {
         if (!signal.aborted && said !== messageOf(error))
-          cli.warn(escapeText(`Skep tries again: ${(said = messageOf(error))}`));
+          cli.warn(`Skep tries again: ${(said = messageOf(error))}`);
       }
     }
   }
@@ -261,7 +260,7 @@ class TakeOver {
         ask: async () =>
           obstacleOf(names, await cli.client.call('listRoutes', { query: {} }, { signal: cli.signal })),
         isDone: (why, waitedMs) => why === '' || waitedMs > certificateMs,
-        news: whenChanged((why: string) => why && escapeText(`The old services run on, because ${why}`)),
+        news: whenChanged((why: string) => why && `The old services run on, because ${why}`),
       },
     );
     if (obstacle !== '') return false;
@@ -356,6 +355,6 @@ class TakeOver {
 
   #tellWayBack(say: (line: string) => void): void {
     say('To roll back:');
-    for (const command of wayBack(this.#scene)) say(escapeText(`  ${command}`));
+    for (const command of wayBack(this.#scene)) say(`  ${command}`);
   }
 }

@@ -2,7 +2,6 @@
 import { Command } from 'commander';
 import type { CertificateView } from '../../api/auth/auth-shapes.ts';
 import { printListing, runCli } from '../cli.ts';
-import { escapeLines } from '../core/escape.ts';
 import { formatDuration } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -69,7 +68,7 @@ function renewsText({ renewsAt, isReplaced, revokedAt }: CertificateView, now: n
 
 /** Every server has a copy of the store, which holds the keys that sign. */
 const heldKeys = (server: string): string =>
-  `${escapeLines(server)} is no longer a server. It held the keys that sign every certificate. If somebody else may have them, replace them now: skep cert rotate-ca start`;
+  `${server} is no longer a server. It held the keys that sign every certificate. If somebody else may have them, replace them now: skep cert rotate-ca start`;
 
 function revokeCommand(host: Host): Command {
   const command = new Command('revoke')

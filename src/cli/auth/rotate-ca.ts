@@ -5,7 +5,6 @@ import { Command } from 'commander';
 import type { Rotation } from '../../api/auth/auth-shapes.ts';
 import { someOf } from '../../base/core/text.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeLines } from '../core/escape.ts';
 import { formatDuration } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -121,7 +120,7 @@ const phases: Readonly<Record<Rotation['phase'], string>> = {
 
 const shownMax = 10;
 
-const listed = (names: readonly string[]): string => escapeLines(someOf(names, shownMax));
+const listed = (names: readonly string[]): string => someOf(names, shownMax);
 
 function standing(rotation: Rotation, now: number): string[] {
   const { phase, isBack, at, startedAt, startedBy, authority, waitsFor, away, users, tokens, next } =
@@ -133,7 +132,7 @@ function standing(rotation: Rotation, now: number): string[] {
   );
   if (phase === 'steady') return lines;
   if (startedAt !== undefined)
-    lines.push(`Started:    ${new Date(startedAt).toISOString()} by ${escapeLines(startedBy ?? '')}`);
+    lines.push(`Started:    ${new Date(startedAt).toISOString()} by ${startedBy ?? ''}`);
   if (waitsFor.length > 0) lines.push(`Waits for:  ${listed(waitsFor)}`);
   if (away.length > 0)
     lines.push(

@@ -8,7 +8,6 @@ import { plural } from '../../base/core/text.ts';
 import { isFailure } from '../../model/backup-manifest.ts';
 import type { ClusterBackup } from '../../model/cluster-backup.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import { whileAnswering } from '../feeds.ts';
@@ -51,8 +50,7 @@ function followRun(
   cli: Cli,
   isDone: (backup: ClusterBackup | undefined) => boolean,
 ): Promise<ClusterBackupView> {
-  const line = ({ doing }: ClusterBackupView): string =>
-    doing === undefined ? '' : escapeText(`Skep ${doing}`);
+  const line = ({ doing }: ClusterBackupView): string => (doing === undefined ? '' : `Skep ${doing}`);
   return follow(cli, {
     what: 'the backup',
     howToWatch: 'skep backup show',
@@ -87,7 +85,7 @@ export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<
 }
 
 function tellEnd(cli: Cli, { ended, last, checked }: ClusterBackup): number {
-  const fail = (text: string): void => cli.warn(escapeText(`skep: ${text}`));
+  const fail = (text: string): void => cli.warn(`skep: ${text}`);
   if (ended?.failure !== undefined || last === undefined) {
     fail(`the backup failed: ${ended?.failure}`);
     return exitCodes.failed;
@@ -118,7 +116,7 @@ export function showCommand(host: Host): Command {
 async function show(cli: Cli): Promise<number> {
   const seen = await view(cli);
   const isText = !isData(cli) && cli.format !== 'name';
-  if (isText) for (const line of factLines(cli, seen)) cli.print(escapeText(line));
+  if (isText) for (const line of factLines(cli, seen)) cli.print(line);
   let failure: unknown;
   const { rows } = await whileAnswering(cli, 'Reading the target', async ({ signal }) =>
     seen.backup === undefined
@@ -132,7 +130,7 @@ async function show(cli: Cli): Promise<number> {
   if (isData(cli)) await printData(cli, { ...seen, rows });
   else if (rows !== undefined && seen.backup !== undefined) await printRows(cli, rows, isText);
   if (rows !== undefined) return exitCodes.done;
-  cli.warn(escapeText(`skep: the backups are not listed: ${messageOf(failure)}`));
+  cli.warn(`skep: the backups are not listed: ${messageOf(failure)}`);
   return exitCodes.partial;
 }
 
@@ -189,7 +187,7 @@ export function offCommand(host: Host): Command {
 async function turnOff(cli: Cli): Promise<undefined> {
   const { backup } = await view(cli);
   if (backup !== undefined) {
-    const kept = `The backups stay in ${escapeText(backup.target)}, and the passphrase opens them.`;
+    const kept = `The backups stay in ${backup.target}, and the passphrase opens them.`;
     await confirm(
       cli,
       `Make no more backups of the cluster? ${kept} Volumes with a target of their own keep it.`,

@@ -2,7 +2,6 @@
 import type { DrainRow, DrainView } from '../../api/cells/cell-shapes.ts';
 import { plural } from '../../base/core/text.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatDuration } from '../core/format.ts';
 
@@ -11,8 +10,8 @@ const nameOf = ({ guid, index }: DrainRow): string => instanceName(guid, index);
 /** One instance in one line. */
 export function rowLine(row: DrainRow): string {
   const name = nameOf(row);
-  const why = row.why === undefined ? '' : `: ${escapeText(row.why)}`;
-  const to = row.to === undefined ? '' : ` on ${escapeText(row.to)}`;
+  const why = row.why === undefined ? '' : `: ${row.why}`;
+  const to = row.to === undefined ? '' : ` on ${row.to}`;
   switch (row.state) {
     case 'queued':
       return row.isLast === true ? `${name} stops last` : `${name} is queued`;
@@ -59,7 +58,7 @@ export function drainSummary(view: DrainView, now: number): string {
     parts.push(`${formatDuration(deadlineAt - now)} until the deadline`);
   }
   if (!present) parts.push('the cell is not present');
-  return `${escapeText(cellId)}: ${parts.join(', ')}`;
+  return `${cellId}: ${parts.join(', ')}`;
 }
 
 export interface DrainOutcome {
@@ -77,7 +76,7 @@ export class DrainReporter {
   readonly #cut: string[] = [];
 
   constructor(cellId: string) {
-    this.#cellId = escapeText(cellId);
+    this.#cellId = cellId;
   }
 
   /** A line for each instance that changed since the last call, and for each that has left. */
@@ -105,7 +104,7 @@ export class DrainReporter {
     this.#rows.delete(name);
     if (last?.to !== undefined) {
       this.#moved += 1;
-      return `${name} has stopped; it runs on ${escapeText(last.to)}`;
+      return `${name} has stopped; it runs on ${last.to}`;
     }
     // Only the deadline or --force stops an instance without a replacement.
     if (last?.state === 'stopping' && last.isLast !== true) this.#cut.push(name);

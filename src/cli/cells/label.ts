@@ -3,7 +3,6 @@
 import { Command } from 'commander';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeLines } from '../core/escape.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -48,5 +47,5 @@ async function label(cli: Cli, id: CellId, given: readonly string[], remove: str
   );
   if (isData(cli)) await printData(cli, labels);
   else if (Object.keys(labels).length === 0) cli.note(`${id} has only the labels of its settings.`);
-  else for (const [name, value] of Object.entries(labels)) cli.print(escapeLines(`${name}=${value}`));
+  else for (const [name, value] of Object.entries(labels)) cli.print(`${name}=${value}`);
 }

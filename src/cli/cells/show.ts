@@ -8,7 +8,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { formatMb, plural } from '../../base/core/text.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import { cellColumns } from '../core/rows.ts';
 import { withGlobals } from '../flags.ts';
@@ -98,6 +97,6 @@ function cellLines(cell: CellView | undefined, drain: DrainView, now: number): s
       facts.push(['DEADLINE', deadlineAt > now ? `in ${formatDuration(deadlineAt - now)}` : 'has passed']);
     }
   }
-  const lines = facts.map(([title, text]) => `${title.padEnd(12)}${escapeText(text)}`.trimEnd());
+  const lines = facts.map(([title, text]) => `${title.padEnd(12)}${text}`.trimEnd());
   return spec?.drain === undefined ? lines : [...lines, ...rows.map((row) => `  ${rowLine(row)}`)];
 }

@@ -6,7 +6,7 @@ import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { escapeLines } from '../core/escape.ts';
+import { escapeLines, verbatim } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -32,7 +32,7 @@ export async function eachCell(
   const all = refused.length === cells.length;
   const isOne = new Set(refused.map(({ error }) => error.message)).size === 1;
   if (!all || !isOne)
-    for (const { cellId, error } of refused) cli.warn(`${cellId}: ${escapeLines(error.message)}`);
+    for (const { cellId, error } of refused) cli.warn(verbatim(escapeLines(`${cellId}: ${error.message}`)));
   if (all && refused[0] !== undefined) throw refused[0].error;
   return refused.length === 0 ? exitCodes.done : exitCodes.partial;
 }

@@ -12,7 +12,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes, someLines } from '../../base/core/text.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, printListing } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatTime } from '../core/format.ts';
 import { parsePeriod, parseTime } from '../core/period.ts';
@@ -51,7 +50,7 @@ export async function topOfHistory(cli: Cli, name: string | undefined, flags: Hi
   else await printTable(cli, history, history.isHost ? { ...query, kind: 'host' } : query, timeOf);
   const { missing, more } = history;
   if (more > 0) cli.note(`${more} more are not shown. Name an LRP or a cell, or choose another --sort.`);
-  const sentences = missing.map(({ text }) => escapeText(withTimes(text, timeOf)));
+  const sentences = missing.map(({ text }) => withTimes(text, timeOf));
   for (const line of someLines(sentences, 10)) cli.warn(line);
   const isPartial = missing.some(({ code }) => ['away', 'older', 'silent'].includes(code));
   return isPartial ? exitCodes.partial : exitCodes.done;
@@ -123,7 +122,7 @@ async function printTable(
       (title !== 'PEAK%' || !(isMinute || stepMinutes === 1)) &&
       (title !== 'CELL' || !hasSteps || kind === 'host'),
   );
-  const what = name === undefined ? `${kind}s` : escapeText(name);
+  const what = name === undefined ? `${kind}s` : name;
   if (rows.length > 0 && cli.format !== 'name') cli.note(`Metrics ${when}:`);
   const none =
     kind === 'route'
@@ -131,8 +130,9 @@ async function printTable(
       : `No metrics of ${what} were found ${when}.`;
   await printListing(cli, { columns, rows, nameOf: (row) => row.name, none });
   if (cli.format === 'name' || marks.length === 0) return;
-  cli.note('\nIn this period:');
-  for (const { at, text } of marks.slice(-marksMax)) cli.note(`  ${timeOf(at)}  ${escapeText(text)}`);
+  cli.note('');
+  cli.note('In this period:');
+  for (const { at, text } of marks.slice(-marksMax)) cli.note(`  ${timeOf(at)}  ${text}`);
 }
 
 const marksMax = 10;

@@ -131,7 +131,7 @@ async function once(cli: Cli, wanted: Wanted, order: TopOrder): Promise<number> 
         samples.push(await firstSample(cli, cell));
       } catch (error) {
         refusals.push(error);
-        if (wanted.cells.length > 1) cli.warn(`${escapeText(cell)}: ${escapeText(messageOf(error))}`);
+        if (wanted.cells.length > 1) cli.warn(`${cell}: ${messageOf(error)}`);
       }
     }),
   );

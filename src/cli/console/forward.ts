@@ -17,7 +17,6 @@ import { type ForwardOptions, forwardHost, startForward } from '../../client/for
 import { withPort } from '../../model/address.ts';
 import { tcpPortsOf } from '../../model/service.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -113,8 +112,8 @@ async function forward(cli: Cli, name: string, typed: readonly PortPair[]): Prom
         clock,
         signal,
         onState: (state) => {
-          if (state.trouble !== '') cli.warn(escapeText(`skep: ${target}:${pair.remote}: ${state.trouble}`));
-          else cli.note(escapeText(`Connections to port ${pair.remote} now go to ${state.instance}.`));
+          if (state.trouble !== '') cli.warn(`skep: ${target}:${pair.remote}: ${state.trouble}`);
+          else cli.note(`Connections to port ${pair.remote} now go to ${state.instance}.`);
         },
       });
       rows.push({ address: forwardHost, localPort: local, target, port: pair.remote, instance });

@@ -7,7 +7,6 @@ import { closeConsole, listConsoles } from '../../client/console-sessions.ts';
 import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
@@ -35,7 +34,7 @@ export function consoleCloseCommand(host: Host): Command {
 
 async function close(cli: Cli, id: string): Promise<undefined> {
   await closeConsole(cli, id);
-  cli.note(`console ${escapeText(id)} has ended`);
+  cli.note(`console ${id} has ended`);
   return undefined;
 }
 
@@ -108,7 +107,7 @@ async function askCells(
   const { client, signal, io } = cli;
   const { lists, failures } = await listConsoles({ client, signal, clock: io.clock }, cells);
   if (failures.length === cells.length && failures[0] !== undefined) throw failures[0].error;
-  for (const { cell, error } of failures) cli.warn(`${escapeText(cell)}: ${escapeText(messageOf(error))}`);
+  for (const { cell, error } of failures) cli.warn(`${cell}: ${messageOf(error)}`);
   return { lists, failed: failures.length };
 }
 

@@ -2,7 +2,6 @@
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { parseTarget, splitSidecar } from '../core/target.ts';
 import { findContainer, findLrp, findTask, listInstances } from '../lookup.ts';
 
@@ -96,8 +95,8 @@ export async function openOrFail<T>(cli: Cli, open: () => Promise<T>): Promise<T
     return await open();
   } catch (error) {
     if (!(error instanceof SkepError) || !['Unavailable', 'Timeout'].includes(error.code)) throw error;
-    cli.warn(`skep: ${escapeText(messageOf(error))}`);
-    if (error.hint !== undefined) cli.warn(`  hint: ${escapeText(error.hint)}`);
+    cli.warn(`skep: ${messageOf(error)}`);
+    if (error.hint !== undefined) cli.warn(`  hint: ${error.hint}`);
     return undefined;
   }
 }

@@ -10,7 +10,6 @@ import { type PrefixAction, PrefixKeys, prefixHelp } from '../../client/core/pre
 import { sendControl } from '../../client/stream.ts';
 import type { StreamOptions } from '../../client/urls.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { openOrFail } from './pick-instance.ts';
 import { ScreenFollower } from './screen-follower.ts';
@@ -100,7 +99,7 @@ async function joinSession(cli: Cli, socket: Socket, options: JoinOptions): Prom
     },
   });
   tidyTerminal(cli, screen);
-  for (const note of notes) cli.warn(`-- ${escapeText(note)} --`);
+  for (const note of notes) cli.warn(`-- ${note} --`);
   if (!hasEnded && id !== '' && !isWatching) {
     cli.note(`-- left ${name}; the console runs on. To come back within ten minutes:`);
     cli.note(`skep console --session ${id}`);

@@ -8,7 +8,6 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
 import { readStream, sendControl, sendInput } from '../../client/stream.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodeOfSignal, exitCodes } from '../core/exit-codes.ts';
 import type { OutStream, SignalName } from '../io.ts';
 
@@ -47,8 +46,8 @@ export async function joinConsole(cli: Cli, socket: Socket, options: ConsoleOpti
     if (isRaw) io.stdin.setRawMode?.(false);
   };
   const warn = (message: string, hint: string | undefined): void => {
-    cli.warn(`skep: ${options.name}: ${escapeText(message)}`);
-    if (hint !== undefined) cli.warn(`  hint: ${escapeText(hint)}`);
+    cli.warn(`skep: ${options.name}: ${message}`);
+    if (hint !== undefined) cli.warn(`  hint: ${hint}`);
   };
   const failed = (error: unknown): void => {
     restoreTerminal();

@@ -5,7 +5,6 @@ import { formatBytes, plural } from '../../base/core/text.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { pickAnyContainer } from '../console/pick-instance.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { parseTarget } from '../core/target.ts';
@@ -124,7 +123,7 @@ async function copy(cli: Cli, source: string, target: string, flags: Flags): Pro
   const [from, to] = isIn ? [local, `${instance}:${path}`] : [`${instance}:${remote.path}`, path];
   const { files, bytes, warnings } = tally;
   if (isData(cli)) await printData(cli, { from, to, instance, files, bytes, warnings });
-  else cli.note(escapeText(`Copied ${plural(files, 'file')} (${formatBytes(bytes)}) from ${from} to ${to}`));
+  else cli.note(`Copied ${plural(files, 'file')} (${formatBytes(bytes)}) from ${from} to ${to}`);
   if (isIn && container.task !== true && !remote.name.includes('/')) await tellOthers(cli, container.target);
   return tally.isPartial ? exitCodes.partial : exitCodes.done;
 }

@@ -2,7 +2,6 @@
 import type { Timer } from '../../base/clock.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { redrawer } from '../redraw.ts';
 
 const drawEveryMs = 250;
@@ -60,6 +59,6 @@ export async function withProgress<T>(cli: Cli, tally: Tally, work: () => Promis
   } finally {
     timer?.cancel();
     if (timer !== undefined) draw([]);
-    for (const text of tally.warnings) cli.warn(`Warning: ${escapeText(text)}.`);
+    for (const text of tally.warnings) cli.warn(`Warning: ${text}.`);
   }
 }

@@ -1,8 +1,9 @@
 /**
- * Makes text safe for a terminal. All text from the cluster (names, reasons, log lines) must pass through here before
- * it is printed. Otherwise a container could move the cursor, set the title or hide text.
+ * Makes text safe for a terminal. Otherwise a container could move the cursor, set the title or hide text.
+ * `cli.print`, `note`, `warn`, questions, tables and pictures escape by themselves. Escaping twice changes nothing.
  */
 import { withoutModes } from '../../base/core/log-text.ts';
+import { paintCodes } from './format.ts';
 
 /**
  * C0 (with tab and newline), DEL, C1, line separators, halves of characters, marks that change the direction of text,
@@ -18,6 +19,27 @@ const sgr = new RegExp(`${escape}\\[[0-9;:]{0,64}m`, 'g');
 export function escapeText(text: string): string {
   return text.replace(unsafe, visible);
 }
+
+/** What a command prints. A string is one line: all its control characters are escaped, also newlines. */
+export type Line = string | { readonly verbatim: string };
+
+/** Marks text that is printed byte for byte: data for programs, and text that the caller has escaped. */
+export const verbatim = (text: string): Line => ({ verbatim: text });
+
+const layout = new RegExp(`(\n|${escape}\\[(?:0|${Object.values(paintCodes).join('|')})m)`);
+
+/**
+ * Keeps newlines and the colours of `cli.paint`, and escapes the rest. It cannot tell whose they are, so users' text in
+ * it still needs `escapeText`.
+ */
+export function painted(text: string): Line {
+  const parts = text.split(layout).map((part, at) => (at % 2 === 0 ? escapeText(part) : part));
+  return verbatim(parts.join(''));
+}
+
+/** The text that goes to the terminal. */
+export const shownText = (line: Line): string =>
+  typeof line === 'string' ? escapeText(line) : line.verbatim;
 
 /**
  * For JSON, or YAML whose strings with such characters are in double quotes: writes each such character as `\\u202e`.

@@ -4,7 +4,7 @@ import { commitText } from '../../api/follow/follow-text.ts';
 import { applicationPlanLines } from '../applications/application-prose.ts';
 import { type ApplyFlags, askAboutPlan } from '../applications/apply.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
+import { painted } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { whileAnswering } from '../feeds.ts';
 import { mayAsk } from '../prompt.ts';
@@ -19,9 +19,9 @@ async function fetchPlan(cli: Cli, { name, head }: FollowView) {
   );
   const isSeen = head?.commit === commit;
   const more = isSeen ? head.details.filter((line) => !plan.warnings.includes(line)) : [];
-  for (const line of new Set([...details, ...more])) cli.warn(escapeText(line));
-  if (isSeen) cli.note(escapeText(`Commit ${commitText(head)} waits: ${head.text}.`));
-  return { commit, plan, lines: applicationPlanLines(plan, cli.paint) };
+  for (const line of new Set([...details, ...more])) cli.warn(line);
+  if (isSeen) cli.note(`Commit ${commitText(head)} waits: ${head.text}.`);
+  return { commit, plan, lines: applicationPlanLines(plan, cli.paint).map(painted) };
 }
 
 async function agree(

@@ -4,7 +4,6 @@ import { sourceText } from '../../api/follow/follow-text.ts';
 import type { ApplyFlags } from '../applications/apply.ts';
 import { withFollowFlags } from '../applications/follow-flags.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -103,7 +102,7 @@ async function pause(cli: Cli, name: string): Promise<undefined> {
 async function unfollow(cli: Cli, name: string): Promise<undefined> {
   const view = await findFollow(cli, name);
   const login = view.login === 'none' ? '' : `, and delete its ${view.login}`;
-  await confirm(cli, escapeText(`Stop following ${sourceText(view)} for ${name}${login}?`));
+  await confirm(cli, `Stop following ${sourceText(view)} for ${name}${login}?`);
   const { revision } = await cli.client.call('removeFollow', { params: { name } }, cli);
   if (isData(cli)) await printData(cli, { name, revision });
   cli.note(`${name} follows no repository any more. What runs stays as it is.`);

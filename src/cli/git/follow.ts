@@ -10,7 +10,6 @@ import { withFollowFlags } from '../applications/follow-flags.ts';
 import { textAt } from '../applications/project-files.ts';
 import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
@@ -116,7 +115,7 @@ async function trustedKeys(cli: Cli, url: string, wanted: readonly string[] | un
   const { keys } = await cli.client.call('scanGitHost', { body: { url } }, limits);
   if (wanted === undefined) {
     cli.warn(`The git server ${host} shows these keys. Compare them with those that its owner publishes:`);
-    for (const { key, fingerprint } of keys) cli.warn(escapeText(`  ${fingerprint} (${key.split(' ')[0]})`));
+    for (const { key, fingerprint } of keys) cli.warn(`  ${fingerprint} (${key.split(' ')[0]})`);
     if (cli.flags.yes !== true && !mayAsk(cli))
       throw new SkepError('InvalidRequest', 'there is no terminal, so nobody can trust them', {
         field: '--host-key',
@@ -157,7 +156,7 @@ async function confirmDefaults(cli: Cli, before: FollowView, settings: Readonly<
     settings[field] === undefined && String(before[field]) !== String(usual[field]) ? words : [],
   );
   if (dropped.length === 0) return;
-  cli.warn(escapeText(`This command leaves out what ${before.name} has now: ${dropped.join(' ')}`));
+  cli.warn(`This command leaves out what ${before.name} has now: ${dropped.join(' ')}`);
   await confirm(cli, 'Return to the defaults for that?');
 }
 
@@ -203,12 +202,12 @@ async function setUp(
     throw error;
   });
   const { follow } = await inFlags(sent, fieldFlags);
-  cli.note(escapeText(`${name} follows ${sourceText(follow)}.`));
+  cli.note(`${name} follows ${sourceText(follow)}.`);
   if (key !== undefined || follow.publicKey === undefined || follow.publicKey === before?.publicKey)
     return await settleFirstCommit(cli, follow, flags);
   cli.note('Add this deploy key to the repository. It needs only the right to read:');
   if (isData(cli)) await printData(cli, follow);
-  else cli.print(escapeText(follow.publicKey));
+  else cli.print(follow.publicKey);
   cli.note(`Skep reads the newest commit as soon as the key works. To watch that: skep app sync ${name}`);
   return exitCodes.done;
 }

@@ -6,7 +6,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { shortCommit } from '../../model/follow.ts';
 import { applyTimeoutMs } from '../applications/follow-flags.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatDuration } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
@@ -83,7 +82,7 @@ async function showOne(cli: Cli, name: string): Promise<undefined> {
     ...(rehearse ? ['Rehearses: each update'] : []),
     publicKey === undefined ? `Login: ${login}` : `Deploy key: ${publicKey}`,
   ];
-  for (const line of lines) cli.print(escapeText(line));
+  for (const line of lines) cli.print(line);
 }
 
 const isApplying = ({ head }: FollowView): boolean =>
@@ -115,7 +114,7 @@ export function waitForResult(cli: Cli, name: string, flags: WatchFlags): Promis
     isDone: isSettled,
     news: whenChanged((now) => {
       if (isSettled(now)) return '';
-      if (!now.isDue || isApplying(now)) return escapeText(`${name}: ${headNews(now).text}`);
+      if (!now.isDue || isApplying(now)) return `${name}: ${headNews(now).text}`;
       return now.isBusy ? `${name}: another change must end first` : `${name}: Skep asks the repository`;
     }),
   });
@@ -130,15 +129,13 @@ export async function reportResult(
   const { name } = view;
   if (isData(cli)) await printData(cli, view);
   const [{ word, text, hint } = headNews(view)] = followNews(view);
-  if (word === view.head?.state) for (const line of details) cli.warn(escapeText(line));
+  if (word === view.head?.state) for (const line of details) cli.warn(line);
   if (word === 'applied' && view.current !== undefined) {
-    cli.note(
-      escapeText(`${name} runs commit ${commitText(view.current)}: revision ${view.current.revision}.`),
-    );
-    for (const line of staleLines(view)) cli.warn(escapeText(`Warning: ${line}`));
+    cli.note(`${name} runs commit ${commitText(view.current)}: revision ${view.current.revision}.`);
+    for (const line of staleLines(view)) cli.warn(`Warning: ${line}`);
     return exitCodes.done;
   }
-  cli.warn(escapeText(`skep: ${name}: ${text}`));
+  cli.warn(`skep: ${name}: ${text}`);
   cli.warn(`  hint: ${hint ?? howToWatch(name)}`);
   return word === 'waiting' ? exitCodes.changes : exitCodes.failed;
 }

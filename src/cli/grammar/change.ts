@@ -5,7 +5,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Client } from '../../client/client.ts';
 import { requestLine } from '../../client/urls.ts';
 import { type Cli, isData, printData } from '../cli-parts.ts';
-import { escapeLines } from '../core/escape.ts';
+import { escapeLines, type Line, shownText, verbatim } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 
 /** They have a body, and change nothing. */
@@ -36,7 +36,7 @@ export async function withReceipt(cli: Cli, work: Work): Promise<number | undefi
     if (request !== undefined) seen.requests.push(request);
     return answer;
   };
-  const print = (line: string): void => {
+  const print = (line: Line): void => {
     seen.hasPrinted = true;
     cli.print(line);
   };
@@ -62,9 +62,9 @@ export async function dryRun(cli: Cli, work: Work): Promise<number | undefined> 
     throw ended.signal.reason;
   };
   // A command may catch the end, and report it as a failure.
-  const untilEnd = (say: (line: string) => void) => (line: string) => {
+  const untilEnd = (say: (line: Line) => void) => (line: Line) => {
     if (seen.end !== undefined) return;
-    seen.lines.push(line);
+    seen.lines.push(shownText(line));
     say(line);
   };
   const code = await work({
@@ -81,7 +81,7 @@ export async function dryRun(cli: Cli, work: Work): Promise<number | undefined> 
   });
   if (seen.end === undefined) return code;
   if (isData(cli)) await printData(cli, { lines: seen.lines, ...seen.end });
-  else cli.print(escapeLines(endText(seen.end)));
+  else cli.print(verbatim(escapeLines(endText(seen.end))));
   cli.note('Nothing was changed. The server may still refuse the real command.');
   return exitCodes.done;
 }

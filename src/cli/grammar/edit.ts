@@ -26,7 +26,6 @@ import { findApplication } from '../applications/find.ts';
 import { here } from '../applications/here.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { commandFor } from '../core/by-kind.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { planOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -131,7 +130,7 @@ async function applicationText(cli: Cli, name: string, flags: ApplyFlags): Promi
       if (spec === undefined) return refusalsOf(findings);
       return async () => {
         const { revision } = await findApplication(cli, name);
-        for (const one of findings) cli.warn(escapeText(`line ${one.line}: ${findingText(one)}`));
+        for (const one of findings) cli.warn(`line ${one.line}: ${findingText(one)}`);
         for (const warning of overtakenTexts(began.revision, revision)) cli.warn(warning);
         return await planAndApply(cli, name, { spec }, flags);
       };
@@ -177,7 +176,7 @@ async function changeNotes(
   const { guid } = desired;
   const fields = (['routes', 'annotation'] as const).filter((field) => body[field] !== undefined);
   for (const field of fields)
-    cli.note(escapeText(`${field}: ${JSON.stringify(desired[field])} -> ${JSON.stringify(body[field])}`));
+    cli.note(`${field}: ${JSON.stringify(desired[field])} -> ${JSON.stringify(body[field])}`);
   if (plan === true) return;
   await confirm(cli, `Change the ${fields.join(' and the ')} of ${guid}?`);
   await cli.client.call('updateLrp', { params: { guid }, body }, cli);

@@ -1,4 +1,6 @@
 /** `-w` for a list that has no feed: runs its command again and again. */
+
+import { verbatim } from '../core/escape.ts';
 import { exitCodeOf, exitCodeOfSignal } from '../core/exit-codes.ts';
 import type { Io, OutStream } from '../io.ts';
 import { redrawer } from '../redraw.ts';
@@ -56,7 +58,7 @@ function shower({ stdout, stderr }: Io): (out: string, err: string) => void {
     }
     // The next drawing counts lines, so none may wrap.
     stdout.write('\u001b[?7l');
-    draw(last.trimEnd().split('\n'));
+    draw(last.trimEnd().split('\n').map(verbatim));
     stdout.write('\u001b[?7h');
   };
 }

@@ -5,7 +5,6 @@ import { plural } from '../../base/core/text.ts';
 import { ipAddress } from '../../model/ip.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { checkContextName } from '../core/context.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -165,7 +164,7 @@ async function add(
       cli.warn('Installations that have begun continue on their hosts. Type the same command to finish.');
     throw error;
   });
-  for (const note of notes) cli.warn(escapeText(note));
+  for (const note of notes) cli.warn(note);
   printRefusals(cli, failures);
   const isIn = ({ destination }: { destination: string }): boolean =>
     !failures.some((one) => one.destination === destination);

@@ -1,7 +1,6 @@
 /** The last step of `skep host add`: saves the logins and the context, and tries it. */
 import { shellWord } from '../../base/core/text.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import type { HostPlan } from './core/plan.ts';
 import { patiently } from './install.ts';
 import { rememberLogins } from './logins.ts';
@@ -30,9 +29,7 @@ export async function finish(
   const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, contextName, done));
   const why = await whyUnusable(cli, saved, server, status);
   if (why === undefined) return true;
-  cli.warn(
-    `skep: the cluster runs, but the context ${saved.name} does not work from here: ${escapeText(why)}`,
-  );
+  cli.warn(`skep: the cluster runs, but the context ${saved.name} does not work from here: ${why}`);
   cli.warn(
     `  hint: let this machine reach port 7400 of a server, or work there: ssh -t ${shellWord(server.destination)} skep`,
   );

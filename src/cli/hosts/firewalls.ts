@@ -1,7 +1,6 @@
 /** Lets the hosts of `skep host add` through each other's firewalls before they join. Their agents keep the rules then. */
 import { firewallWords } from '../../model/firewall.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { needsOf, type Peer } from './core/ports.ts';
 import type { Network } from './core/ports-prose.ts';
 import { firewallScript } from './core/scripts.ts';
@@ -18,7 +17,7 @@ export async function openFirewalls(cli: Cli, visits: Visits, survey: Survey): P
   const { network, plan } = survey;
   const hosts = network.peers.filter((host) => host.getsRules && newWords(host, network).length > 0);
   if (hosts.length === 0) return;
-  cli.note(escapeText(`Adding rules to the firewall of ${hosts.map(({ name }) => name).join(', ')}…`));
+  cli.note(`Adding rules to the firewall of ${hosts.map(({ name }) => name).join(', ')}…`);
   try {
     stopAt(cli, await forHosts(cli, hosts, (host) => change(cli, visits, survey, host, 'admit')));
     const obstacles = obstaclesIn(await tryAll(cli, visits, network, true), true);

@@ -1,6 +1,5 @@
 /** Keeps the key that signs upgrades in the cluster while its first hosts are replaced, one after the other. */
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { parseFacts } from './core/facts.ts';
 import { factsScript } from './core/scripts.ts';
 import { fromAny, pinnedKeyOn, serverLogins, withVisits, writeKey } from './members.ts';
@@ -27,7 +26,7 @@ export async function handOverKey(cli: Cli, remote: Remote): Promise<void> {
         if (other.facts.name === facts.name) throw new Error('it is the same host');
         if ((await pinnedKeyOn(other)) !== undefined) return;
         await writeKey(other.remote, key);
-        cli.note(`${escapeText(other.facts.name)} now keeps the key that signs upgrades`);
+        cli.note(`${other.facts.name} now keeps the key that signs upgrades`);
       },
     }),
   );

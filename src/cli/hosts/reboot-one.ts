@@ -3,7 +3,6 @@ import type { RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { serverLacks, untilNothingLeft } from './wait.ts';
 
 const drainLimitMs = 60 * 60_000;
@@ -104,7 +103,7 @@ async function takeBack(cli: Cli, host: CellId, isRefused: boolean): Promise<voi
     await client.call('undrainCell', { params }, limits);
     warn(`${host} was not rebooted, and is in service again.`);
   } catch (error) {
-    warn(`${host} may still be drained (${escapeText(messageOf(error))}).`);
+    warn(`${host} may still be drained (${messageOf(error)}).`);
     warn(`To continue: skep host reboot ${host}. To end the drain: skep cell undrain ${host}`);
   }
 }

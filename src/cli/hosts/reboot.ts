@@ -8,7 +8,6 @@ import { hostBootHere } from '../../base/host-boot.ts';
 import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -64,7 +63,7 @@ async function reboot(cli: Cli, names: readonly string[], flags: Flags): Promise
     });
   }
   const { roles, hosts, leftOut } = await survey(cli, names);
-  for (const text of leftOut) cli.warn(escapeText(text));
+  for (const text of leftOut) cli.warn(text);
   const rebooted = flags.plan === true ? [] : await awaitEarlier(cli, hosts, roles);
   const all: RebootPlan[] = [];
   for (const host of rebootOrder(hosts, roles))

@@ -4,7 +4,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { volumeIdOf } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { askPlan } from '../prompt.ts';
 import { deadAfterMs, dueRestarts, silentBefore } from '../server/restarts.ts';
 import { findVolume } from '../volumes/find.ts';
@@ -65,7 +64,7 @@ async function moveAway(
   cli.note(`${host}: moving volume ${volume} to ${to}`);
   const begin = () => cli.client.call('moveVolume', { params, body: { cell: to } }, { signal: cli.signal });
   const end = await followJob(cli, params, job?.kind === 'move' ? job.id : (await begin()).job);
-  if (end.outcome === 'done') return cli.note(`${volume}: ${escapeText(end.text)}`);
+  if (end.outcome === 'done') return cli.note(`${volume}: ${end.text}`);
   throw new SkepError(
     'InvalidStateTransition',
     `the move of volume ${volume} did not end well: ${end.text}`,

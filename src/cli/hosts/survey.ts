@@ -4,7 +4,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { isLoopback, splitPort } from '../../model/address.ts';
 import type { Cli } from '../cli.ts';
-import { escapeLines, escapeText } from '../core/escape.ts';
+import { escapeLines, escapeText, verbatim } from '../core/escape.ts';
 import { refuseOlderInstaller, withAbsentHosts } from './absent.ts';
 import { doorsOf, votes } from './core/facts.ts';
 import {
@@ -89,8 +89,8 @@ export async function forHosts<T extends { readonly destination: string }>(
 
 export function printRefusals(cli: Cli, refusals: readonly Refusal[]): void {
   for (const { destination, error } of refusals) {
-    cli.warn(`${escapeText(destination)}: ${escapeLines(error.message).replaceAll('\n', '\n  ')}`);
-    if (error.hint !== undefined) cli.warn(`  hint: ${escapeLines(error.hint)}`);
+    cli.warn(verbatim(`${escapeText(destination)}: ${escapeLines(error.message).replaceAll('\n', '\n  ')}`));
+    if (error.hint !== undefined) cli.warn(verbatim(escapeLines(`  hint: ${error.hint}`)));
   }
 }
 

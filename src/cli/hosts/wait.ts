@@ -3,7 +3,6 @@ import { Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { someLines, someOf } from '../../base/core/text.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import type { WaitFlags } from '../flags.ts';
@@ -52,8 +51,8 @@ export async function untilNothingLeft(
         const message = `${host} ${late} after ${formatDuration(limitMs)}: ${someOf(left, 5, ';')}`;
         throw new SkepError('Timeout', message, { hint });
       },
-      lines: (left) => someLines(left, 8).map((text) => `${host}: ${escapeText(text)}`),
-      news: whenChanged((left) => (left.length === 0 ? '' : `${host}: ${escapeText(someOf(left, 3, ';'))}`)),
+      lines: (left) => someLines(left, 8).map((text) => `${host}: ${text}`),
+      news: whenChanged((left) => (left.length === 0 ? '' : `${host}: ${someOf(left, 3, ';')}`)),
     },
   );
 }

@@ -6,7 +6,6 @@ import type { ImageList, ImageRow } from '../../api/images/image-list-routes.ts'
 import { imageTitle, imageUsers, shortImageId } from '../../api/images/image-rows.ts';
 import { formatMb, plural } from '../../base/core/text.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -50,13 +49,13 @@ async function printImages(cli: Cli, rows: readonly ImageRow[], none: string): P
       { title: 'USED BY', cell: imageUsers },
     ],
     rows,
-    nameOf: (row) => escapeText(row.names[0] ?? row.id),
+    nameOf: (row) => row.names[0] ?? row.id,
     none,
   });
 }
 
 function tellCells(cli: Cli, what: string, cells: ImageList['silent']): number {
-  for (const { cellId, reason } of cells) cli.warn(escapeText(`Cell ${cellId} ${what}: ${reason}`));
+  for (const { cellId, reason } of cells) cli.warn(`Cell ${cellId} ${what}: ${reason}`);
   return cells.length === 0 ? exitCodes.done : exitCodes.partial;
 }
 
@@ -76,14 +75,14 @@ export function removeCommand(host: Host): Command {
 }
 
 async function remove(cli: Cli, image: string, { cell }: CellFlag): Promise<number> {
-  await confirm(cli, escapeText(`Remove image ${image} from ${cell ?? 'all cells'}?`));
+  await confirm(cli, `Remove image ${image} from ${cell ?? 'all cells'}?`);
   const answer = await cli.client.call(
     'removeImage',
     { body: { image, cell } },
     { signal: cli.signal, deadlineMs },
   );
   if (isData(cli)) await printData(cli, answer);
-  cli.note(escapeText(`Removed ${image} from ${answer.removed.join(', ')}.`));
+  cli.note(`Removed ${image} from ${answer.removed.join(', ')}.`);
   return tellCells(cli, 'may still have it', answer.failed);
 }
 

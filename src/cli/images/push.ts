@@ -9,7 +9,6 @@ import { bytesOf, distinctLayers, type ImageArchive, type SavedImage } from '../
 import { fullImageName, isExact } from '../../model/image-name.ts';
 import { imageProblem } from '../../model/image-reference.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host, ImageSource } from '../io.ts';
@@ -76,7 +75,7 @@ export async function pushAll(cli: Cli, source: ImageSource, flags: Flags): Prom
   if (name !== undefined) queryOf(name, flags);
   await cli.client.call('version', {}, { signal });
   for (const id of flags.cell ?? []) await cli.client.call('getCell', { params: { id } }, { signal });
-  cli.note(`Reading ${escapeText(given ?? 'the archive')}`);
+  cli.note(`Reading ${given ?? 'the archive'}`);
   const archive = await cli.io.openImages(source, signal);
   try {
     const results: Pushed[] = [];
@@ -167,7 +166,7 @@ async function pushFitting(
         if (error.field === 'platform') break;
         // The server stops waiting when the engine needs long for a layer that was left out. By now it is read.
         if (!['Unavailable', 'Timeout'].includes(error.code) || tries >= triesMax) throw error;
-        cli.note(`Trying again: ${escapeText(error.message)}`);
+        cli.note(`Trying again: ${error.message}`);
         await cli.io.clock.sleep(retryMs, cli.signal);
       }
     }
@@ -204,12 +203,10 @@ async function push(cli: Cli, query: PushQuery, image: SavedImage, archive: Imag
 
 function tell(cli: Cli, { image, id, bytes, cells }: Pushed): void {
   for (const { cellId, bytes: got, error } of cells) {
-    if (error !== undefined) cli.warn(escapeText(`  ${cellId} failed: ${error}`));
+    if (error !== undefined) cli.warn(`  ${cellId} failed: ${error}`);
     else
       cli.note(
-        escapeText(
-          `  ${cellId} ${got === 0 ? 'had all layers' : `got ${formatBytes(got)} of ${formatBytes(bytes)}`}`,
-        ),
+        `  ${cellId} ${got === 0 ? 'had all layers' : `got ${formatBytes(got)} of ${formatBytes(bytes)}`}`,
       );
   }
   const done = cells.filter(({ error }) => error === undefined).length;

@@ -6,7 +6,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { registryPlaceSchema } from '../../model/registry.ts';
 import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
@@ -135,12 +134,10 @@ async function save(cli: Cli, host: string, body: RegistryChange): Promise<undef
   if (isData(cli)) await printData(cli, registry);
   const used = registryText(registry) || 'the settings of their hosts';
   const tested = testedBy === undefined ? '' : ` Cell ${testedBy} has tested it.`;
-  cli.note(escapeText(`Saved.${tested} For ${host}, cells now use ${used}.`));
+  cli.note(`Saved.${tested} For ${host}, cells now use ${used}.`);
   if (replaced !== undefined)
     cli.warn(
-      escapeText(
-        `This replaces the login of ${replaced}. To keep both, give each its path: skep registry login ${host}/PATH`,
-      ),
+      `This replaces the login of ${replaced}. To keep both, give each its path: skep registry login ${host}/PATH`,
     );
   if (registry.plainHttp && registry.username !== undefined)
     cli.warn('Without TLS, everybody on the way to the registry can read the password.');
@@ -184,6 +181,6 @@ async function logout(cli: Cli, host: string): Promise<undefined> {
   const { registry } = await cli.client.call('logoutRegistry', { params: { host } }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, registry);
   cli.note(`The login for ${host} is deleted.`);
-  const rest = escapeText(registryText(registry));
+  const rest = registryText(registry);
   if (rest !== '') cli.note(`Cells still use ${rest}. To change that: skep registry set --help`);
 }

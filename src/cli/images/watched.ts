@@ -4,7 +4,6 @@ import type { WatchedImage } from '../../api/images/image-list-routes.ts';
 import { hoursText, withoutNewsText } from '../../api/images/watch-text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -29,16 +28,16 @@ async function list(cli: Cli): Promise<number> {
   await printListing(cli, {
     columns: [
       { title: 'NAME', cell: (row) => row.guid },
-      { title: 'IMAGE', cell: (row) => escapeText(row.image) },
+      { title: 'IMAGE', cell: (row) => row.image },
       {
         title: 'UPDATES',
-        cell: ({ watchImage }) => (watchImage.autoUpdate ? escapeText(hoursText(watchImage)) : '-'),
+        cell: ({ watchImage }) => (watchImage.autoUpdate ? hoursText(watchImage) : '-'),
       },
       {
         title: 'ASKED',
         cell: ({ askedAt }) => (askedAt ? `${spanOf(Math.max(0, now - askedAt))} ago` : '-'),
       },
-      { title: 'RESULT', cell: (row) => escapeText(findingOf(row)) },
+      { title: 'RESULT', cell: (row) => findingOf(row) },
     ],
     rows,
     nameOf: (row) => row.guid,

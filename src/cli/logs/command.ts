@@ -11,7 +11,6 @@ import { instanceName } from '../../model/instance-name.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
 import type { Target } from '../core/target.ts';
@@ -118,7 +117,7 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
       });
     const following = { range: engineRange(range), stored, isAsked, sidecar: about.sidecar };
     // The others go on when the search breaks off.
-    const past = stored.print().catch((error: unknown) => cli.warn(`-- ${escapeText(messageOf(error))} --`));
+    const past = stored.print().catch((error: unknown) => cli.warn(`-- ${messageOf(error)} --`));
     await Promise.all([past, ...(lrps ?? [{}]).map((lrp) => printLrpLogs(cli, printer, lrp, following))]);
     return exitCodes.done;
   } finally {
@@ -234,8 +233,8 @@ function whySilent(lrp: ActualLrp | undefined, error: unknown): unknown {
 }
 
 function tellFailure(cli: Cli, origin: LogOrigin, error: unknown): number {
-  cli.warn(`skep: ${origin.name}: ${escapeText(messageOf(error))}`);
+  cli.warn(`skep: ${origin.name}: ${messageOf(error)}`);
   if (!(error instanceof SkepError)) return exitCodes.failed;
-  if (error.hint !== undefined) cli.warn(`  hint: ${escapeText(error.hint)}`);
+  if (error.hint !== undefined) cli.warn(`  hint: ${error.hint}`);
   return exitCodeOf(error.code);
 }

@@ -2,12 +2,11 @@
 import { describeEnd, type LogEnd } from '../../api/cells/log-end.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatTime } from '../core/format.ts';
 import type { LogOrigin } from './log-printer.ts';
 
 /** @param record of the instance; a task has none */
 export function endNote({ io }: Cli, { name, cellId }: LogOrigin, end: LogEnd, record?: ActualLrp): string {
   const timeOf = (at: number): string => formatTime(at, io.offsetMinutes(at)).slice(11, 19);
-  return escapeText(describeEnd(end, { name, cellId, record, now: io.clock.now(), timeOf }));
+  return describeEnd(end, { name, cellId, record, now: io.clock.now(), timeOf });
 }

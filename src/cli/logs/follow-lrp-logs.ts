@@ -5,7 +5,6 @@ import { rangeAfter } from '../../client/log-source.ts';
 import { followLrpLogs, type LrpLogs } from '../../client/lrp-logs.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import type { Target } from '../core/target.ts';
 import { retryOf } from '../feeds.ts';
 import { endNote } from './end-note.ts';
@@ -38,7 +37,7 @@ export const printLrpLogs = (
         return present && rangeAfter(present.last, range.since);
       },
       isAsked: (instance) => (index === undefined || instance.index === index) && isAsked(instance),
-      onAway: (text) => cli.warn(`-- ${escapeText(text)} --`),
+      onAway: (text) => cli.warn(`-- ${text} --`),
       onCrowd: (shown, waiting) =>
         cli.warn(
           `-- this shows ${shown} instances; to see one of the other ${waiting}: skep logs -f ${guid ?? 'NAME'}/INDEX --`,
@@ -54,7 +53,7 @@ export const printLrpLogs = (
           },
           failed(error) {
             printer.end(origin);
-            cli.warn(`-- ${name}: ${escapeText(messageOf(error))} --`);
+            cli.warn(`-- ${name}: ${messageOf(error)} --`);
           },
         };
       },

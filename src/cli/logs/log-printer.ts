@@ -8,7 +8,7 @@ import type { Timer } from '../../base/clock.ts';
 import { LogMerge, type MergedLine } from '../../client/core/log-merge.ts';
 import type { LogListener } from '../../client/log-source.ts';
 import type { Cli } from '../cli.ts';
-import { escapeData, escapeText } from '../core/escape.ts';
+import { escapeData, verbatim } from '../core/escape.ts';
 import { formatTime } from '../core/format.ts';
 import { displayWidth } from '../core/table.ts';
 import { formatLogLine, type LogLineOptions } from './log-line.ts';
@@ -161,7 +161,7 @@ export class LogPrinter {
     this.#late.add(name);
     const time = secondOf(this.#cli, startedAt);
     const note = `-- ${name}: its log begins at ${time}, when its container started. Earlier containers are not in it --`;
-    this.#cli.note(escapeText(note));
+    this.#cli.note(note);
   }
 
   /** `web/2 host-a`, and with logs of several definitions also which one this is. */
@@ -218,12 +218,12 @@ export class LogPrinter {
 
   /** One write for many lines takes a fraction of the time. */
   #write(): void {
-    if (this.#out.length > 0) this.#cli.print(this.#out.splice(0).join('\n'));
+    if (this.#out.length > 0) this.#cli.print(verbatim(this.#out.splice(0).join('\n')));
   }
 
   #warn(text: string): void {
     this.#write();
-    this.#cli.warn(escapeText(`-- ${text} --`));
+    this.#cli.warn(`-- ${text} --`);
   }
 
   #print(line: Line): void {

@@ -6,7 +6,6 @@ import type { FoundLog, LogMessage, LogSearch, MissingLogs, PresentLog } from '.
 import { olderServerText, searchLogs } from '../../client/log-search.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { defaultLines, type LogRange } from './log-flags.ts';
 import { type LogOrigin, type LogPrinter, secondOf } from './log-printer.ts';
@@ -118,7 +117,7 @@ function originOf(log: FoundLog): LogOrigin {
 
 function tellMissing(cli: Cli, missing: readonly MissingLogs[]): void {
   for (const each of missing.slice(0, missingMax))
-    cli.warn(escapeText(`-- ${missingText(each, (at) => secondOf(cli, at))} --`));
+    cli.warn(`-- ${missingText(each, (at) => secondOf(cli, at))} --`);
   if (missing.length > missingMax) cli.warn(`-- and ${missing.length - missingMax} more such periods --`);
 }
 

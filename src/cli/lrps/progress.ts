@@ -7,7 +7,6 @@ import { pullingWords } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../model/address.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { escapeText } from '../core/escape.ts';
 
 /** How long an instance must be without a place before the command says so. */
 export const settleMs = 3_000;
@@ -75,14 +74,14 @@ export function isUnplaced(lrp: ActualLrp): boolean {
 export function describe(lrp: InstanceView, wanted = Infinity): string {
   const name = instanceName(lrp.guid, lrp.index);
   const cell = lrp.cellId ?? 'a cell';
-  if (lrp.retire !== undefined) return `${name} is stopping on ${cell}: ${escapeText(lrp.retire.reason)}`;
+  if (lrp.retire !== undefined) return `${name} is stopping on ${cell}: ${lrp.retire.reason}`;
   if (lrp.index >= wanted && lrp.state === 'RUNNING' && !lrp.routable)
     return `${name} is stopping on ${cell}`;
   switch (lrp.state) {
     case 'UNCLAIMED':
       return describeUnclaimed(lrp, name);
     case 'CLAIMED':
-      if (lrp.step !== undefined) return `${name} is starting on ${cell}: ${escapeText(lrp.step)}`;
+      if (lrp.step !== undefined) return `${name} is starting on ${cell}: ${lrp.step}`;
       if (lrp.pulling !== undefined) return pullLine(name, cell, lrp.pulling);
       return `${name} is starting on ${cell}${afterCrash(lrp)}`;
     case 'RUNNING':
@@ -90,12 +89,12 @@ export function describe(lrp: InstanceView, wanted = Infinity): string {
     case 'COMPLETED':
       return `${name} has completed`;
     case 'CRASHED':
-      return `${name} crashed ${plural(lrp.crashCount, 'time')}: ${escapeText(lastCrashText(lrp))}`;
+      return `${name} crashed ${plural(lrp.crashCount, 'time')}: ${lastCrashText(lrp)}`;
   }
 }
 
 export const pullLine = (name: string, cell: string, progress: string): string =>
-  escapeText(`${name} is starting on ${cell}: ${pullingWords(progress)}`);
+  `${name} is starting on ${cell}: ${pullingWords(progress)}`;
 
 /** For those who watch a whole LRP: a line, if its pull has come further. */
 export function pullNews(before: LrpView | undefined, now: LrpView | undefined): string[] {
@@ -111,24 +110,22 @@ function describeUnclaimed(lrp: ActualLrp, name: string): string {
   const nearest =
     refusal.nearest === undefined
       ? ''
-      : `; nearest: ${refusal.nearest.cellId} lacks ${escapeText(refusal.nearest.lacks)}`;
-  return `${name} cannot be placed: ${escapeText(refusal.message)}${nearest}`;
+      : `; nearest: ${refusal.nearest.cellId} lacks ${refusal.nearest.lacks}`;
+  return `${name} cannot be placed: ${refusal.message}${nearest}`;
 }
 
 function afterCrash(lrp: ActualLrp): string {
   if (lrp.crashCount === 0) return '';
-  return ` after ${plural(lrp.crashCount, 'crash').replace(/crashs$/, 'crashes')} (${escapeText(lastCrashText(lrp))})`;
+  return ` after ${plural(lrp.crashCount, 'crash').replace(/crashs$/, 'crashes')} (${lastCrashText(lrp)})`;
 }
 
 function address(lrp: ActualLrp): string {
   const port = lrp.netInfo?.ports[0];
-  return port === undefined
-    ? ''
-    : ` at ${withPort(escapeText(lrp.netInfo ? outerOf(lrp.netInfo) : ''), port.hostPort)}`;
+  return port === undefined ? '' : ` at ${withPort(lrp.netInfo ? outerOf(lrp.netInfo) : '', port.hostPort)}`;
 }
 
 function failing(lrp: ActualLrp): string {
-  return lrp.routable || lrp.checkOutput === undefined ? '' : `: ${escapeText(lrp.checkOutput)}`;
+  return lrp.routable || lrp.checkOutput === undefined ? '' : `: ${lrp.checkOutput}`;
 }
 
 /** `web: 2 of 3 ready, 1 starting`. */
@@ -148,8 +145,8 @@ export function summarize(name: string, seen: Seen): string {
   const stopping = seen.instances.filter((lrp) => lrp.index >= seen.wanted).length;
   if (stopping > 0) parts.push(`${stopping} stopping`);
   const pulling = seen.instances.find((lrp) => lrp.pulling !== undefined)?.pulling;
-  if (pulling !== undefined) parts.push(escapeText(pullingWords(pulling)));
-  return `${escapeText(name)}: ${parts.join(', ')}`;
+  if (pulling !== undefined) parts.push(pullingWords(pulling));
+  return `${name}: ${parts.join(', ')}`;
 }
 
 /**

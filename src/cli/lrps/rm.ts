@@ -11,7 +11,6 @@ import { plural, someOf } from '../../base/core/text.ts';
 import { watchRows } from '../../client/retry.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import { follow, polled, whenChanged } from '../follow.ts';
@@ -110,7 +109,7 @@ async function removeOne(cli: Cli, doomed: Doomed, flags: WaitFlags): Promise<nu
       { params: { guid } },
       { signal: cli.signal },
     );
-    for (const route of routes.map((name) => escapeText(name)))
+    for (const route of routes)
       cli.warn(
         `The route ${route} stays, and a new ${guid} would get its clients. To change that: skep route --help`,
       );
@@ -120,9 +119,9 @@ async function removeOne(cli: Cli, doomed: Doomed, flags: WaitFlags): Promise<nu
     return exitCodes.done;
   } catch (error) {
     if (cli.signal.aborted) throw error;
-    cli.warn(`skep: ${guid}: ${escapeText(messageOf(error))}`);
+    cli.warn(`skep: ${guid}: ${messageOf(error)}`);
     if (!(error instanceof SkepError)) return exitCodes.failed;
-    if (error.hint !== undefined) cli.warn(`  hint: ${escapeText(error.hint)}`);
+    if (error.hint !== undefined) cli.warn(`  hint: ${error.hint}`);
     return exitCodeOf(error.code);
   }
 }

@@ -11,7 +11,6 @@ import { maxInstances } from '../../model/instance-name.ts';
 import { tcpPortsOf } from '../../model/service.ts';
 import { applicationHere } from '../applications/here.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -133,7 +132,7 @@ async function askIfService(cli: Cli, { name, image }: Input): Promise<void> {
   cli.warn(
     `${name} is a service of ${here}. To run a command like it, once: skep task run --like ${name} -- COMMAND`,
   );
-  if (mayAsk(cli)) await confirm(cli, `Start a new LRP ${name} from the image ${escapeText(image)} instead?`);
+  if (mayAsk(cli)) await confirm(cli, `Start a new LRP ${name} from the image ${image} instead?`);
 }
 
 async function run(cli: Cli, input: Input): Promise<number> {

@@ -4,7 +4,6 @@ import { factsOf, fieldText } from '../../api/updates/definition-diff.ts';
 import { rolloutText } from '../../api/updates/rollout-text.ts';
 import { desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { Instead } from '../grammar/instead.ts';
 import { findLrp } from '../lookup.ts';
 import { withLocalTimes } from '../volumes/new-data.ts';
@@ -26,7 +25,7 @@ export async function showLrp(cli: Cli, guid: string): Promise<undefined> {
     ['change', rollout === undefined ? '' : withLocalTimes(cli, rolloutText(guid, rollout))],
   ].filter(([, text]) => text !== '');
   const width = Math.max(...facts.map(([field = '']) => fieldText(field).length));
-  for (const [field = '', text] of facts) cli.print(escapeText(`${fieldText(field).padEnd(width)}  ${text}`));
+  for (const [field = '', text] of facts) cli.print(`${fieldText(field).padEnd(width)}  ${text}`);
   cli.print('');
   throw new Instead(['ps', guid]);
 }

@@ -7,7 +7,6 @@ import type { Mount } from '../../model/mount.ts';
 import { isPassword } from '../../model/passwords.ts';
 import type { EnvVar, PullPolicy } from '../../model/workload.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import {
   parseCpuMilli,
   parseLabel,
@@ -238,7 +237,7 @@ function environmentOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags)
   const fromFlags = (flags.env ?? []).map((text) => parseEnvVar(text, io.env));
   const all = [...fromFiles, ...fromFlags];
   const password = all.find(({ name, value }) => isPassword(name, value) && !value.includes('${'));
-  if (password !== undefined) note(passwordNote(escapeText(password.name)));
+  if (password !== undefined) note(passwordNote(password.name));
   return [...new Map(all.map((variable) => [variable.name, variable])).values()];
 }
 
@@ -249,7 +248,7 @@ const namedMax = 3;
 
 function oddityNote(what: string, names: readonly string[]): string {
   const which = someOf(names, namedMax);
-  return `--env-file: the ${what} the value of ${escapeText(which)} are part of the value, as with Docker. Remove them if you do not want them.`;
+  return `--env-file: the ${what} the value of ${which} are part of the value, as with Docker. Remove them if you do not want them.`;
 }
 
 export function readFile(io: Cli['io'], path: string, flag: string): string {

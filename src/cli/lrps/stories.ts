@@ -8,7 +8,6 @@ import { defaultDomain } from '../../model/defaults.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { ifAny } from '../applications/find.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { listLrps } from '../lookup.ts';
 import { askStory, printStory } from './story.ts';
 
@@ -56,7 +55,7 @@ export async function printStories(
     cli.print('');
   }
   const say = (words: string, some: readonly Story[]): void => {
-    if (some.length > 0) cli.print(escapeText(`${words}: ${some.map(({ subject }) => subject).join(', ')}.`));
+    if (some.length > 0) cli.print(`${words}: ${some.map(({ subject }) => subject).join(', ')}.`);
   };
   say('In trouble around that time', trouble);
   say('No trouble is on record around that time', calm);
@@ -69,7 +68,6 @@ export async function printNeighbours(cli: Cli, guid: string, at: number): Promi
   const others = (await withNeighbours(cli, [guid])).slice(1);
   for (const { subject, verdict } of await storiesOf(cli, others, at)) {
     const command = storyCommand({ kind: 'lrp', name: subject, at });
-    if (verdict === 'trouble')
-      cli.print(escapeText(`${subject} of the same application had trouble then: ${command}`));
+    if (verdict === 'trouble') cli.print(`${subject} of the same application had trouble then: ${command}`);
   }
 }

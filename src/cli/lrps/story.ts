@@ -3,7 +3,7 @@ import type { StoryKind } from '../../api/story/story-command.ts';
 import { type PageLine, storyPage } from '../../api/story/story-page.ts';
 import type { Story } from '../../api/story/story-shapes.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeLogLine, escapeText } from '../core/escape.ts';
+import { escapeLogLine, escapeText, verbatim } from '../core/escape.ts';
 import type { Target } from '../core/target.ts';
 import type { OutStream } from '../io.ts';
 
@@ -24,8 +24,10 @@ export async function printStory(cli: Cli, story: Story): Promise<undefined> {
     const safe = role === 'log' ? escapeLogLine(text, false) : escapeText(text);
     return { text: safe, ...(role && { role }) };
   });
-  for (const { text, role } of stdout.isTTY === true ? screenLines(page, stdout) : page)
-    cli.print(role === 'title' ? cli.paint('bold', text) : role === 'bad' ? cli.paint('red', text) : text);
+  for (const { text, role } of stdout.isTTY === true ? screenLines(page, stdout) : page) {
+    const colour = role === 'title' ? 'bold' : role === 'bad' ? 'red' : undefined;
+    cli.print(verbatim(colour === undefined ? text : cli.paint(colour, text)));
+  }
 }
 
 /** The top of a tall page scrolls away, so there the conclusion comes last. */

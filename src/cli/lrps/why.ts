@@ -9,7 +9,7 @@ import { listServices } from '../applications/apps.ts';
 import { ifAny } from '../applications/find.ts';
 import { here, requireApplicationHere } from '../applications/here.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
+import { escapeText, painted } from '../core/escape.ts';
 import { parseTime } from '../core/period.ts';
 import { whyLines } from '../core/prose.ts';
 import { wrongValue } from '../core/quantity.ts';
@@ -120,7 +120,7 @@ async function printWhy(cli: Cli, { name: guid, index }: Named): Promise<undefin
   if (isData(cli)) return await printData(cli, why);
   const { clock, offsetMinutes } = cli.io;
   const now = clock.now();
-  for (const line of whyLines(why, now, cli.paint, offsetMinutes(now))) cli.print(line);
+  for (const line of whyLines(why, now, cli.paint, offsetMinutes(now))) cli.print(painted(line));
   const hosts = why.instances.flatMap(({ actual }) => (actual.netInfo?.outerAddress && actual.cellId) || []);
   if (hosts.length > 0) await printPaths(cli, hosts);
 }
@@ -134,7 +134,7 @@ async function tell(cli: Cli, typed: string, { from, kind, at: time = 'now' }: F
   const at = parseTime('--at', time, { now, offsetMinutes: cli.io.offsetMinutes });
   if (at < 0) throw wrongValue('--at', time, 'a time after 1970');
   if (/^\d\d?:\d\d/.test(time) && now - at > 23 * 3_600_000)
-    cli.note(`It is not ${escapeText(time)} yet, so this page is about yesterday.`);
+    cli.note(`It is not ${time} yet, so this page is about yesterday.`);
   const print = async (target: Target, asked: StoryKind | undefined): Promise<undefined> => {
     const story = await askStory(cli, target, at, asked);
     await printStory(cli, story);
@@ -180,8 +180,8 @@ async function printSteps(cli: Cli, found: { readonly steps: readonly TraceStep[
   if (isData(cli)) await printData(cli, found);
   else {
     for (const { ok, text, hint } of found.steps) {
-      cli.print(`${ok ? cli.paint('green', 'ok') : cli.paint('red', 'no')}  ${escapeText(text)}`);
-      if (hint !== undefined) cli.print(`    ${cli.paint('cyan', 'Try:')} ${escapeText(hint)}`);
+      cli.print(painted(`${ok ? cli.paint('green', 'ok') : cli.paint('red', 'no')}  ${escapeText(text)}`));
+      if (hint !== undefined) cli.print(painted(`    ${cli.paint('cyan', 'Try:')} ${escapeText(hint)}`));
     }
   }
   return found.steps.every(({ ok }) => ok) ? 0 : 1;

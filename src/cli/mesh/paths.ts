@@ -17,7 +17,7 @@ import {
 import { type Check, check } from '../../api/status/doctor-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
+import { escapeText, painted } from '../core/escape.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -92,7 +92,7 @@ async function printTable(cli: Cli, rows: readonly MeshPath[]): Promise<void> {
   await printListing(cli, { columns, rows, nameOf: ({ hosts }) => hosts.join(':'), none });
   if (!isForPeople(cli)) return;
   for (const hint of new Set(rows.flatMap(({ fault }) => fault?.hint ?? [])))
-    cli.print(`${cli.paint('cyan', 'Try:')} ${escapeText(hint)}`);
+    cli.print(painted(`${cli.paint('cyan', 'Try:')} ${escapeText(hint)}`));
 }
 
 /** Adds the paths of some hosts, or of all, to a page. The page is worth having without them. */

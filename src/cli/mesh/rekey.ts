@@ -3,7 +3,6 @@ import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
@@ -45,7 +44,7 @@ async function rekey(cli: Cli, name: CellId, timeoutMs: number): Promise<undefin
     if (host === undefined) throw new SkepError('ResourceNotFound', `${name} has left the mesh meanwhile`);
     if (host.needsNewKey !== true) {
       if (isData(cli)) await printData(cli, host);
-      cli.note(escapeText(`${name} has a new key: ${host.publicKey}`));
+      cli.note(`${name} has a new key: ${host.publicKey}`);
       return;
     }
     await clock.sleep(lookEveryMs, signal);

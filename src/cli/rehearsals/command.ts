@@ -4,7 +4,6 @@ import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -90,11 +89,11 @@ async function list(cli: Cli, domain: string | undefined): Promise<undefined> {
 async function remove(cli: Cli, typed: string): Promise<undefined> {
   const rows = await everyOne(cli);
   const { name: id, application: name, phase } = toRemove(rows, typed);
-  if (phase !== 'over') await confirm(cli, escapeText(`End ${id}, and delete its copy of the data?`));
+  if (phase !== 'over') await confirm(cli, `End ${id}, and delete its copy of the data?`);
   const ending = await cli.client.call('endRehearsal', { params: { name, id } }, { signal: cli.signal });
   const ended = await watch(cli, ending);
   if (isData(cli)) await printData(cli, ended);
-  for (const note of ended.notes.slice(ending.notes.length)) cli.warn(escapeText(`Warning: ${note}.`));
+  for (const note of ended.notes.slice(ending.notes.length)) cli.warn(`Warning: ${note}.`);
   cli.note(`The copy ${id} ${phase === 'over' ? 'was removed before' : 'is removed'}.`);
   const left = rows.filter((one) => hasCopy(one) && one.application === typed && one.name !== id);
   for (const one of left) cli.note(`${name} has another copy: skep rehearsal rm ${one.name}`);

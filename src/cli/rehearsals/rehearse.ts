@@ -6,7 +6,6 @@ import type { CallLimits } from '../../client/client.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
 import type { ApplyRequest } from '../applications/apply.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { whileAnswering } from '../feeds.ts';
 import { follow } from '../follow.ts';
@@ -52,7 +51,7 @@ export async function rehearse(cli: Cli, flags: RehearseFlags, calls: Calls): Pr
   const plan = await whileAnswering(cli, 'Measuring the volumes', ({ signal }) =>
     calls.plan({ signal, deadlineMs }),
   );
-  const lines = planLines(plan).map(escapeText);
+  const lines = planLines(plan);
   if (flags.plan === true) {
     if (isData(cli)) await printData(cli, plan);
     else for (const line of lines) cli.print(line);
@@ -75,12 +74,11 @@ export async function rehearse(cli: Cli, flags: RehearseFlags, calls: Calls): Pr
 /** Until the copy is kept or removed. */
 export function watch(cli: Cli, rehearsal: Rehearsal, timeoutMs?: number): Promise<Rehearsal> {
   const { name: id, application: name } = rehearsal;
-  const linesOf = (now: Rehearsal): string[] =>
-    [
-      ...progressLines(now),
-      ...(now.phase === 'watching' ? ['Watching whether all stay healthy'] : []),
-      ...(now.phase === 'removing' ? ['Removing the copy'] : []),
-    ].map(escapeText);
+  const linesOf = (now: Rehearsal): string[] => [
+    ...progressLines(now),
+    ...(now.phase === 'watching' ? ['Watching whether all stay healthy'] : []),
+    ...(now.phase === 'removing' ? ['Removing the copy'] : []),
+  ];
   const told = new Set(linesOf(rehearsal));
   return follow(cli, {
     what: `the ${rehearsalLabel(rehearsal)}`,
@@ -100,7 +98,7 @@ export async function printReport(cli: Cli, rehearsal: Rehearsal): Promise<void>
   const { name, phase, since, keepMs = 0, services } = rehearsal;
   if (isData(cli)) await printData(cli, rehearsal);
   else if (cli.format === 'name') cli.print(name);
-  else for (const line of reportLines(rehearsal)) cli.print(escapeText(line));
+  else for (const line of reportLines(rehearsal)) cli.print(line);
   if (phase === 'over') cli.note('The copy is removed. The real services and their data were not changed.');
   if (phase !== 'kept') return;
   const { guid = 'LRP' } = services.find(({ state, goal }) => state === 'done' && goal !== 'completed') ?? {};

@@ -5,7 +5,6 @@ import type { AddressView } from '../../api/routes/address-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { interfaceSchema, publicIpSchema } from '../../model/public-address.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import { follow } from '../follow.ts';
@@ -84,11 +83,11 @@ async function add(cli: Cli, address: string, flags: AddFlags): Promise<number> 
   cli.note(`Added ${address}. Waiting until a host holds it.`);
   const view = await settled(cli, address);
   if (isData(cli)) await printData(cli, view);
-  for (const problem of view.problems) cli.warn(escapeText(problem));
+  for (const problem of view.problems) cli.warn(problem);
   const [holder, second] = view.holders;
   if (holder === undefined || second !== undefined) return 1;
   const others = view.standby.join(', ') || 'No other host';
-  cli.note(escapeText(`${holder.host} holds it on ${holder.interface}. ${others} can hold it next.`));
+  cli.note(`${holder.host} holds it on ${holder.interface}. ${others} can hold it next.`);
   return 0;
 }
 
@@ -122,7 +121,7 @@ async function list(cli: Cli): Promise<undefined> {
     nameOf: (row) => row.address,
     none: 'The cluster has no public address: skep address add ADDRESS',
   });
-  for (const problem of rows.flatMap((row) => row.problems)) cli.warn(escapeText(problem));
+  for (const problem of rows.flatMap((row) => row.problems)) cli.warn(problem);
 }
 
 async function remove(cli: Cli, address: string): Promise<number> {

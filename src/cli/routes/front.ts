@@ -5,7 +5,6 @@ import type { EdgeView } from '../../api/routes/edge-routes.ts';
 import { hostsText } from '../../api/routes/route-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import { settleEdge } from '../in-force.ts';
 import type { Host } from '../io.ts';
@@ -41,7 +40,7 @@ async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: Fro
   const { client, signal } = cli;
   if (off && proxyProtocol) throw new SkepError('InvalidRequest', 'name --off or --proxy-protocol, not both');
   const { rows, edge: before } = await client.call('listRoutes', { query: {} }, { signal });
-  if (!off) await confirm(cli, escapeText(question(before, proxyProtocol)));
+  if (!off) await confirm(cli, question(before, proxyProtocol));
   else if (before.front !== undefined && rows.length > 0)
     await confirm(cli, 'Where the old proxy still runs, it gets the clients of all routes too. Continue?');
   const front = off ? null : { ...(proxyProtocol && { proxyProtocol }) };
@@ -51,7 +50,7 @@ async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: Fro
     off ? { revokes: before.front !== undefined } : { routes },
   );
   if (isData(cli)) await printData(cli, settled.edge);
-  if (settled.lacks.length === 0) cli.note(escapeText(outcome(settled.edge)));
+  if (settled.lacks.length === 0) cli.note(outcome(settled.edge));
   return tellEdge(cli, settled);
 }
 

@@ -4,12 +4,11 @@ import { certificateText } from '../../api/routes/certificate-view.ts';
 import type { RouteList } from '../../api/routes/edge-routes.ts';
 import { edgeProblems, hostsText, settingsOf, targetsText, typedName } from '../../api/routes/route-text.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { type SettledEdge, settleEdge, tellLacks } from '../in-force.ts';
 
 export function warnAll(cli: Cli, lines: readonly string[]): void {
-  for (const line of lines) cli.warn(escapeText(line));
+  for (const line of lines) cli.warn(line);
 }
 
 /** Faults that do not concern the change are warnings. Returns the exit status. */
@@ -27,7 +26,7 @@ export async function tellRoute(
   const settled = await settleEdge(cli, (routes) => ({ routes, revokes }), { name });
   const [route] = settled.rows;
   if (route !== undefined && settled.lacks.length === 0)
-    cli.note(escapeText(`${[`${name} routes to ${targetsText(route)}`, ...settingsOf(route)].join('; ')}.`));
+    cli.note(`${[`${name} routes to ${targetsText(route)}`, ...settingsOf(route)].join('; ')}.`);
   const code = tellEdge(cli, settled);
   const working = settled.edge.hosts.filter(
     ({ state, problem }) => state === 'current' || problem === undefined,
@@ -35,9 +34,7 @@ export async function tellRoute(
   if (route === undefined || code !== exitCodes.done || working.length === 0) return { code, route };
   if (route.problem !== undefined) warnAll(cli, [`But ${route.problem}.`]);
   if (route.certificate !== undefined)
-    cli.note(escapeText(`Its certificate ${certificateText(route.certificate, cli.io.clock.now())}.`));
-  cli.note(
-    escapeText(`Edge hosts: ${hostsText(working)}. To check the whole way: skep why ${typedName(name)}`),
-  );
+    cli.note(`Its certificate ${certificateText(route.certificate, cli.io.clock.now())}.`);
+  cli.note(`Edge hosts: ${hostsText(working)}. To check the whole way: skep why ${typedName(name)}`);
   return { code, route };
 }

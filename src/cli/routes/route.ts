@@ -7,7 +7,6 @@ import { guardsOthers } from '../../api/status/in-force.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { isGuarded } from '../../model/route.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import { edgeInForce, type SettledEdge, settleEdge } from '../in-force.ts';
@@ -119,7 +118,7 @@ async function tell(cli: Cli, saving: Promise<RouteOutput<'addRoute'>>, revokes:
   const all =
     !revokes && isGuarded(route) ? (await cli.client.call('listRoutes', { query: {} }, cli)).rows : [];
   const now = await tellRoute(cli, route.name, revokes || guardsOthers(route, all));
-  if (cli.format === 'name') cli.print(escapeText(route.name));
+  if (cli.format === 'name') cli.print(route.name);
   if (isData(cli)) await printData(cli, now.route);
   return now.code;
 }
@@ -140,10 +139,10 @@ async function remove(cli: Cli, names: readonly string[]): Promise<number> {
   );
   const routes = new Map(lists.flatMap(({ rows }) => rows.map((route) => [route.name, route] as const)));
   const all = [...routes.values()].map((route) => `${route.name} (to ${targetsText(route)})`);
-  await confirm(cli, escapeText(`Remove ${all.join(', ')}?`));
+  await confirm(cli, `Remove ${all.join(', ')}?`);
   for (const name of routes.keys()) {
     await client.call('removeRoute', { query: { name } }, { signal });
-    cli.note(escapeText(`The route ${name} has been removed.`));
+    cli.note(`The route ${name} has been removed.`);
   }
   return await edgeInForce(cli, { revokes: true });
 }
@@ -182,8 +181,7 @@ async function chooseEdge(cli: Cli, named: string[], { servers, proxyFrom }: Edg
     const stays = hosts === undefined || rows.length === 0 || (hosts === null && before.areServers);
     const leaving = stays ? [] : before.hosts.map(({ cellId }) => cellId).filter((id) => !named.includes(id));
     const where = hosts === null ? 'hosts that are no servers' : leaving.join(', ');
-    if (leaving.length > 0)
-      await confirm(cli, escapeText(`Routes will no longer answer at ${where}. Continue?`));
+    if (leaving.length > 0) await confirm(cli, `Routes will no longer answer at ${where}. Continue?`);
     const body = { hosts, proxyFrom: proxyFrom === false ? [] : proxyFrom };
     warnAll(cli, (await client.call('setEdge', { body }, { signal })).notes);
     settled = await settleEdge(cli, (routes) => ({ routes, revokes: proxyFrom !== undefined }));
@@ -191,7 +189,7 @@ async function chooseEdge(cli: Cli, named: string[], { servers, proxyFrom }: Edg
   const { edge } = settled;
   const lines = cli.format === 'name' ? edge.hosts.map(({ cellId }) => cellId) : edgeLines(edge);
   if (isData(cli)) await printData(cli, edge);
-  else for (const line of lines) cli.print(escapeText(line));
+  else for (const line of lines) cli.print(line);
   if (edge.areServers && edge.hosts.length > 0)
     cli.note('The edge hosts are the servers, and change with them. To choose: skep route edge HOST…');
   return tellEdge(cli, settled);

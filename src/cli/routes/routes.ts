@@ -17,7 +17,6 @@ import {
 } from '../../api/routes/route-text.ts';
 import { membersOf } from '../applications/members.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -80,9 +79,10 @@ async function list(cli: Cli, name: string | undefined, { lrp: guid, app }: Flag
       nameOf: (part) => part.name,
       none,
     });
-    cli.print(`\nOptions: ${escapeText(settingsOf(first).join('; ') || 'none')}`);
+    cli.print('');
+    cli.print(`Options: ${settingsOf(first).join('; ') || 'none'}`);
   }
-  for (const line of ['', ...edgeLines(edge)]) cli.note(escapeText(line));
+  for (const line of ['', ...edgeLines(edge)]) cli.note(line);
   warnAll(cli, edgeProblems(edge));
   // Without metrics, all routes have the problem of the edge hosts.
   warnAll(

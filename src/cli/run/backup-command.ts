@@ -16,7 +16,6 @@ import { namesText } from '../../daemon/core/sealed-values.ts';
 import { verifyBackup, writeBackupFile } from '../../store/backup-file.ts';
 import { nowCommand, offCommand, showCommand } from '../backups/commands.ts';
 import { type Cli, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import { type Column } from '../core/table.ts';
 import { whileAnswering } from '../feeds.ts';
@@ -72,9 +71,7 @@ async function saveThere(cli: Cli): Promise<number> {
     cli.client.call('saveBackup', {}, { signal, deadlineMs: saveDeadlineMs }),
   );
   if (cli.format === 'table') {
-    cli.print(
-      escapeText(`${plural(saved.records ?? 0, 'record')}, ${formatBytes(saved.bytes)}: ${saved.path}`),
-    );
+    cli.print(`${plural(saved.records ?? 0, 'record')}, ${formatBytes(saved.bytes)}: ${saved.path}`);
   } else await printData(cli, saved);
   if (saved.needsServerKey === true) cli.warn(noPassphrase);
   return 0;
@@ -113,8 +110,7 @@ function warnOfSecrets(cli: Cli, secrets: BackupSecrets | undefined): void {
   const closed = secrets === undefined ? [] : secretsNeedingServerKey(secrets);
   if (closed.length === 0) return;
   if (secrets?.ring.passphrase === undefined) cli.warn(noPassphrase);
-  else
-    cli.warn(`skep: the passphrase does not open ${escapeText(namesText(closed))}. To see why: skep doctor`);
+  else cli.warn(`skep: the passphrase does not open ${namesText(closed)}. To see why: skep doctor`);
 }
 
 function listCommand(host: Host): Command {
@@ -129,7 +125,7 @@ function listCommand(host: Host): Command {
           columns: columns(cli.io.clock.now()),
           rows,
           nameOf: ({ name }) => name,
-          none: `server ${escapeText(server)} has no backup yet. It makes the first one within minutes. To make one now: skep backup save`,
+          none: `server ${server} has no backup yet. It makes the first one within minutes. To make one now: skep backup save`,
         });
         return 0;
       }),
@@ -169,16 +165,14 @@ async function verify(cli: Cli, file: string, flags: PassphraseFlags): Promise<n
   else {
     const now = cli.io.clock.now();
     cli.print(`complete: ${formatBytes(bytes)}, ${plural(trailer.records, 'record')}`);
-    cli.print(
-      `cluster   ${escapeText(header.clusterId)}, written by ${escapeText(header.server)}, skep ${escapeText(header.version)}`,
-    );
+    cli.print(`cluster   ${header.clusterId}, written by ${header.server}, skep ${header.version}`);
     cli.print(
       `made      ${new Date(header.at).toISOString()}, ${formatAge(header.at, now)} ago, revision ${header.revision}`,
     );
     for (const [kind, count] of Object.entries(trailer.counts))
-      cli.print(`${String(count).padStart(9)} ${escapeText(kind)}`);
+      cli.print(`${String(count).padStart(9)} ${kind}`);
   }
-  for (const { key, reason } of corrupt) cli.warn(`skep: cannot be read: ${escapeText(`${key}: ${reason}`)}`);
+  for (const { key, reason } of corrupt) cli.warn(`skep: cannot be read: ${key}: ${reason}`);
   await verifySecrets(cli, await secretsIn(backup), flags);
   return corrupt.length === 0 ? 0 : 1;
 }
@@ -263,9 +257,9 @@ function removeCommand(host: Host): Command {
     .argument('<name>', "as 'skep backup ls' shows it")
     .action((name: string) =>
       runCli(host, command, async (cli) => {
-        await confirm(cli, `Remove the backup ${escapeText(name)}?`);
+        await confirm(cli, `Remove the backup ${name}?`);
         await cli.client.call('removeBackup', { params: { name } }, { signal: cli.signal });
-        cli.note(`${escapeText(name)} is removed.`);
+        cli.note(`${name} is removed.`);
         return 0;
       }),
     );

@@ -5,7 +5,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { lockOf } from '../../base/node/sealing.ts';
 import { backUpNow } from '../backups/commands.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -43,9 +42,7 @@ async function set(cli: Cli, flags: PassphraseFlags): Promise<number | undefined
     return undefined;
   }
   cli.note(
-    escapeText(
-      `From now on it opens ${target}. The secrets in earlier backups still need the old one, so keep that too.`,
-    ),
+    `From now on it opens ${target}. The secrets in earlier backups still need the old one, so keep that too.`,
   );
   return await backUpNow(cli, {});
 }

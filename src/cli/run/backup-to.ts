@@ -8,7 +8,6 @@ import { parseTarget, targetKey } from '../../model/backup-target.ts';
 import { backUpNow, nextText } from '../backups/commands.ts';
 import { planLines, recoverySheet } from '../backups/texts.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -66,11 +65,11 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   const { schedule, keep, takeOver, pauseLimit: pauseLimitMs } = flags;
   // Standard output has either data or text.
   const tell = (lines: readonly string[]): void => {
-    for (const line of lines) (isData(cli) ? cli.warn : cli.print)(escapeText(line));
+    for (const line of lines) (isData(cli) ? cli.warn : cli.print)(line);
   };
   tell(planLines(target, plan, takeOver === true));
   if (flags.plan) return isData(cli) ? await printData(cli, plan).then(() => undefined) : undefined;
-  await confirm(cli, `Back the cluster up to ${escapeText(target)}?`);
+  await confirm(cli, `Back the cluster up to ${target}?`);
   const passphrase = await passphraseFor(cli, plan, flags);
   const timeZone = flags.timeZone ?? (old ? undefined : new Intl.DateTimeFormat().resolvedOptions().timeZone);
   const body = { ...place, schedule, timeZone, keep, pauseLimitMs, takeOver, passphrase };

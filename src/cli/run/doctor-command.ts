@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import type { Check, CheckLevel } from '../../api/status/doctor-shapes.ts';
 import { plural } from '../../base/core/text.ts';
 import { type Cli, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
+import { escapeText, painted } from '../core/escape.ts';
 import type { Colour } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -86,9 +86,9 @@ function printGroups(cli: Cli, { groups }: Examination, counts: Counts): void {
     const shown = name.startsWith('cell ') ? checks.filter(({ verdict }) => verdict !== 'ok') : checks;
     const hidden = checks.length - shown.length;
     const note = hidden === 0 ? '' : `  ${hidden} ok`;
-    cli.print(`${cli.paint('bold', escapeText(name))}${note}`);
+    cli.print(painted(`${cli.paint('bold', escapeText(name))}${note}`));
     const width = Math.max(0, ...shown.map(({ id }) => id.length));
-    for (const found of shown) for (const line of linesOf(cli, found, width)) cli.print(line);
+    for (const found of shown) for (const line of linesOf(cli, found, width)) cli.print(painted(line));
   }
   const { ok, warn, bad, unknown } = counts;
   const rest = unknown === 0 ? '' : `, ${unknown} could not be checked`;

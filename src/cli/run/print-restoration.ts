@@ -7,7 +7,6 @@ import type { Restoration } from '../../daemon/restore.ts';
 import { withPort } from '../../model/address.ts';
 import { serversRejoinMs } from '../../model/quorum.ts';
 import { type Cli, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 
 interface RejoinOptions {
@@ -31,7 +30,7 @@ export function rejoinLines({ config, others }: RejoinOptions): string[] {
   return [
     ...start,
     '',
-    `Then type this on ${others.map((name) => escapeText(name)).join(', ')}, one host after the other, if it should be a server again:`,
+    `Then type this on ${others.join(', ')}, one host after the other, if it should be a server again:`,
     '  systemctl stop skep',
     `  mv ${config.dataDir}/etcd ${config.dataDir}/etcd.old`,
     `  # in /etc/skep/agent.yaml:  join: [${api}]`,
@@ -61,9 +60,9 @@ export async function printRestoration(cli: Cli, config: AgentConfig, done: Rest
   cli.print(
     `${plural(records, 'record')} restored${onPurpose(leftOut)}. The state is ${age} old (revision ${backup.header.revision}).`,
   );
-  for (const { key, reason } of skipped) cli.print(`left out: ${escapeText(`${key}: ${reason}`)}`);
+  for (const { key, reason } of skipped) cli.print(`left out: ${key}: ${reason}`);
   if (unreadable.length > 0) {
-    cli.print(`This host has no key for ${escapeText(namesText(unreadable))}.`);
+    cli.print(`This host has no key for ${namesText(unreadable)}.`);
     cli.print(`New containers that need them cannot start. Set them again: ${howToSetAgain}`);
   }
   if (movedTo !== undefined) cli.print(`The old store is now in ${movedTo}`);

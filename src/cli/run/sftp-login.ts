@@ -6,7 +6,6 @@ import { shellWord } from '../../base/core/text.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { BackupTarget } from '../../model/backup-target.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { askFor, mayAsk } from '../prompt.ts';
 import type { KeyFlags } from '../volumes/backup-flags.ts';
 
@@ -57,7 +56,7 @@ async function confirmedHostKey(cli: Cli, { host, port }: Sftp, folder: string):
   const lines = scanned.split('\n').filter((line) => /^[^#\s]\S* (ssh|ecdsa)-/.test(line));
   if (lines.length === 0) throw new SkepError('Unavailable', `${host} shows no host key on port ${port}`);
   cli.warn(`${host} shows these host keys:`);
-  for (const line of lines) cli.warn(escapeText(`  ${fingerprintOf(line)}`));
+  for (const line of lines) cli.warn(`  ${fingerprintOf(line)}`);
   cli.warn('To compare them, type on that server: for f in /etc/ssh/*.pub; do ssh-keygen -lf $f; done');
   if (!/^y(es)?$/i.test(await askFor(cli, 'Are they the same? [y/N]', '--host-key')))
     throw new SkepError('Cancelled', 'nothing was changed');
@@ -66,19 +65,11 @@ async function confirmedHostKey(cli: Cli, { host, port }: Sftp, folder: string):
 }
 
 async function offerKey(cli: Cli, { user, host, port }: Sftp, file: string): Promise<void> {
-  if (cli.io.exists(file)) return cli.note(escapeText(`The SSH key is ${file}.`));
+  if (cli.io.exists(file)) return cli.note(`The SSH key is ${file}.`);
   await openSsh(cli, 'ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', 'skep-backup', '-f', file]);
-  cli.warn(
-    escapeText(
-      `Skep has made the SSH key ${file}. Add this line to .ssh/authorized_keys of ${user} on ${host}:`,
-    ),
-  );
-  cli.warn(escapeText(`  restrict ${cli.io.readFile(`${file}.pub`).trim()}`));
-  cli.warn(
-    escapeText(
-      `Or type in another terminal: ssh-copy-id -s -p ${port} -i ${shellWord(file)} ${user}@${host}`,
-    ),
-  );
+  cli.warn(`Skep has made the SSH key ${file}. Add this line to .ssh/authorized_keys of ${user} on ${host}:`);
+  cli.warn(`  restrict ${cli.io.readFile(`${file}.pub`).trim()}`);
+  cli.warn(`Or type in another terminal: ssh-copy-id -s -p ${port} -i ${shellWord(file)} ${user}@${host}`);
   if (mayAsk(cli)) await askFor(cli, 'Press Enter when that is done.', '--ssh-key');
   else
     throw new SkepError('InvalidRequest', `${host} does not know the new key yet`, {

@@ -6,6 +6,7 @@ import { keymapOf } from '../../tui/core/keymap.ts';
 import { themeNames } from '../../tui/core/screen/palettes.ts';
 import { operatorFiles } from '../../tui/operator-files.ts';
 import { type Cli, isData, runCli } from '../cli.ts';
+import { verbatim } from '../core/escape.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import type { Verb } from '../verbs.ts';
@@ -69,7 +70,8 @@ async function open(cli: Cli, verbs: readonly Verb[], flags: Flags): Promise<num
   const problems = [problem, ...keyed.problems].filter((text) => text !== '');
   if (flags.printKeymap === true) {
     for (const text of problems) cli.warn(text);
-    cli.print(stringify(Object.fromEntries(actionIds.map((id) => [id, keyed.keymap.keysOf(id)]))).trimEnd());
+    const keys = Object.fromEntries(actionIds.map((id) => [id, keyed.keymap.keysOf(id)]));
+    cli.print(verbatim(stringify(keys).trimEnd()));
     return 0;
   }
   const { runUi } = await import('./ui.ts');

@@ -3,7 +3,6 @@
 import { endedJobText } from '../../api/schedules/schedule-text.ts';
 import { allPages } from '../../client/pages.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 
 /** @param isStopped gets the name of an instance, such as `db/0` */
 export async function warnOfJobsInside(
@@ -16,6 +15,6 @@ export async function warnOfJobsInside(
   ).catch(() => []);
   for (const task of tasks) {
     const text = task.inside && isStopped(task.inside.instance) ? endedJobText(task) : undefined;
-    if (text !== undefined) cli.warn(`Warning: ${escapeText(text)}`);
+    if (text !== undefined) cli.warn(`Warning: ${text}`);
   }
 }

@@ -16,7 +16,6 @@ import {
 import { SkepError } from '../../base/core/errors.ts';
 import { membersOf } from '../applications/members.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatDuration } from '../core/format.ts';
 import { type Column, renderTable } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
@@ -36,7 +35,7 @@ export async function printChanged(cli: Cli, schedule: ScheduleView, done: strin
   const rest =
     next.length > 0 ? `Next runs (${timeZone}): ${times}` : `To continue: skep schedule resume ${name}`;
   cli.note(`${name} ${done}${next.length === 0 && done !== 'is paused' ? ', and paused' : ''}. ${rest}`);
-  if (obstacle !== undefined) cli.warn(`${name} cannot run now: ${escapeText(obstacle)}`);
+  if (obstacle !== undefined) cli.warn(`${name} cannot run now: ${obstacle}`);
 }
 
 const listColumns: readonly Column<ScheduleView>[] = [
@@ -107,9 +106,7 @@ function scheduleLines(schedule: ScheduleView, now: number): string[] {
     ['Next', next.map((at) => timeIn(timeZone, at)).join(', ') || undefined],
     ['Cannot run', schedule.obstacle],
   ];
-  const lines = facts.flatMap(([title, text]) =>
-    text === undefined ? [] : `${title.padEnd(11)} ${escapeText(text)}`,
-  );
+  const lines = facts.flatMap(([title, text]) => (text === undefined ? [] : `${title.padEnd(11)} ${text}`));
   if (runs.length === 0) return [...lines, '', 'It has not run yet.'];
   const columns: Column<RunView>[] = [
     { title: 'RUN', cell: (run) => slotsText(timeZone, run) },

@@ -204,7 +204,7 @@ async function history(cli: Cli, id: SecretId): Promise<undefined> {
     none: 'No versions.',
   });
   const behind = secret.users.filter(({ state }) => state === 'behind');
-  for (const line of behind.flatMap((user) => behindLines(id, user))) cli.note(escapeText(line));
+  for (const line of behind.flatMap((user) => behindLines(id, user))) cli.note(line);
 }
 
 function removeCommand(host: Host, kind: SecretKind): Command {

@@ -4,7 +4,6 @@ import { behindLines } from '../../api/secrets/secret-text.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type SecretId, secretText } from '../../model/secret-use.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { follow } from '../follow.ts';
 import { watchUpdate } from '../updates/watch.ts';
@@ -37,7 +36,7 @@ export async function store(
   else if (isNew) cli.print(`${secretText(id)}: version ${version} is stored`);
   else cli.print(`${secretText(id)}: version ${version} has this value already, so nothing was changed`);
   const { users } = await findSecret(cli, id);
-  for (const { warning } of isNew ? users : []) if (warning) cli.warn(`Warning: ${escapeText(warning)}`);
+  for (const { warning } of isNew ? users : []) if (warning) cli.warn(`Warning: ${warning}`);
   if (!isNew || !update) {
     for (const user of users) if (user.state === 'behind') tell(cli, id, user);
     return exitCodes.done;
@@ -78,7 +77,7 @@ async function reach(cli: Cli, id: SecretId, guid: string): Promise<number> {
 function tell(cli: Cli, id: SecretId, user: SecretUserView): number {
   const { guid, state } = user;
   if (state === 'behind') {
-    for (const line of behindLines(id, user)) cli.warn(escapeText(line));
+    for (const line of behindLines(id, user)) cli.warn(line);
     return exitCodes.failed;
   }
   const watch = `To watch it: skep update --watch ${guid}`;
@@ -89,7 +88,7 @@ function tell(cli: Cli, id: SecretId, user: SecretUserView): number {
     updating: `${guid} gets an update. ${watch}`,
     queued:
       user.why !== undefined
-        ? `${guid} gets it for its next run, because ${escapeText(user.why)}.`
+        ? `${guid} gets it for its next run, because ${user.why}.`
         : `${guid} gets it after the update or restart in progress. ${watch}`,
     task: `Task ${guid} keeps the version that it began with.`,
   };

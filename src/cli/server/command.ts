@@ -9,7 +9,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import { didYouMean } from '../../base/core/words.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import { parseDurationMs, parseOneOf } from '../core/quantity.ts';
 import type { Column } from '../core/table.ts';
@@ -60,7 +59,7 @@ async function list(cli: Cli): Promise<undefined> {
     none: 'No servers.',
   });
   if (cli.flags.quiet === true) return;
-  for (const line of linesOf(servers)) cli.print(escapeText(line));
+  for (const line of linesOf(servers)) cli.print(line);
 }
 
 const columnsAt = (now: number): Column<ServerRow>[] => [
@@ -165,7 +164,7 @@ async function remove(cli: Cli, name: string, force: boolean): Promise<number> {
   const { client, signal } = cli;
   const { rows } = await client.call('listServers', {}, { signal });
   requireServer(name, rows);
-  await confirm(cli, `Remove server ${escapeText(name)}?`);
+  await confirm(cli, `Remove server ${name}?`);
   const { change } = await client.call(
     'removeServer',
     { params: { server: name }, body: { force } },

@@ -6,7 +6,6 @@ import type { Defragmented } from '../../api/auth/server-shapes.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
@@ -55,4 +54,4 @@ async function everyServer({ client, signal }: Cli): Promise<string[]> {
 }
 
 const lineOf = ({ server, beforeBytes, afterBytes }: Defragmented): string =>
-  `${escapeText(server)}: ${formatBytes(beforeBytes)} before, ${formatBytes(afterBytes)} now`;
+  `${server}: ${formatBytes(beforeBytes)} before, ${formatBytes(afterBytes)} now`;

@@ -4,7 +4,6 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { QuorumChange } from '../../model/quorum.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { follow, whenChanged } from '../follow.ts';
 import { deadAfterMs, dueRestarts, silentBefore } from './restarts.ts';
@@ -27,7 +26,7 @@ interface Progress {
 export async function followChange(cli: Cli, change: QuorumChange): Promise<number> {
   const { client, signal } = cli;
   const { kind, server, at } = change;
-  cli.note(`${kind === 'add' ? 'Adding' : 'Removing'} ${escapeText(server)}; skep server ls shows it too.`);
+  cli.note(`${kind === 'add' ? 'Adding' : 'Removing'} ${server}; skep server ls shows it too.`);
   // The record may name the next change before the restarts are over.
   let result: Result | undefined;
   const ask = async (): Promise<Progress> => {
@@ -55,10 +54,10 @@ export async function followChange(cli: Cli, change: QuorumChange): Promise<numb
     everyMs: lookEveryMs,
     ask,
     isDone: (now) => now.isOver === true || now.silence !== undefined,
-    news: whenChanged(({ why }) => (why === undefined ? '' : escapeText(`${server}: ${why}`))),
+    news: whenChanged(({ why }) => (why === undefined ? '' : `${server}: ${why}`)),
   });
   if (result !== undefined) return await ended(cli, result);
-  cli.warn(`This server no longer answers (${escapeText(silence)}).`);
+  cli.warn(`This server no longer answers (${silence}).`);
   cli.warn('To see the result, ask another server: skep --server HOST:7400 server ls');
   return exitCodes.done;
 }
@@ -83,10 +82,6 @@ async function ended(cli: Cli, last: Result): Promise<number> {
       hint: 'skep events; skep server ls',
     });
   }
-  cli.note(
-    kind === 'add'
-      ? `${escapeText(server)} is now a server.`
-      : `${escapeText(server)} is no longer a server.`,
-  );
+  cli.note(kind === 'add' ? `${server} is now a server.` : `${server} is no longer a server.`);
   return exitCodes.done;
 }

@@ -4,7 +4,6 @@ import { linesText } from '../../api/sinks/sink-text.ts';
 import { parseSinkUrl } from '../../api/sinks/sink-url.ts';
 import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect, inFlags } from '../lrps/spec-flags.ts';
@@ -61,8 +60,8 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   const { isTls, login } = parseSinkUrl(url, { tenant, ca });
   const body = { name, url, tenant, ca, applications, replace };
   const { sink, notes } = await inFlags(cli.client.call('addSink', { body }, { signal: cli.signal }));
-  cli.note(escapeText(`Sink ${sink.name} (${sink.shown}) gets ${linesText(sink.applications)}.`));
-  for (const note of notes) cli.warn(escapeText(`Note: ${note}.`));
+  cli.note(`Sink ${sink.name} (${sink.shown}) gets ${linesText(sink.applications)}.`);
+  for (const note of notes) cli.warn(`Note: ${note}.`);
   if (login !== undefined && !isTls) cli.warn('Without TLS, everybody on the way can read the login.');
   if (sink.kind === 'syslog') {
     cli.note('After a broken connection it gets the lines of the last 30 s again, so lines may come twice.');

@@ -1,7 +1,6 @@
 /** `skep sink`: where the lines of the logs go. */
 import { Command } from 'commander';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -48,8 +47,8 @@ async function remove(cli: Cli, name: string): Promise<undefined> {
     ? ', and not send the lines that wait'
     : '';
   // The server refuses an unknown name.
-  if (sink !== undefined) await confirm(cli, escapeText(`Remove sink ${name} (${sink.shown})${waiting}?`));
+  if (sink !== undefined) await confirm(cli, `Remove sink ${name} (${sink.shown})${waiting}?`);
   const { revision } = await client.call('removeSink', { params: { name } }, { signal });
   if (isData(cli)) await printData(cli, { name, revision });
-  cli.note(escapeText(`Sink ${name} is removed.`));
+  cli.note(`Sink ${name} is removed.`);
 }

@@ -5,7 +5,6 @@ import { cellsText, linesText, lossesOf, olderText } from '../../api/sinks/sink-
 import { someOf } from '../../base/core/text.ts';
 import { calmSpan } from '../../base/core/words.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
@@ -76,5 +75,5 @@ async function list(cli: Cli): Promise<undefined> {
   const now = cli.io.clock.now();
   const none = 'There is no sink. To add one: skep sink add URL';
   await printListing(cli, { columns: columnsAt(now), rows: answer.sinks, nameOf: (row) => row.name, none });
-  for (const note of answer.sinks.flatMap((sink) => notesOf(sink, now))) cli.warn(escapeText(note));
+  for (const note of answer.sinks.flatMap((sink) => notesOf(sink, now))) cli.warn(note);
 }

@@ -4,7 +4,6 @@ import type { RouteOutput } from '../../api/endpoints.ts';
 import { cellsText } from '../../api/sinks/sink-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
@@ -35,10 +34,10 @@ export const hasPassed = ({ cells }: TestResult): boolean =>
 
 export async function sendTest(cli: Cli, name: string): Promise<TestResult> {
   const result = await cli.client.call('testSink', { params: { name } }, { signal: cli.signal });
-  if (result.cells.length === 0) cli.warn(escapeText(`No cell is present, so nobody could test ${name}.`));
+  if (result.cells.length === 0) cli.warn(`No cell is present, so nobody could test ${name}.`);
   for (const [failure, cells] of Map.groupBy(result.cells, (cell) => cell.failure)) {
-    if (failure === undefined) cli.note(escapeText(`${name} accepted the test from ${cellsText(cells)}.`));
-    else cli.warn(escapeText(`The test of ${name} from ${cellsText(cells)} failed: ${failure}`));
+    if (failure === undefined) cli.note(`${name} accepted the test from ${cellsText(cells)}.`);
+    else cli.warn(`The test of ${name} from ${cellsText(cells)} failed: ${failure}`);
   }
   return result;
 }

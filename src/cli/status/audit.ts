@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import type { EventRow } from '../../client/feeds.ts';
 import { retried } from '../../client/retry.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { type Line, verbatim } from '../core/escape.ts';
 import { eventLine } from '../core/prose.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { retryOf } from '../feeds.ts';
@@ -76,8 +77,8 @@ async function audit(cli: Cli, flags: Flags): Promise<undefined> {
   return undefined;
 }
 
-function lineOf(cli: Cli, event: EventRow, flags: Flags): string {
-  if (cli.format === 'jsonl') return JSON.stringify(event);
+function lineOf(cli: Cli, event: EventRow, flags: Flags): Line {
+  if (cli.format === 'jsonl') return verbatim(JSON.stringify(event));
   if (cli.format === 'name') return event.id;
   return eventLine(event, flags.utc === true ? undefined : cli.io.offsetMinutes(event.at));
 }

@@ -7,7 +7,7 @@ import type { ClusterEvent } from '../../model/event.ts';
 import { sourceOf } from '../../model/event-facts.ts';
 import { membersOf } from '../applications/members.ts';
 import { type Cli, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
+import { type Line, verbatim } from '../core/escape.ts';
 import { formatTime } from '../core/format.ts';
 import { parsePeriod } from '../core/period.ts';
 import { eventLine } from '../core/prose.ts';
@@ -91,7 +91,7 @@ async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): 
   const show = (event: Row): void => void (isShown(event) && cli.print(formatEvent(cli, event, flags)));
   for (const event of ordered) show(event);
   if (ordered.length === 0 && flags.request !== undefined)
-    cli.note(`No event that is kept has the request ${escapeText(flags.request)}.`);
+    cli.note(`No event that is kept has the request ${flags.request}.`);
   else if (ordered.length === 0 && flags.follow !== true) {
     cli.note(noneText(subject ?? flags.app, flags));
   }
@@ -139,15 +139,13 @@ async function readEvents(
 }
 
 function noneText(subject: string | undefined, { since, until, cell }: Flags): string {
-  const about = escapeText(
-    `${subject === undefined ? '' : ` about ${subject}`}${cell === undefined ? '' : ` on ${cell}`}`,
-  );
+  const about = `${subject === undefined ? '' : ` about ${subject}`}${cell === undefined ? '' : ` on ${cell}`}`;
   if ((since ?? until) !== undefined) return `There are no events${about} in this period.`;
   return about === '' ? 'Nothing has happened yet.' : `There are no events${about}. Type the whole name.`;
 }
 
-function formatEvent(cli: Cli, event: Row, flags: Flags): string {
-  if (cli.format === 'jsonl') return JSON.stringify(event);
+function formatEvent(cli: Cli, event: Row, flags: Flags): Line {
+  if (cli.format === 'jsonl') return verbatim(JSON.stringify(event));
   if (cli.format === 'name') return event.id;
   return eventLine(event, flags.utc === true ? undefined : cli.io.offsetMinutes(event.at));
 }

@@ -1,6 +1,7 @@
 /** `skep status`: shows how the cluster is, problems first. */
 import { Command } from 'commander';
 import { isData, printData, runCli } from '../cli.ts';
+import { painted } from '../core/escape.ts';
 import { statusLines } from '../core/prose.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -21,7 +22,7 @@ export function statusCommand(host: Host): Command {
       runCli(host, command, async (cli) => {
         const status = await cli.client.call('status', {}, { signal: cli.signal });
         if (isData(cli)) await printData(cli, status);
-        else for (const line of statusLines(status, cli.io.clock.now(), cli.paint)) cli.print(line);
+        else for (const line of statusLines(status, cli.io.clock.now(), cli.paint)) cli.print(painted(line));
         return undefined;
       }),
     );

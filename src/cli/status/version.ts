@@ -1,7 +1,6 @@
 /** `skep version`: shows the version of this program and of the server. */
 import { Command } from 'commander';
 import { isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
@@ -22,10 +21,7 @@ export function versionCommand(host: Host): Command {
         if (!isData(cli)) cli.print(`skep    ${own}`);
         const server = await cli.client.call('version', {}, { signal: cli.signal });
         if (isData(cli)) await printData(cli, { version: own, server });
-        else
-          cli.print(
-            `server  ${escapeText(server.version)} (${escapeText(server.server)}, API ${server.api})`,
-          );
+        else cli.print(`server  ${server.version} (${server.server}, API ${server.api})`);
         if (server.version !== own) cli.note('The versions differ. Upgrade the older one soon.');
         return undefined;
       }),

@@ -6,7 +6,6 @@ import { openOrFail } from '../console/pick-instance.ts';
 import { ScreenFollower } from '../console/screen-follower.ts';
 import { tidyTerminal } from '../console/session.ts';
 import { joinConsole } from '../console/terminal.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { taskReason } from '../core/rows.ts';
 import { type End, watchTask } from './watch.ts';
@@ -63,7 +62,7 @@ async function connect(cli: Cli, { guid, tty }: Task, onOpened: () => void): Pro
 }
 
 function tellUnstarted(cli: Cli, { guid }: Task, end: End): number {
-  const reason = 'task' in end ? `: ${escapeText(taskReason(end.task))}` : '';
+  const reason = 'task' in end ? `: ${taskReason(end.task)}` : '';
   cli.warn(`${guid} did not start${end.kind === 'timeout' ? ' in time' : reason}`);
   if (end.kind === 'unplaced') return exitCodes.unplaced;
   return end.kind === 'timeout' ? exitCodes.timedOut : exitCodes.failed;

@@ -6,7 +6,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type LogListener, readLog } from '../../client/log-source.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Cli } from '../cli.ts';
-import { escapeLines, escapeLogLine, escapeText } from '../core/escape.ts';
+import { escapeLines, escapeLogLine } from '../core/escape.ts';
 import type { OutStream } from '../io.ts';
 import { logReader } from '../logs/log-flags.ts';
 
@@ -71,7 +71,7 @@ export class TaskOutput {
     } catch (error) {
       this.#hasGap = true;
       if (signal.aborted) return;
-      const reason = escapeText(messageOf(error));
+      const reason = messageOf(error);
       this.#cli.warn(
         `Some output of ${this.#guid} is missing here: ${reason}. To see all: skep task logs ${this.#guid}`,
       );

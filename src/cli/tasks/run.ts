@@ -8,7 +8,6 @@ import { neverRan } from '../../model/crash-cause.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import type { Task } from '../../model/task.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { taskReason } from '../core/rows.ts';
@@ -180,13 +179,13 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
       if (!(error instanceof SkepError)) throw error;
       const { field = '', message, hint } = error;
       if (!['allowSecondCopy', 'allowBypass'].includes(field) || field in allowed) throw error;
-      cli.warn(escapeText(`Warning: ${message}.${field === 'allowBypass' ? ` Instead, ${hint}.` : ''}`));
+      cli.warn(`Warning: ${message}.${field === 'allowBypass' ? ` Instead, ${hint}.` : ''}`);
       await confirm(cli, 'Run it all the same?');
       return await desire({ ...allowed, [field]: true });
     });
   };
   const { task, notes } = await inFlags(desire({}));
-  for (const note of notes) cli.warn(`${task.guid}: ${escapeText(note)}`);
+  for (const note of notes) cli.warn(`${task.guid}: ${note}`);
   return task;
 }
 
@@ -242,7 +241,7 @@ export async function awaitTask(
       else options.output?.stop();
       return await tellEnd(cli, end.task, options.output !== undefined);
     case 'unplaced':
-      cli.warn(`${guid} cannot be placed: ${escapeText(taskReason(end.task))}`);
+      cli.warn(`${guid} cannot be placed: ${taskReason(end.task)}`);
       cli.warn(
         `Skep has accepted it and starts it as soon as there is room: skep why ${guid}. To take it back: skep task cancel ${guid}`,
       );
@@ -274,6 +273,6 @@ async function tellEnd(cli: Cli, task: Task, outputWasShown: boolean): Promise<n
     cli.note(`${task.guid} completed${where}`);
     return exitCodes.done;
   }
-  cli.warn(`${task.guid} failed: ${escapeText(taskReason(task))}${where}`);
+  cli.warn(`${task.guid} failed: ${taskReason(task)}${where}`);
   return task.exitCode !== undefined && task.exitCode > 0 ? task.exitCode : exitCodes.failed;
 }

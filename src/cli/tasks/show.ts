@@ -7,7 +7,7 @@ import { withSidecarName } from '../../model/sidecar-use.ts';
 import { shownUrl } from '../../model/step-tree.ts';
 import type { Task } from '../../model/task.ts';
 import { isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeLines, escapeText } from '../core/escape.ts';
+import { escapeLines } from '../core/escape.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import { taskColumns, taskReason, taskState } from '../core/rows.ts';
 import { withGlobals } from '../flags.ts';
@@ -146,10 +146,8 @@ function taskLines(task: Task, now: number): string[] {
       task.rejectionCount === 0 ? undefined : `${task.rejectionCount}, last: ${task.rejectionReason}`,
     ],
   ];
-  const lines = facts.flatMap(([title, text]) =>
-    text === undefined ? [] : [`${title.padEnd(12)} ${escapeText(text)}`],
-  );
+  const lines = facts.flatMap(([title, text]) => (text === undefined ? [] : [`${title.padEnd(12)} ${text}`]));
   if (task.result !== undefined && task.result !== '')
-    lines.push('Result', escapeLines(task.result.trimEnd()));
+    lines.push('Result', ...escapeLines(task.result.trimEnd()).split('\n'));
   return lines;
 }

@@ -4,7 +4,6 @@ import type { Timer } from '../../base/clock.ts';
 import { watchRows } from '../../client/retry.ts';
 import type { Task } from '../../model/task.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { taskReason, taskState } from '../core/rows.ts';
 import { followingRetry } from '../follow.ts';
 import { pullLine, settleMs } from '../lrps/progress.ts';
@@ -49,9 +48,7 @@ export async function watchTask(
     const state = `${guid} is ${taskState(task)}${task.cellId === undefined ? '' : ` on ${task.cellId}`}${step}`;
     const retried =
       task.rejectionReason && `${guid} could not start, and is tried again: ${task.rejectionReason}`;
-    const waiting = isHeld(task)
-      ? `${guid} waits: ${escapeText(taskReason(task))}`
-      : escapeText(retried ?? state);
+    const waiting = isHeld(task) ? `${guid} waits: ${taskReason(task)}` : (retried ?? state);
     const text = task.pulling === undefined ? waiting : pullLine(guid, task.cellId ?? '', task.pulling);
     if (isNews(text, told)) cli.note(text);
     told = text;

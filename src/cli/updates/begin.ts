@@ -6,7 +6,7 @@ import { savingText, startsWithoutText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
+import { painted } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { findLrp } from '../lookup.ts';
 import { awaitEveryCell } from '../lrps/await-every-cell.ts';
@@ -88,10 +88,10 @@ async function planOf(cli: Cli, guid: ProcessGuid, request: Body): Promise<Plan>
 const isNothing = ({ differences = [], moves, unplaced }: Plan): boolean =>
   [differences, moves, unplaced].every((list) => list.length === 0);
 
-function show(cli: Cli, guid: string, plan: Plan, print: (line: string) => void): void {
+function show(cli: Cli, guid: string, plan: Plan, print: Cli['print']): void {
   const { paint, flags, format } = cli;
   const options = { paint, headers: flags.headers, wide: format === 'wide' };
-  for (const line of updatePlanLines(guid, plan, options)) print(line);
+  for (const line of updatePlanLines(guid, plan, options)) print(painted(line));
 }
 
 async function ask(cli: Cli, guid: string, plan: Plan, flags: PolicyFlags): Promise<void> {
@@ -99,7 +99,7 @@ async function ask(cli: Cli, guid: string, plan: Plan, flags: PolicyFlags): Prom
   const question = unplaced.length === 0 ? `Update ${guid}?` : `This would fail. Update ${guid} anyway?`;
   if (deletes.length + startsWithout.length === 0 || flags.deleteData === true)
     return await confirm(cli, question);
-  if (startsWithout.length > 0) cli.warn(escapeText(startsWithoutText(guid, startsWithout)));
+  if (startsWithout.length > 0) cli.warn(startsWithoutText(guid, startsWithout));
   if (deletes.length > 0) {
     cli.warn(
       `This deletes the data of ${guid} in ${deletes.join(', ')}: the new instances start without it.`,

@@ -2,7 +2,6 @@
 import { Command } from 'commander';
 import { differencesOf, differenceText } from '../../api/updates/definition-diff.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import {
@@ -50,6 +49,6 @@ async function compare(cli: Cli, name: string, number?: number, other?: number):
     return;
   }
   cli.note(`${guid}, from definition ${before.number} to ${after.number}:`);
-  for (const one of differences) cli.print(escapeText(differenceText(one)));
+  for (const one of differences) cli.print(differenceText(one));
   if (differences.length === 0) cli.note('Both run the same.');
 }

@@ -9,7 +9,6 @@ import { instanceName } from '../../model/instance-name.ts';
 import { wholeApplication } from '../applications/here.ts';
 import { servicesOf } from '../applications/services-of.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { parseTarget } from '../core/target.ts';
@@ -150,7 +149,7 @@ async function begin(cli: Cli, body: RouteInput<'restart'>['body']) {
   const { client, signal } = cli;
   try {
     const { restarts, notes = [] } = await client.call('restart', { body }, { signal });
-    for (const note of notes) cli.warn(escapeText(`Warning: ${note}`));
+    for (const note of notes) cli.warn(`Warning: ${note}`);
     return restarts;
   } catch (error) {
     const isUnknown = error instanceof SkepError && error.code === 'ResourceNotFound';
@@ -215,7 +214,7 @@ async function tellEnd(cli: Cli, guid: string, ended: Rollout): Promise<number> 
     if (!isData(cli)) cli.print(`${guid}: ${done} of ${of} replaced`);
     return exitCodes.done;
   }
-  cli.warn(`${escapeText(problem.text)}: skep events ${guid}`);
+  cli.warn(`${problem.text}: skep events ${guid}`);
   cli.warn(`${guid}: ${done} of ${plural(of, 'instance')} replaced; the others stay as they are`);
   return codes[problem.code] ?? exitCodes.failed;
 }

@@ -5,7 +5,6 @@ import { type KindFlags, withKindFlags } from '../applications/find.ts';
 import { meantHere } from '../applications/here.ts';
 import { rollBackApplication } from '../applications/revisions.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -97,8 +96,8 @@ function tellTarget(cli: Cli, history: History, number: number): void {
       hint: `to see what it ran before: skep history ${guid}`,
     });
   }
-  const said = message === '' ? '' : `, "${escapeText(message)}"`;
+  const said = message === '' ? '' : `, "${message}"`;
   const age = formatAge(at, cli.io.clock.now());
-  cli.note(`Definition ${number} is ${age} old, by ${escapeText(by === '' ? 'nobody known' : by)}${said}.`);
-  if (failed !== undefined) cli.warn(`It failed before: ${escapeText(failed.text)}`);
+  cli.note(`Definition ${number} is ${age} old, by ${by === '' ? 'nobody known' : by}${said}.`);
+  if (failed !== undefined) cli.warn(`It failed before: ${failed.text}`);
 }

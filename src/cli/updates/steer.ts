@@ -5,7 +5,6 @@ import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
 import { skipsWatch, type UntilFlag } from './until-flag.ts';
@@ -63,7 +62,7 @@ export async function steer(
   requireWholeName(name, guid);
   const { client, signal } = cli;
   const { rollout, notes = [] } = await client.call('steerUpdate', { params: { guid, order } }, { signal });
-  for (const note of notes) cli.warn(escapeText(note));
+  for (const note of notes) cli.warn(note);
   if (order !== 'pause' && flags.detach !== true) {
     return await watchUpdate(cli, guid, {
       id: rollout.id,

@@ -19,7 +19,7 @@ const view = (change: Partial<RolloutView> = {}): RolloutView => ({
 });
 const news = (before: RolloutView | undefined, now: Partial<RolloutView>) =>
   updateNews('web', before, view(now), 1_000);
-const crashed = { code: 'crashed', index: 0, text: 'web/0 \u001b[31mcrashed' };
+const crashed = { code: 'crashed', index: 0, text: 'web/0 crashed' };
 
 describe('the lines of an update', () => {
   test('instances begin and end', () => {
@@ -45,7 +45,7 @@ describe('the lines of an update', () => {
     ]);
     const returning = { phase: 'returning', problem: crashed, turns: [0] };
     expect(news(view({ turns: [0, 1] }), returning)).toEqual([
-      'web rolls back to definition 1: web/0 ^[[31mcrashed',
+      'web rolls back to definition 1: web/0 crashed',
     ]);
     expect(news(view(returning), { ...returning, turns: [1], done: 2 })).toEqual([
       'web/0 is old again (2 of 3)',

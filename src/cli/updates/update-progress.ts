@@ -3,7 +3,6 @@ import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { preparingText } from '../../api/updates/rollout-text.ts';
 import { plural } from '../../base/core/text.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatDuration } from '../core/format.ts';
 
@@ -44,7 +43,7 @@ function phaseNews(guid: string, { phase, before, from, to, of, until, problem }
     }
     case 'returning': {
       const what = problem?.code === 'before' ? 'stays as it is' : `rolls back to definition ${from}`;
-      return [`${guid} ${what}: ${escapeText(problem?.text ?? 'somebody asked for it')}`];
+      return [`${guid} ${what}: ${problem?.text ?? 'somebody asked for it'}`];
     }
     default:
       return [];
@@ -73,8 +72,8 @@ export function updateOutcome(
 ): UpdateOutcome | undefined {
   const { phase, from, to, done, of, problem } = now;
   const steer = `To continue: skep update --continue ${guid}. To roll back to definition ${from}: skep update --abort ${guid}`;
-  const data = now.data === undefined ? [] : [`Warning: ${escapeText(now.data)}`];
-  const why = escapeText(problem?.text ?? 'an operator paused it');
+  const data = now.data === undefined ? [] : [`Warning: ${now.data}`];
+  const why = problem?.text ?? 'an operator paused it';
   if (phase === 'canary') {
     const result = `${guid}: ${done} of ${of} run definition ${to}, and the update waits for you`;
     return { exit: exitCodes.done, result, advice: [steer] };

@@ -9,7 +9,7 @@ import { plural } from '../../base/core/text.ts';
 import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
+import { escapeLines, escapeText, verbatim } from '../core/escape.ts';
 import { confirm } from '../prompt.ts';
 import { type HostOutcome, upgradeHost } from './host.ts';
 import type { HostAction, ReleaseFile } from './release-file.ts';
@@ -65,9 +65,7 @@ async function runOne(
   name: CellId,
   arch: string | undefined,
 ): Promise<HostOutcome> {
-  cli.note(
-    `${escapeText(name)}: ${{ install: 'upgrading', check: 'checking', rollback: 'rolling back' }[action]}`,
-  );
+  cli.note(`${name}: ${{ install: 'upgrading', check: 'checking', rollback: 'rolling back' }[action]}`);
   const file = files.find((each) => each.arch === arch);
   return await upgradeHost(cli, { name, action, version, file });
 }
@@ -89,7 +87,7 @@ async function allOrStop(
       cli.note(`${name} is well; ${ranOn} of ${plural(instances, 'instance')} ran on`);
     } else {
       problem ??= outcome.reason;
-      cli.warn(`${name}: ${messageOf(outcome.reason)}`);
+      cli.warn(verbatim(escapeLines(`${name}: ${messageOf(outcome.reason)}`)));
     }
   }
   if (problem === undefined) return outcomes.length;
@@ -158,10 +156,7 @@ function explain(cli: Cli, order: UpgradeOrder, { version, action }: ClusterUpgr
     cli.note(`${plural(order.done.length, 'host')} ${how} ${version} already: nothing to do there`);
   }
   for (const server of order.unreachable) {
-    cli.warn(
-      `server ${escapeText(server)} is not a cell. Upgrade it on that host: skep upgrade FILE --local`,
-    );
+    cli.warn(`server ${server} is not a cell. Upgrade it on that host: skep upgrade FILE --local`);
   }
-  for (const [at, step] of order.steps.entries())
-    cli.note(`step ${at + 1}: ${step.map(escapeText).join(', ')}`);
+  for (const [at, step] of order.steps.entries()) cli.note(`step ${at + 1}: ${step.join(', ')}`);
 }

@@ -6,7 +6,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { formatBefore } from '../../model/capabilities.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
@@ -48,7 +47,7 @@ const linesOf = (records: NewerRecords): string[] =>
   kinds.flatMap(([kind, title, ...text]) =>
     records[kind].length === 0
       ? []
-      : [`${title}: ${escapeText(records[kind].join(', '))}`, ...text.map((line) => `  ${line}`)],
+      : [`${title}: ${records[kind].join(', ')}`, ...text.map((line) => `  ${line}`)],
   );
 
 /** A server of 0.2.0 has only the route without a format. */

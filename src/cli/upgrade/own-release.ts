@@ -81,7 +81,7 @@ export async function withOwnRelease<T>(
       const program = await ownProgram(cli);
       const made: ReleaseFile[] = [];
       for (const one of etcds) {
-        const what = escapeText(`with etcd ${one.version} from ${one.from}`);
+        const what = `with etcd ${one.version} from ${one.from}`;
         cli.note(`Packing Skep ${program.version} for linux-${one.arch}, ${what}…`);
         const path = join(folder, `skep-${program.version}-linux-${one.arch}.run`);
         await writeDurably(path, (await makeRelease(cli, program, { etcd: one, key })).bytes);

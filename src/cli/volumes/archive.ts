@@ -16,7 +16,6 @@ import { runProgram } from '../../base/run-program.ts';
 import type { Socket } from '../../base/socket.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -38,7 +37,7 @@ function follow(cli: Cli, socket: Socket) {
   const from = incoming(socket, client.address, io.clock, silenceMaxMs);
   let [said, bytes, toldAt] = ['', 0, io.clock.monotonic()];
   const data = dataOf(from, (text) => {
-    if (text !== said) cli.note(escapeText(`The cell ${text}.`));
+    if (text !== said) cli.note(`The cell ${text}.`);
     said = text;
   });
   const count = (more: number): number => {
@@ -164,8 +163,7 @@ async function importFrom(
   try {
     const volume = await volumeIfAny(cli, id);
     const ifNew = volume === undefined || volume.isNew === true;
-    if (!ifNew)
-      await confirm(cli, `${escapeText(oldCopyText(volume))} Replace the data of ${volumeText(id)}?`);
+    if (!ifNew) await confirm(cli, `${oldCopyText(volume)} Replace the data of ${volumeText(id)}?`);
     const isImported = await upload(cli, { ...id, cell, ifNew, allowMissing }, async (write, signal) => {
       try {
         for await (const chunk of handle?.createReadStream({ signal }) ?? inputOf(cli, signal))

@@ -9,7 +9,6 @@ import { targetKey } from '../../model/backup-target.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { Backup } from '../../model/volume-backup.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import { whileAnswering } from '../feeds.ts';
@@ -102,7 +101,7 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
   if (flags.on) return await cover(cli, volume, true);
   const set = isSetting ? await setUp(cli, volume, flags) : undefined;
   for (const one of (set ? await findVolume(cli, text) : volume).problems)
-    if (one.isPartial === true) cli.warn(escapeText(`Warning: ${one.text}; ${one.hint}`));
+    if (one.isPartial === true) cli.warn(`Warning: ${one.text}; ${one.hint}`);
   await warnOfInner(cli, volume);
   if (set !== undefined && !flags.verify && (to === undefined || volume.isNew === true)) return undefined;
   const { jobId } = await client.call(
@@ -125,7 +124,7 @@ async function turnOff(cli: Cli, volume: VolumeView): Promise<undefined> {
     if (backup !== undefined) await confirm(cli, `Leave ${text} out of the backups of the cluster?`);
     return await cover(cli, volume, false);
   }
-  const kept = `The backups stay in ${escapeText(backup.target)}, but only your own copy of the password opens them.`;
+  const kept = `The backups stay in ${backup.target}, but only your own copy of the password opens them.`;
   await confirm(cli, `Make no more backups of ${text}, and forget the password? ${kept}`);
   await cli.client.call('removeVolumeBackup', { params: { domain, name } }, { signal: cli.signal });
   cli.note(`Skep makes no more backups of ${text}.`);
@@ -177,7 +176,7 @@ async function tellSettings(cli: Cli, text: string, set: RouteOutput<'setVolumeB
   const { backup, password, nextAt, warnings, proposal } = set;
   const next =
     nextAt === undefined ? 'There is no schedule' : `The next one is due at ${timeText(cli, nextAt)}`;
-  cli.note(escapeText(`The backups of ${text} go to ${backup.target}. ${next}.`));
+  cli.note(`The backups of ${text} go to ${backup.target}. ${next}.`);
   if (isData(cli)) await printData(cli, set);
   else if (password !== undefined) cli.print(`Password of the repository: ${password}`);
   if (password !== undefined) {
@@ -185,11 +184,11 @@ async function tellSettings(cli: Cli, text: string, set: RouteOutput<'setVolumeB
       'Skep shows the password only now. Keep it outside this cluster: without it and the cluster, the backups are lost.',
     );
   }
-  for (const warning of warnings) cli.warn(escapeText(`Warning: ${warning}.`));
+  for (const warning of warnings) cli.warn(`Warning: ${warning}.`);
   if (proposal === undefined || !isOther) return;
   const after = proposal.after === undefined ? '' : ` --after '${proposal.after}'`;
   cli.note('A database uses this volume. To put a dump of it into each backup too:');
-  cli.note(escapeText(`  skep volume backup ${text} --before '${proposal.before}'${after}`));
+  cli.note(`  skep volume backup ${text} --before '${proposal.before}'${after}`);
 }
 
 export function volumeBackupsCommand(host: Host): Command {
@@ -241,9 +240,7 @@ async function warnOfInner(cli: Cli, { domain, text, users }: VolumeView): Promi
     );
     if (inner !== undefined)
       cli.warn(
-        escapeText(
-          `Warning: The backups of ${text} lack ${inner.path} of ${inner.guid}: that is volume ${other.text}, which has no backups.`,
-        ),
+        `Warning: The backups of ${text} lack ${inner.path} of ${inner.guid}: that is volume ${other.text}, which has no backups.`,
       );
   }
 }

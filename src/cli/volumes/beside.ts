@@ -4,7 +4,6 @@ import { besideText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 
 type Beside = RouteOutput<'listDataBeside'>;
 
@@ -18,6 +17,6 @@ export async function warnOfDataBeside(cli: Cli, params: VolumeId, to: string): 
       throw error;
     });
   if (home === to) return [];
-  for (const row of rows) cli.warn(escapeText(`Warning: ${besideText(row)}`));
+  for (const row of rows) cli.warn(`Warning: ${besideText(row)}`);
   return rows;
 }

@@ -5,7 +5,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { JobEnd } from '../../model/volume-job.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import { follow } from '../follow.ts';
@@ -46,7 +45,7 @@ export async function followJob(cli: Cli, id: VolumeId, jobId: string): Promise<
       if (step === '' && clock.now() - job.since < repeatMs) return [];
       if (line === told.line || (step === told.step && at - told.at < repeatMs)) return [];
       told = { step, line, at };
-      return [`${text}: ${escapeText(line)}`];
+      return [`${text}: ${line}`];
     },
   });
   if (end !== undefined) return end;
@@ -73,10 +72,10 @@ async function cancel(cli: Cli, params: VolumeId): Promise<number> {
     { signal: cli.signal },
   );
   const end = await followJob(cli, params, job);
-  const subject = `The ${escapeText(text)} of ${volumeText(params)}`;
+  const subject = `The ${text} of ${volumeText(params)}`;
   if (isData(cli)) await printData(cli, end);
   else if (beginsEmpty) cli.print(`Volume ${volumeText(params)} begins empty. What mounts it may start now.`);
   else if (end.outcome === 'cancelled') cli.print(`${subject} is cancelled.`);
-  else cli.print(`${subject} had ended already: ${escapeText(end.text)}`);
+  else cli.print(`${subject} had ended already: ${end.text}`);
   return end.outcome === 'done' ? exitCodes.failed : exitCodes.done;
 }

@@ -1,7 +1,6 @@
 /** What commands say about the data that instances have in a `VOLUME` of their image. */
 import { directoriesAt, type ImageDirectories } from '../../model/image-data.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 
 /** The instances of one LRP have the same image, and few cells run more. */
 const limit = 500;
@@ -28,5 +27,5 @@ export async function tellImageData(
       return (folders.length > 0 && sentences[place]?.(row.guid, folders)) || [];
     }),
   );
-  for (const text of new Set(texts)) if (!said.includes(text)) cli.warn(escapeText(text));
+  for (const text of new Set(texts)) if (!said.includes(text)) cli.warn(text);
 }

@@ -5,7 +5,6 @@ import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { keptDays } from '../../model/image-data.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -45,7 +44,7 @@ export function volumeKeptCommand(host: Host): Command {
 async function kept(cli: Cli, id: string, { to, rm }: Flags): Promise<undefined> {
   const { client, signal } = cli;
   const { rows: all, silent } = await client.call('listKeptData', {}, { signal });
-  for (const { cellId, why } of silent) cli.warn(escapeText(`${cellId} did not say what it keeps: ${why}`));
+  for (const { cellId, why } of silent) cli.warn(`${cellId} did not say what it keeps: ${why}`);
   const rows = all.filter((row) => row.id.startsWith(id));
   if (to === undefined && rm !== true) return await list(cli, rows);
   const [row] = rows;
@@ -54,15 +53,15 @@ async function kept(cli: Cli, id: string, { to, rm }: Flags): Promise<undefined>
     throw new SkepError('InvalidRequest', 'which data do you mean?', { hint });
   if (row === undefined) throw new SkepError('ResourceNotFound', `no kept data has the id ${id}`, { hint });
   const params = { cell: row.cellId, id: row.id };
-  const what = escapeText(`the data that ${row.of} had in ${row.path}`);
+  const what = `the data that ${row.of} had in ${row.path}`;
   if (to !== undefined) {
     const body = parseVolume(to);
     await client.call('recoverKeptData', { params, body }, { signal });
     cli.note(`Volume ${to} on ${row.cellId} has ${what}.`);
-    cli.note(escapeText(`To run on it: skep update NAME -v ${body.name}:${row.path}`));
+    cli.note(`To run on it: skep update NAME -v ${body.name}:${row.path}`);
     return;
   }
-  await confirm(cli, `This deletes ${what}.\nYou cannot undo it. Continue?`);
+  await confirm(cli, [`This deletes ${what}.`, 'You cannot undo it. Continue?']);
   await client.call('removeKeptData', { params }, { signal });
   cli.note(`Deleted ${what}.`);
 }

@@ -5,7 +5,7 @@ import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName, setText, volumeFacts } from '../../api/volumes/volume-text.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
+import { escapeText, painted } from '../core/escape.ts';
 import { formatAge, type Paint } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -50,7 +50,7 @@ async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefin
     text,
     problems: [worst],
   } of rows) {
-    if (worst !== undefined) cli.note(escapeText(`${text}: ${worst.text}. See: skep volume show ${text}`));
+    if (worst !== undefined) cli.note(`${text}: ${worst.text}. See: skep volume show ${text}`);
   }
   for (const text of found.map(volumeText))
     cli.note(`${text}: only cells know this volume. See: skep volume use ${text}`);
@@ -69,7 +69,7 @@ export async function showVolume(cli: Cli, text: string): Promise<undefined> {
   const volume = await findVolume(cli, text);
   if (isData(cli)) await printData(cli, volume);
   else if (cli.format === 'name') cli.print(volume.text);
-  else for (const line of volumeLines(volume, cli.io.clock.now(), cli.paint)) cli.print(line);
+  else for (const line of volumeLines(volume, cli.io.clock.now(), cli.paint)) cli.print(painted(line));
 }
 
 function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {

@@ -3,7 +3,6 @@
 import { Command } from 'commander';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -77,9 +76,9 @@ export async function moveVolume(
   const after = await Promise.all(volumes.map((one) => findVolume(cli, one)));
   const hasMoved = after[0]?.home === cell;
   if (isData(cli)) await printData(cli, { ...begun, ...end, home: after[0]?.home });
-  else if (end.outcome === 'done') cli.print(`${text}: ${escapeText(end.text)}.`);
+  else if (end.outcome === 'done') cli.print(`${text}: ${end.text}.`);
   if (end.outcome !== 'done') {
-    cli.warn(`skep: ${hasMoved ? text : `the move of ${text} was given up`}: ${escapeText(end.text)}`);
+    cli.warn(`skep: ${hasMoved ? text : `the move of ${text} was given up`}: ${end.text}`);
     if (!hasMoved) cli.warn(`The data on ${from} is still the active copy, and no write is lost.`);
   }
   if (!hasMoved) return exitCodes.failed;

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { buildActual } from '../../../test/kit/builders.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { Cli } from '../cli.ts';
+import { type Line, shownText } from '../core/escape.ts';
 import { painter } from '../core/format.ts';
 import { watchUsers } from './new-data.ts';
 
@@ -29,7 +30,7 @@ function restored(homeOfDumps: string) {
       ],
     }),
   };
-  const say = (line: string) => said.push(line);
+  const say = (line: Line) => said.push(shownText(line));
   const cli = {
     io: { clock, env: {}, stderr: { write: say }, offsetMinutes: () => 0 },
     client: { call: async (name: string) => answers[name]?.() },

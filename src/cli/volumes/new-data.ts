@@ -6,7 +6,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { hasCrashedSince } from '../../model/crash-time.ts';
 import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
+import { painted } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatTime } from '../core/format.ts';
 import { whyLines } from '../core/prose.ts';
@@ -23,8 +23,7 @@ export const timeText = ({ io }: Cli, at: number): string =>
   formatTime(at, io.offsetMinutes(at)).slice(0, 19);
 
 /** With the times by the clock of the reader. */
-export const withLocalTimes = (cli: Cli, text: string): string =>
-  escapeText(withTimes(text, (at) => timeText(cli, at)));
+export const withLocalTimes = (cli: Cli, text: string): string => withTimes(text, (at) => timeText(cli, at));
 
 export const volumeIfAny = (cli: Cli, id: VolumeId) =>
   findVolume(cli, volumeText(id)).catch((error: unknown) => {
@@ -87,14 +86,12 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
         (readyAt === undefined && io.clock.monotonic() > giveUpAt),
     });
     if (behind.length > 0) {
-      cli.warn(`The new data is in place, but ${guid} also needs ${behind.join(', ')} on the same cell.\n`);
+      cli.warn(`The new data is in place, but ${guid} also needs ${behind.join(', ')} on the same cell.`);
       printWhy(cli, why);
       return exitCodes.failed;
     }
     if (hasCrashed || !isSteady) {
-      cli.warn(
-        `The new data is in place, but ${guid} ${hasCrashed ? 'crashes on it' : 'does not run yet'}.\n`,
-      );
+      cli.warn(`The new data is in place, but ${guid} ${hasCrashed ? 'crashes on it' : 'does not run yet'}.`);
       printWhy(cli, why);
       return exitCodes.failed;
     }
@@ -107,7 +104,8 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
 
 function printWhy({ io, paint, warn }: Cli, why: Why): void {
   const now = io.clock.now();
-  for (const line of whyLines({ ...why, events: [] }, now, paint, io.offsetMinutes(now))) warn(line);
+  warn('');
+  for (const line of whyLines({ ...why, events: [] }, now, paint, io.offsetMinutes(now))) warn(painted(line));
 }
 
 /** The other volumes of this LRP whose home is another cell. */

@@ -5,7 +5,6 @@ import { inUse, removalLines, setName, setText } from '../../api/volumes/volume-
 import { SkepError } from '../../base/core/errors.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -38,7 +37,7 @@ export function volumeRemoveCommand(host: Host): Command {
 
 /** One thing to delete. */
 interface Doomed {
-  readonly question: string;
+  readonly question: string | readonly string[];
   readonly done: string;
   readonly text: string;
   readonly query: { readonly ifId?: string; readonly set?: string; readonly lost?: string };
@@ -54,7 +53,7 @@ async function remove(cli: Cli, texts: readonly string[], isLost: boolean): Prom
       set === undefined ? whole(await findVolume(cli, name), isLost, now) : await oneSet(cli, name, set),
     );
   }
-  await confirm(cli, `${all.map(({ question }) => question).join('\n')}\nYou cannot undo it. Continue?`);
+  await confirm(cli, [...all.flatMap(({ question }) => question), 'You cannot undo it. Continue?']);
   for (const { text, query, done } of all) {
     await cli.client.call('removeVolume', { params: parseVolume(text), query }, { signal: cli.signal });
     cli.note(done);
@@ -67,7 +66,7 @@ function whole(volume: VolumeView, isLost: boolean, now: number): Doomed {
   if (refusal !== undefined) throw refusal;
   return {
     text,
-    question: removalLines(volume, isLost, now).map(escapeText).join('\n'),
+    question: removalLines(volume, isLost, now),
     done: `Removed volume ${text}.`,
     query: { ifId: volume.id, ...(isLost && { lost: 'true' }) },
   };

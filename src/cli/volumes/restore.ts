@@ -5,7 +5,6 @@ import { chosenBackup, imageWarnings, oldCopyText, refuseOlderCell } from '../..
 import { withoutJob } from '../../api/volumes/volume-jobs.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import { whileAnswering } from '../feeds.ts';
@@ -75,15 +74,11 @@ async function restore(
   if (presence.version.startsWith('0.1.'))
     refuseOlderCell(presence, volume, backup, source.from !== undefined);
   const age = formatAge(backup.at, cli.io.clock.now());
-  cli.warn(
-    escapeText(
-      `Backup ${backup.id} of ${backup.volume} was made at ${timeText(cli, backup.at)}, ${age} ago.`,
-    ),
-  );
+  cli.warn(`Backup ${backup.id} of ${backup.volume} was made at ${timeText(cli, backup.at)}, ${age} ago.`);
   cli.warn(withLocalTimes(cli, oldCopyText(volume, backup)));
-  for (const warning of imageWarnings(backup, writers)) cli.warn(escapeText(`Warning: ${warning}`));
+  for (const warning of imageWarnings(backup, writers)) cli.warn(`Warning: ${warning}`);
   await warnOfDataBeside(cli, params, cell);
-  await confirm(cli, `Restore it into ${volumeText(params)} on ${escapeText(cell)}?`);
+  await confirm(cli, `Restore it into ${volumeText(params)} on ${cell}?`);
   const body = { ...source, cell, backup: backup.id, allowMissing: flags.allowMissing };
   const { jobId } = await whileAnswering(cli, 'Reading the repository', ({ signal }) =>
     cli.client.call('restoreVolume', { params, body }, { signal, deadlineMs: repositoryDeadlineMs }),

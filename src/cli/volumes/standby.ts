@@ -9,7 +9,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { type Mounting, type VolumeId, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatTime } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
@@ -92,12 +91,11 @@ async function turnOn(cli: Cli, params: VolumeId, flags: StandbyFlags): Promise<
   const end = job === undefined ? undefined : await followJob(cli, params, job);
   const hasFailed = end !== undefined && end.outcome !== 'done';
   const volume = await findVolume(cli, text);
-  if (hasFailed) cli.warn(`skep: the refresh of ${text} was given up: ${escapeText(end.text)}`);
+  if (hasFailed) cli.warn(`skep: the refresh of ${text} was given up: ${end.text}`);
   if (isData(cli)) await printData(cli, volume);
   else cli.print(`Standby copy of ${text}: ${copyAtLength(volume, cli.io.clock.now())}.`);
   if (hasFailed) return exitCodes.failed;
-  for (const problem of volume.problems)
-    cli.warn(escapeText(`warning: ${text}: ${problem.text}; ${problem.hint}`));
+  for (const problem of volume.problems) cli.warn(`warning: ${text}: ${problem.text}; ${problem.hint}`);
   return exitCodes.done;
 }
 
@@ -110,11 +108,11 @@ async function tellPause(cli: Cli, ids: readonly VolumeId[], pauseLimitMs?: numb
     throw error;
   });
   if (text === undefined) return;
-  const line = escapeText(`Each refresh pauses the containers of ${ids.map(volumeText).join(', ')}. ${text}`);
+  const line = `Each refresh pauses the containers of ${ids.map(volumeText).join(', ')}. ${text}`;
   if (advice === undefined) return cli.note(line);
   cli.warn(`Warning: ${line}`);
   for (const [place, way] of advice.ways.entries())
-    cli.warn(escapeText(`  ${place === 0 ? 'Try:' : '  or'} ${wayText(way)}`));
+    cli.warn(`  ${place === 0 ? 'Try:' : '  or'} ${wayText(way)}`);
 }
 
 async function turnOff(cli: Cli, params: VolumeId): Promise<number> {
@@ -189,7 +187,7 @@ async function takeOver(cli: Cli, params: VolumeId): Promise<undefined> {
   const timeOf = (at: number) =>
     formatTime(at, new Date(at).getTimezoneOffset()).slice(0, 19).replace('T', ' ');
   const names = plan.copies.map(({ volume }) => volume).join(', ');
-  for (const line of takeoverLines(plan, io.clock.now(), timeOf)) cli.warn(escapeText(line));
+  for (const line of takeoverLines(plan, io.clock.now(), timeOf)) cli.warn(line);
   await warnOfDataBeside(cli, params, plan.to);
   await confirm(cli, `Continue with the copy of ${names} on ${plan.to}?`);
   const done = await client.call(

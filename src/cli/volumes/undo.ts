@@ -6,7 +6,6 @@ import { defaults } from '../../model/defaults.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { findLrp } from '../lookup.ts';
 import { awaitEveryCell } from '../lrps/await-every-cell.ts';
@@ -32,7 +31,7 @@ export async function rollBackWithData(
     throw new SkepError('InvalidRequest', `--${extra} does not work with --data`, { hint: 'leave it out' });
   const query = to === undefined ? {} : { to };
   const plan = await cli.client.call('planUndo', { params: { guid }, query }, { signal: cli.signal });
-  const lines = undoLines(plan, cli.io.clock.now()).map(escapeText);
+  const lines = undoLines(plan, cli.io.clock.now());
   if (flags.plan === true) {
     if (isData(cli)) await printData(cli, plan);
     else for (const line of lines) cli.print(line);
@@ -65,6 +64,6 @@ export async function carryOutUndo(
   const show = `skep volume show ${volumeText({ domain, name })}`;
   if (isDetached) return cli.note(`The undo continues by itself. To look: ${show}`);
   const { outcome, text } = await followJob(cli, { domain, name }, job);
-  if (outcome === 'done') return cli.note(`${escapeText(text)}: ${show}`);
+  if (outcome === 'done') return cli.note(`${text}: ${show}`);
   throw new SkepError('InvalidStateTransition', `${guid} keeps its definition and its data: ${text}`);
 }

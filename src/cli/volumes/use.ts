@@ -5,7 +5,6 @@ import type { SetRow } from '../../api/volumes/undo-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -53,19 +52,19 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
     throw new SkepError('ResourceNotFound', `volume ${name} has no data ${JSON.stringify(wanted)}`, { hint });
   }
   const sentences = [
-    `Volume ${name} will have this data: ${escapeText(set.text)}.`,
+    `Volume ${name} will have this data: ${set.text}.`,
     rows.some(({ kind }) => kind === 'current') &&
       'The active copy becomes an old copy, with all later writes.',
     users.length > 0 && `These stop and start again: ${users.join(', ')}.`,
     awayHome !== undefined && `Its home ${awayHome} is away, and may still be writing.`,
-  ];
+  ].filter((sentence) => sentence !== false);
   // Where no data counts yet, nothing stops and nothing is set aside.
   const volume = await volumeIfAny(cli, params);
   const isFirst = volume === undefined || (volume.isNew === true && users.length === 0);
   await warnOfDataBeside(cli, params, set.cellId);
   // The server refuses the others, and says why.
   if (set.kind !== 'current' && set.kind !== 'standby' && !isFirst)
-    await confirm(cli, `${sentences.filter(Boolean).join('\n')} Continue?`);
+    await confirm(cli, sentences.with(-1, `${sentences.at(-1)} Continue?`));
   const { job } = await client.call('useVolumeSet', { params, body: { set: set.id } }, { signal });
   const end = job === undefined ? undefined : await followJob(cli, params, job);
   if (end !== undefined && end.outcome !== 'done')
@@ -77,7 +76,7 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
 async function list(cli: Cli, name: string, rows: readonly SetRow[]): Promise<void> {
   if (isData(cli)) return await printData(cli, rows);
   for (const { id, epoch, text } of rows)
-    cli.print(cli.format === 'name' ? id : `${id}  epoch ${epoch}  ${escapeText(text)}`);
+    cli.print(cli.format === 'name' ? id : `${id}  epoch ${epoch}  ${text}`);
   const isChoice = rows.some(({ kind }) => kind !== 'current' && kind !== 'standby');
   if (cli.format !== 'name')
     cli.note(

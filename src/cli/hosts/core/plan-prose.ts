@@ -1,7 +1,6 @@
 /** The plan of `skep host add`, for people. */
 import { plural, someOf } from '../../../base/core/text.ts';
 import { isIpv6, isPublicIp } from '../../../model/ip.ts';
-import { escapeText } from '../../core/escape.ts';
 import { type Column, renderTable } from '../../core/table.ts';
 import { type AddPlan, type HostPlan, isNew } from './plan.ts';
 
@@ -90,11 +89,11 @@ export function planLines(plan: AddPlan, facts: PlanFacts): string[] {
       `With ${plural(total, 'host')} the cluster has one server, and does not survive its loss.`,
   ];
   return [
-    facts.cluster === undefined ? 'A new cluster:' : `Cluster ${escapeText(facts.cluster)}:`,
+    facts.cluster === undefined ? 'A new cluster:' : `Cluster ${facts.cluster}:`,
     ...renderTable(columnsOf(plan, facts.version), hosts, { headers: true, wide: false }).map(
       (line) => `  ${line}`,
     ),
-    ...notes.filter((note) => note !== false).map(escapeText),
+    ...notes.filter((note) => note !== false),
   ];
 }
 
@@ -113,6 +112,6 @@ function rejoinText({ name, revokes }: HostPlan): string {
 }
 
 export function endText(done: readonly { readonly name: string }[]): string {
-  const names = done.map(({ name }) => escapeText(name));
+  const names = done.map(({ name }) => name);
   return `${someOf(names, 5)} ${done.length === 1 ? 'is' : 'are'} in the cluster. Next: skep up, or skep status`;
 }

@@ -2,7 +2,6 @@
 import { plural, someOf } from '../../../base/core/text.ts';
 import { anywhere, copyPort, firewallRules, portRanges, sourcesOf } from '../../../model/firewall.ts';
 import { alivePort, chosenPorts, isChosen } from '../../../model/reserved-ports.ts';
-import { escapeText } from '../../core/escape.ts';
 import { renderTable } from '../../core/table.ts';
 import { isClosed, needsOf, type Peer, type Tried } from './ports.ts';
 
@@ -50,7 +49,7 @@ export function closedLines(closed: readonly Tried[]): string[] {
         ? 'nothing arrives'
         : `packets arrive, but ${to.facts.firewall ?? 'a firewall'} on ${to.name} does not let them in`;
     const what = `${listOf(group.map((port) => portOf(port.one)))} of ${to.name} (${address})`;
-    return escapeText(`${senders} cannot reach ${what}: ${why}${loss === undefined ? '' : `, so ${loss}`}`);
+    return `${senders} cannot reach ${what}: ${why}${loss === undefined ? '' : `, so ${loss}`}`;
   });
 }
 
@@ -183,7 +182,7 @@ export function networkLines(network: Network): string[] {
   return [
     ...ruleLines(network),
     ...closedLines(closed).map((line) => `Warning: ${line}.`),
-    ...notes.filter((note) => note !== false).map(escapeText),
+    ...notes.filter((note) => note !== false),
     ...(isRented || hasDoubt ? providerLines(network) : []),
   ];
 }

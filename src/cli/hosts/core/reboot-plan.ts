@@ -1,7 +1,6 @@
 /** The order of reboots, and their plan for people. */
 import type { RebootPlan } from '../../../api/hosts/upkeep-routes.ts';
 import { plural } from '../../../base/core/text.ts';
-import { escapeText } from '../../core/escape.ts';
 import { formatDuration } from '../../core/format.ts';
 
 export interface Roles {
@@ -27,8 +26,8 @@ export const pauseText = ({ guid, volumes }: RebootPlan['pauses'][number]): stri
   `${guid} pauses until the host is back, because ${volumes.length === 1 ? 'its volume' : 'its volumes'} ${volumes.join(', ')} ${volumes.length === 1 ? 'is' : 'are'} there`;
 
 export function rebootLines(plans: readonly RebootPlan[], own: string | undefined): string[] {
-  return plans
-    .flatMap(({ host, uptimeMs, neededFor, refusal, risks, moves, tasks, pauses, notes }, place) => [
+  return plans.flatMap(
+    ({ host, uptimeMs, neededFor, refusal, risks, moves, tasks, pauses, notes }, place) => [
       `${place + 1}. ${host}${uptimeMs === undefined ? '' : `, up for ${formatDuration(uptimeMs)}`}${neededFor === undefined ? '' : ` (needed for ${neededFor})`}`,
       ...[
         ...(moves === 0
@@ -43,6 +42,6 @@ export function rebootLines(plans: readonly RebootPlan[], own: string | undefine
         ...risks.map(({ text }) => `WARNING: ${text}`),
         ...(refusal === undefined ? [] : [`REFUSED: ${refusal.text}`]),
       ].map((line) => `   ${line}`),
-    ])
-    .map(escapeText);
+    ],
+  );
 }

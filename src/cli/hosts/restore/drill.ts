@@ -1,7 +1,6 @@
 /** The end of `skep host add --restore --drill`: a context of its own, the report, and the offer to wipe. */
 
 import { type Cli, isData, printData } from '../../cli.ts';
-import { escapeText } from '../../core/escape.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
 import type { HostPlan } from '../core/plan.ts';
 import { patiently } from '../install.ts';
@@ -23,8 +22,7 @@ export async function saveDrillContext(
   const status = await patiently(cli, cli.note, () => statusOf(server));
   const saved = await patiently(cli, cli.note, () => saveContext(cli, server, status, name, hosts));
   const why = await whyUnusable(cli, saved, server, status);
-  if (why !== undefined)
-    cli.warn(escapeText(`skep: the context ${saved.name} does not work from here: ${why}`));
+  if (why !== undefined) cli.warn(`skep: the context ${saved.name} does not work from here: ${why}`);
   return saved.name;
 }
 
@@ -49,7 +47,7 @@ export async function endDrill(
   const faults = drillFaultLines(saved, plan, drilled, context);
   const isWhole = faults.length === 0;
   if (isData(cli)) await printData(cli, { ...planData(prepared), isWhole, left: faults, tookMs, context });
-  else for (const line of drillReportLines(saved, { ...drilled, faults })) cli.print(escapeText(line));
+  else for (const line of drillReportLines(saved, { ...drilled, faults })) cli.print(line);
   const code = await offerWipe(
     cli,
     visits,

@@ -1,7 +1,6 @@
 /** Gives the new hosts the images of the backup. That needs no cluster, so a host may begin while it gets the store. */
 import { messageOf } from '../../../base/core/errors.ts';
 import type { Cli } from '../../cli.ts';
-import { escapeText } from '../../core/escape.ts';
 import type { Visits } from '../members.ts';
 import type { RestorePlan } from './core/plan.ts';
 import { runStep } from './host-steps.ts';
@@ -53,7 +52,7 @@ export function imageLoads(cli: Cli, visits: Visits, { images, move }: RestorePl
       for (const { hosts } of images) for (const { destination } of hosts) begin(destination);
       const failures: string[] = [];
       for (const { image } of images) {
-        cli.note(escapeText(`Loading image ${nameOf(image)}…`));
+        cli.note(`Loading image ${nameOf(image)}…`);
         const errors = await Promise.all([...loads.values()].flatMap((own) => own.get(image) ?? []));
         cli.signal.throwIfAborted();
         if (errors.every((error) => error !== undefined))

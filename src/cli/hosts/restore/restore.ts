@@ -5,7 +5,6 @@ import { allEnded } from '../../../base/all-ended.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { plural, someOf } from '../../../base/core/text.ts';
 import { type Cli, isData, printData } from '../../cli.ts';
-import { escapeText } from '../../core/escape.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
 import { confirm } from '../../prompt.ts';
 import { finish } from '../finish.ts';
@@ -129,8 +128,7 @@ function showRestorePlan(cli: Cli, { backup: { saved }, found, plan, begun }: Pr
   const example = found.plan.hosts[0]?.name ?? 'HOST';
   for (const line of restoreLines(saved, plan, example, cli.io.clock.now())) print(line);
   if (begun !== undefined) return;
-  for (const line of isDrill ? drillConsequenceLines(saved).map(escapeText) : consequenceLines(saved))
-    print(line);
+  for (const line of isDrill ? drillConsequenceLines(saved) : consequenceLines(saved)) print(line);
 }
 
 /** The first host founds an empty cluster, and gets the store of the backup before any other joins. */
@@ -149,14 +147,14 @@ async function setUpHosts(
     // A cut installation would undo itself later, and the store with it.
     if (!empty.facts.isFinished)
       await install(cli, empty.remote, { release: undefined, words: [] }, cli.note);
-    await restoreOn(empty.remote, (step) => cli.note(escapeText(`${empty.facts.name}  ${step}`)));
+    await restoreOn(empty.remote, (step) => cli.note(`${empty.facts.name}  ${step}`));
   }
   const { server, failures, notes } = await setUp(cli, visits, found, async (remote, tell) => {
     // A host that had Skep already has asked before the plan.
     if (plan.move.drillOf === undefined) await probeFrom(cli, remote, backup.saved);
     await restoreOn(remote, tell);
   });
-  for (const note of notes) cli.warn(escapeText(note));
+  for (const note of notes) cli.warn(note);
   printRefusals(cli, failures);
   if (server !== undefined && failures.length === 0) return server;
   throw new SkepError(
@@ -204,7 +202,7 @@ function progressTeller(cli: Cli): (view: RecoveryView) => void {
       ...(restoring.length > 0 ? [`Restoring the data of ${someOf(restoring, 5)}…`] : []),
       ...(starting.length > 0 ? [`Starting ${someOf(starting, 5)}…`] : []),
     ].join(' ');
-    if (line !== told && line !== '') cli.note(escapeText(line));
+    if (line !== told && line !== '') cli.note(line);
     told = line;
   };
 }
@@ -222,7 +220,7 @@ async function report(cli: Cli, prepared: Prepared, outcome: Outcome): Promise<b
         : 'The cluster is back, but not all of it.',
     );
     cli.print('Left for you:');
-    for (const line of left) cli.print(`  ${escapeText(line)}`);
+    for (const line of left) cli.print(`  ${line}`);
   }
   return faults.length === 0;
 }

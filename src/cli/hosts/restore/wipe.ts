@@ -4,7 +4,6 @@ import { SkepError } from '../../../base/core/errors.ts';
 import { plural, shellWord, someOf } from '../../../base/core/text.ts';
 import { isDrill } from '../../../model/recovery.ts';
 import { type Cli, runCli } from '../../cli.ts';
-import { escapeText } from '../../core/escape.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
 import { withGlobals } from '../../flags.ts';
 import type { Host } from '../../io.ts';
@@ -37,8 +36,7 @@ export function hostWipeCommand(host: Host): Command {
       runCli(host, command, (cli) =>
         withVisits(cli, async (visits) => {
           const drilled = await drilledHosts(cli, visits, [...new Set(hosts.map(checkDestination))]);
-          for (const { destination, facts } of drilled)
-            cli.note(escapeText(`${destination} holds ${facts.cluster}.`));
+          for (const { destination, facts } of drilled) cli.note(`${destination} holds ${facts.cluster}.`);
           if (plan === true) return exitCodes.done;
           if (drilled.length > 0) await confirm(cli, questionOf(drilled));
           return await wipe(cli, drilled);
@@ -49,12 +47,10 @@ export function hostWipeCommand(host: Host): Command {
 }
 
 const questionOf = (hosts: readonly Visited[]): string =>
-  escapeText(
-    `Wipe ${someOf(
-      hosts.map(({ destination }) => destination),
-      10,
-    )}? That deletes Skep and all data of the drill there.`,
-  );
+  `Wipe ${someOf(
+    hosts.map(({ destination }) => destination),
+    10,
+  )}? That deletes Skep and all data of the drill there.`;
 
 /** Asks each host anew. One without a cluster is wiped already. */
 async function drilledHosts(cli: Cli, visits: Visits, destinations: readonly string[]): Promise<Visited[]> {
@@ -63,7 +59,7 @@ async function drilledHosts(cli: Cli, visits: Visits, destinations: readonly str
   const refusals = await forHosts(cli, named, async ({ destination }) => {
     const host = await visits.revisit(await visits.visit(destination));
     const { cluster } = host.facts;
-    if (cluster === '') return cli.note(escapeText(`${destination} holds no drill.`));
+    if (cluster === '') return cli.note(`${destination} holds no drill.`);
     if (isDrill(cluster)) return void drilled.push(host);
     throw new SkepError('InvalidStateTransition', `it is in cluster ${cluster}, which is no drill`, {
       hint: 'leave it out. To take a host out of a real cluster: skep host rm',
@@ -81,13 +77,13 @@ async function drilledHosts(cli: Cli, visits: Visits, destinations: readonly str
 
 async function wipe(cli: Cli, hosts: readonly Visited[]): Promise<number> {
   const failures = await forHosts(cli, hosts, async ({ destination, remote }) => {
-    cli.note(escapeText(`Wiping ${destination}…`));
+    cli.note(`Wiping ${destination}…`);
     const left = (await remote.must(wipeScript, { deadlineMs: wipeDeadlineMs })).trim();
-    cli.note(escapeText(`${destination} is wiped${left && `, but ${left}`}.`));
+    cli.note(`${destination} is wiped${left && `, but ${left}`}.`);
   });
   printRefusals(cli, failures);
   if (failures.length > 0) {
-    cli.warn(escapeText(`skep: the data of the drill may still be there. Type: ${commandOf(failures)}`));
+    cli.warn(`skep: the data of the drill may still be there. Type: ${commandOf(failures)}`);
     return exitCodes.partial;
   }
   for (const id of new Set(hosts.map(({ facts }) => facts.cluster))) {
@@ -113,6 +109,6 @@ export async function offerWipe(cli: Cli, visits: Visits, destinations: readonly
     if (isWanted) return await wipe(cli, hosts);
   }
   const command = commandOf(destinations.map((destination) => ({ destination })));
-  cli.warn(escapeText(`The hosts hold your data and your secrets. To wipe them: ${command}`));
+  cli.warn(`The hosts hold your data and your secrets. To wipe them: ${command}`);
   return exitCodes.done;
 }

@@ -5,7 +5,6 @@ import { certificateText, type RouteCertificateView } from '../../../api/routes/
 import { SkepError } from '../../../base/core/errors.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../../cli.ts';
-import { escapeText } from '../../core/escape.ts';
 import { withGlobals } from '../../flags.ts';
 import { edgeInForce } from '../../in-force.ts';
 import type { Host } from '../../io.ts';
@@ -93,7 +92,7 @@ async function list(cli: Cli): Promise<undefined> {
   // Hundreds may be on their way to the edge hosts at once.
   const untold = new Set(told.filter(({ state }) => state === 'pending').slice(pendingToldMax));
   for (const row of told)
-    if (!untold.has(row)) cli.warn(escapeText(`The certificate of ${row.name} ${certificateText(row, now)}`));
+    if (!untold.has(row)) cli.warn(`The certificate of ${row.name} ${certificateText(row, now)}`);
   if (untold.size > 0) cli.warn(`And ${untold.size} more. For the reason of each: skep https ls -o json`);
 }
 
@@ -111,11 +110,7 @@ async function save(cli: Cli, paths: readonly string[], force: boolean): Promise
   }
   const saved = await client.call('addRouteCertificate', { body: { certificate, key, force } }, { signal });
   if (isData(cli)) await printData(cli, saved);
-  cli.note(
-    escapeText(
-      `Saved ${saved.name}. It is valid for ${saved.hosts.join(', ')} until ${dateOf(saved.notAfter)}.`,
-    ),
-  );
+  cli.note(`Saved ${saved.name}. It is valid for ${saved.hosts.join(', ')} until ${dateOf(saved.notAfter)}.`);
   if (saved.lacksIssuer)
     cli.warn(
       'The certificate of its issuer is missing, so clients may refuse it. If you have a chain file, add all files again.',
@@ -139,7 +134,7 @@ async function remove(cli: Cli, name: string): Promise<number> {
       row.hosts.length === 0
         ? ''
         : `HTTPS fails for ${row.hosts.join(', ')} until Skep has another certificate. `;
-    await confirm(cli, escapeText(`${loss}Delete ${name} and its key?`));
+    await confirm(cli, `${loss}Delete ${name} and its key?`);
   }
   const answer = await cli.client.call(
     'removeRouteCertificate',

@@ -3,7 +3,6 @@
 import { Command } from 'commander';
 import { SkepError } from '../../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../../cli.ts';
-import { escapeText } from '../../core/escape.ts';
 import { withGlobals } from '../../flags.ts';
 import { edgeInForce } from '../../in-force.ts';
 import type { Host } from '../../io.ts';
@@ -47,13 +46,13 @@ async function importOne(cli: Cli, { label: entry, ...pair }: StoredCertificate)
     const { hosts, notAfter, kept = [] } = saved;
     const imported = hosts.filter((name) => !kept.includes(name));
     const until = new Date(notAfter).toISOString().slice(0, 10);
-    if (imported.length > 0) cli.note(escapeText(`Imported ${imported.join(', ')}: valid until ${until}.`));
+    if (imported.length > 0) cli.note(`Imported ${imported.join(', ')}: valid until ${until}.`);
     if (kept.length > 0)
-      cli.note(escapeText(`Kept ${kept.join(', ')}: Skep has one that lasts at least as long, or your own.`));
+      cli.note(`Kept ${kept.join(', ')}: Skep has one that lasts at least as long, or your own.`);
     return { entry, imported, kept };
   } catch (error) {
     if (!(error instanceof SkepError && error.code === 'InvalidRequest')) throw error;
-    cli.warn(escapeText(`${entry} is not used: ${error.message}`));
+    cli.warn(`${entry} is not used: ${error.message}`);
     return { entry, imported: [], kept: [], reason: error.message };
   }
 }

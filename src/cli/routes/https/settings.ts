@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { HttpsSettings } from '../../../model/route-certificate.ts';
 import { type Cli, isData, printData, runCli } from '../../cli.ts';
-import { escapeLines, escapeText } from '../../core/escape.ts';
+import { escapeLines, verbatim } from '../../core/escape.ts';
 import { withGlobals } from '../../flags.ts';
 import type { Host } from '../../io.ts';
 import { confirm } from '../../prompt.ts';
@@ -56,7 +56,7 @@ async function set(cli: Cli, flags: Flags): Promise<undefined> {
     ? (await client.call('setHttpsSettings', { body }, { signal })).settings
     : await client.call('getHttpsSettings', {}, { signal });
   if (isData(cli)) await printData(cli, settings);
-  else for (const line of settingLines(settings)) cli.print(escapeText(line));
+  else for (const line of settingLines(settings)) cli.print(line);
 }
 
 const settingLines = ({
@@ -95,7 +95,7 @@ async function printRoot(cli: Cli): Promise<undefined> {
     });
   }
   if (isData(cli)) await printData(cli, { root });
-  else cli.print(escapeLines(root.trim()));
+  else cli.print(verbatim(escapeLines(root.trim())));
 }
 
 async function replaceRoot(cli: Cli): Promise<undefined> {

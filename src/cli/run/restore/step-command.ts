@@ -9,6 +9,7 @@ import { SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import type { AgentConfig } from '../../../daemon/core/agent-config.ts';
 import { type Cli, runCli } from '../../cli.ts';
+import { verbatim } from '../../core/escape.ts';
 import { withGlobals } from '../../flags.ts';
 import { type Step, stepSchema } from '../../hosts/restore/core/steps.ts';
 import type { Host } from '../../io.ts';
@@ -84,7 +85,7 @@ async function show(
     if (view !== undefined) {
       heardAt = clock.monotonic();
       const line = JSON.stringify(view);
-      if (line !== told) print(line);
+      if (line !== told) print(verbatim(line));
       if (line !== told || isRestoring(view)) movedAt = heardAt;
       told = line;
       const isStarting = view.lrps.some((lrp) => lrp.isStarting);

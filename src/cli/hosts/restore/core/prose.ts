@@ -4,7 +4,6 @@ import { formatBytes, plural, shellWord, someOf } from '../../../../base/core/te
 import { spanOf } from '../../../../base/core/words.ts';
 import { isBuiltName } from '../../../../model/image-name.ts';
 import { volumeText } from '../../../../model/volume-use.ts';
-import { escapeText } from '../../../core/escape.ts';
 import { type Column, renderTable } from '../../../core/table.ts';
 import type { Misfit, RestorePlan, VolumePlan } from './plan.ts';
 import type { Saved } from './saved.ts';
@@ -99,10 +98,11 @@ export function restoreLines(saved: Saved, plan: RestorePlan, example: string, n
   ];
   const which = saved.snapshot === undefined ? 'The backup' : `Backup ${saved.snapshot}`;
   return [
-    escapeText(`${which} of cluster ${saved.clusterId}, made ${momentText(saved.at)}:`),
+    `${which} of cluster ${saved.clusterId}, made ${momentText(saved.at)}:`,
     ...renderTable(columns, partsOf(saved, plan), { headers: true, wide: false }).map((line) => `  ${line}`),
     'Missing afterwards:',
-    ...[...missingOf(saved, plan).map((text) => `  ${text}`), ...notes].map(escapeText),
+    ...missingOf(saved, plan).map((text) => `  ${text}`),
+    ...notes,
   ];
 }
 
@@ -124,7 +124,7 @@ export function consequenceLines(saved: Saved): string[] {
     saved.newer > 0 &&
       `The target has ${plural(saved.newer, 'newer backup')}. When the data is back, Skep makes a new one, which a later restore takes first. Like every backup, it may push others out.`,
   ];
-  return lines.filter((line) => line !== false).map(escapeText);
+  return lines.filter((line) => line !== false);
 }
 
 export interface Outcome {
