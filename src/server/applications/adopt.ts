@@ -10,6 +10,7 @@ import {
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { Revision } from '../../model/application-record.ts';
+import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
@@ -23,26 +24,31 @@ import { isForEach, recordsOf } from './volumes.ts';
 
 const adoptDeadlineMs = 30_000;
 
+/** Lists the entries of the file that may adopt a Docker volume, because a volume of theirs holds nothing yet. */
 function adoptablesOf(state: ClusterState, target: Revision): Adoptable[] {
   return target.volumes.flatMap(({ name, adopt: pattern, driver }): Adoptable[] => {
-    const lrps = target.services
+    const users = target.services
       .map(({ lrp }) => lrp)
       .filter((lrp) => volumeMounts(lrp).some(({ volume }) => volume === name));
-    if (pattern === undefined || driver !== undefined || lrps.length === 0) return [];
-    const used = recordsOf(state, target, name).flatMap((one) =>
-      one.isNew === true && one.startsEmpty !== true ? [] : one.name,
-    );
-    const count = Math.max(1, ...lrps.map(({ instances }) => instances));
-    const each = !isForEach(target, name) ? undefined : lrps.some((lrp) => lrp.everyCell) ? 'cell' : count;
-    const isOpen =
+    if (pattern === undefined || driver !== undefined || users.length === 0) return [];
+
+    const used = recordsOf(state, target, name)
+      .filter(({ isNew, startsEmpty }) => isNew !== true || startsEmpty === true)
+      .map((one) => one.name);
+    const each = isForEach(target, name) ? countVolumes(users) : undefined;
+    const hasUnused =
       each === 'cell'
         ? [...state.cells.keys()].some((cellId) => !used.includes(`${name}.${cellId}`))
         : used.length < (each ?? 1);
-    return isOpen ? [{ domain: target.name, name, pattern, each, used }] : [];
+    return hasUnused ? [{ domain: target.name, name, pattern, each, used }] : [];
   });
 }
 
-/** It asks no cell when all volumes hold data. */
+/** How many volumes the LRPs need if each instance has its own. `cell`: one on every cell. */
+const countVolumes = (lrps: readonly DesiredLrpSpec[]): number | 'cell' =>
+  lrps.some(({ everyCell }) => everyCell) ? 'cell' : Math.max(1, ...lrps.map(({ instances }) => instances));
+
+/** Finds the Docker volumes that the new volumes of an application stand for. It asks no cell when all hold data. */
 export async function findAdoptions(
   context: ApiContext,
   target: Revision,
@@ -55,6 +61,7 @@ export async function findAdoptions(
   const survey =
     volumes.length === 0 ? undefined : await surveyCells(context, { volumes, isMeasured: true }, signal);
   const adoptions = survey ? adoptables.flatMap((entry) => adoptionsOf(entry, survey, choices)) : [];
+
   // The same command may run again after it was interrupted, so a choice that is already true is fine.
   for (const [name, cell] of Object.entries(choices.adopt ?? {})) {
     const known = state.volumes.all.get(volumeKey({ domain: target.name, name }))?.value.adopted;
@@ -82,7 +89,7 @@ function recordOf(
   return { v: 1, domain, name, id: set.volumeId, ...place, createdAt: now };
 }
 
-/** So the plan puts each instance where its data lies. */
+/** The records as they will be after the adoptions, so that the plan puts each instance where its data lies. */
 export function withAdopted(
   volumes: ClusterState['volumes'],
   domain: string,
@@ -97,7 +104,10 @@ export function withAdopted(
   return withParts(volumes, { all });
 }
 
-/** The cell comes first. If the server dies in between, the next try finds the set that the cell has made. */
+/**
+ * Adopts Docker volumes: the cell makes a set of each, and then the record is written. If the server dies in between,
+ * the next try finds that set.
+ */
 export async function adoptVolumes(
   context: ApiContext,
   call: Call,
@@ -110,7 +120,9 @@ export async function adoptVolumes(
     const requested = { id: draw(), volumeId: draw(), domain, name };
     const params = { volume: volume.name, set: requested };
     const set = await askCell(context, cellId, 'adoptVolume', params, call.signal, adoptDeadlineMs);
-    const [key, subject] = [volumeKey(requested), volumeText(requested)];
+
+    const key = volumeKey(requested);
+    const subject = volumeText(requested);
     await write(context, call, [key, discardKey(cellId, set.id)], ([record, discard]) => {
       const before = decodeRecord('volume', record);
       if (before?.data === set.id) return { result: undefined };
@@ -118,6 +130,7 @@ export async function adoptVolumes(
         throw new SkepError('ResourceConflict', `volume ${subject} has just changed, so it was not adopted`, {
           hint: 'repeat the command',
         });
+
       const { standby, backup } = before ?? {};
       const next = { ...recordOf(adoption, domain, set, context.clock.now()), standby, backup };
       const message = `adopted the Docker volume ${foundText(adoption)}`;

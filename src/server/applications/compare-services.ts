@@ -37,6 +37,10 @@ export interface ServiceChange
   readonly update?: Replacing;
 }
 
+/** Whether the change starts new instances: it creates the service, or replaces those that run. */
+export const startsAnew = ({ action, update }: ServiceChange): boolean =>
+  action === 'create' || update !== undefined;
+
 export interface Comparing {
   /** What runs. */
   readonly state: ClusterState;

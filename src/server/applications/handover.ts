@@ -24,7 +24,10 @@ const writtenBy = (lrp: WithMounts | undefined): string[] =>
     .filter(({ readOnly }) => readOnly !== true)
     .map((mount) => (mount.kind === 'volume' ? `volume ${mount.volume}` : `host directory ${mount.source}`));
 
-/** @param changes of services, and not of routes */
+/**
+ * Finds the data that one service stops writing and another one begins to write.
+ * @param changes of services, and not of routes
+ */
 export function handoversOf(
   state: ClusterState,
   { services }: Services,
@@ -42,6 +45,7 @@ export function handoversOf(
     );
     return { name, before, after: writtenBy(lrp) };
   });
+
   return all.flatMap((giver) => {
     const freed = giver.before.filter((data) => !giver.after.includes(data));
     return (freed.length === 0 ? [] : all).flatMap(({ name, before, after }) => {
@@ -67,7 +71,9 @@ export function waitsFor(
   return reached.has(last);
 }
 
-/** Throws when services exchange their data, because none of them could be first. */
+/**
+ * Says which service waits for which. Throws when services exchange their data, because none of them could be first.
+ */
 export function handoverWarnings(
   state: ClusterState,
   target: Services,

@@ -11,31 +11,33 @@ import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { hostMountRefusal, isWithin, systemPath } from '../../model/host-mounts.ts';
 import { allMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import type { Comparing, ServiceChange } from './compare-services.ts';
+import { type Comparing, type ServiceChange, startsAnew } from './compare-services.ts';
 import { ownLrp } from './records.ts';
 
 type Service = Revision['services'][number];
 /** The cell of each LRP. */
 type Pins = ReadonlyMap<string, string>;
 
-const pathsOf = (lrp: DesiredLrpSpec) =>
+/** The mounts of host directories that may tie an LRP to a cell. */
+const hostMountsOf = (lrp: DesiredLrpSpec) =>
   allMounts(lrp).flatMap((one) =>
     one.kind === 'host' && !lrp.everyCell && !systemPath.test(one.source) ? one : [],
   );
 
-const dataOf = (lrp: DesiredLrpSpec): string[] =>
-  pathsOf(lrp).flatMap(({ source, readOnly }) => (lrp.placement.sticky && !readOnly ? source : []));
+/** The host directories in which a sticky LRP writes its data. */
+const writtenPaths = (lrp: DesiredLrpSpec): string[] =>
+  hostMountsOf(lrp).flatMap(({ source, readOnly }) => (lrp.placement.sticky && !readOnly ? source : []));
 
-const sees = (reader: Service, writer: Service): boolean =>
-  dataOf(writer.lrp).some((data) =>
-    pathsOf(reader.lrp).some(({ source }) => isWithin(source, data) || isWithin(data, source)),
+const mountsDataOf = (reader: Service, writer: Service): boolean =>
+  writtenPaths(writer.lrp).some((data) =>
+    hostMountsOf(reader.lrp).some(({ source }) => isWithin(source, data) || isWithin(data, source)),
   );
 
-/** The services that are joined by data. */
-function groupsOf(services: readonly Service[]): Service[][] {
+/** Groups the services that share data on the host, directly or through others. */
+function groupBySharedData(services: readonly Service[]): Service[][] {
   let groups: Service[][] = [];
-  for (const writer of services.filter(({ lrp }) => dataOf(lrp).length > 0)) {
-    const own = services.filter((one) => sees(one, writer));
+  for (const writer of services.filter(({ lrp }) => writtenPaths(lrp).length > 0)) {
+    const own = services.filter((one) => mountsDataOf(one, writer));
     const joined = groups.filter((group) => group.some((one) => own.includes(one)));
     groups = [...groups.filter((group) => !joined.includes(group)), [...new Set([...joined.flat(), ...own])]];
   }
@@ -49,7 +51,7 @@ function pinOf(lrp: DesiredLrpSpec | undefined): string | undefined {
   return second === undefined ? /^node\.id == (\S+)$/.exec(only)?.[1] : undefined;
 }
 
-/** The file says nothing about where its one instance runs. */
+/** Whether Skep may choose its cell: the file says nothing about where its one instance runs. */
 const isFree = ({ lrp: { placement, instances, autoscale } }: Service): boolean =>
   (placement.constraints ?? placement.sameCellAs ?? autoscale) === undefined && instances <= 1;
 
@@ -63,7 +65,7 @@ const withPins = (target: Revision, pins: Pins): Revision => ({
   }),
 });
 
-/** Those of what runs, or ran before `skep down`. A cell that was forgotten has no data to go back to. */
+/** The pins of what runs, or ran before `skep down`. A cell that was forgotten has no data to go back to. */
 function earlierPins({ state, current, target, kept }: Comparing, members: readonly Service[]): Pins {
   return new Map(
     members.flatMap(({ lrp: { guid } }) => {
@@ -83,10 +85,11 @@ function homeOf(state: ClusterState, { lrp }: Service): string | undefined {
   return record?.home ?? record?.cellId;
 }
 
+/** The cells that allow the host directories of at least one service of the group. */
 const cellsFor = (state: ClusterState, group: readonly Service[]): string[] =>
   [...state.cells]
     .filter(([, { value }]) =>
-      group.some(({ lrp }) => pathsOf(lrp).every((one) => !hostMountRefusal(one, value.hostMounts))),
+      group.some(({ lrp }) => hostMountsOf(lrp).every((one) => !hostMountRefusal(one, value.hostMounts))),
     )
     .map(([cellId]) => cellId)
     .sort();
@@ -97,49 +100,98 @@ interface Steps<Compared> {
   play(services: readonly ServiceChange[]): Promise<Pick<Plan, 'moves' | 'unplaced'> | undefined>;
 }
 
-/** Only a service whose instances start anew gets a constraint, so none is replaced for that alone. */
-export async function compareOnOneCell<Compared extends { readonly services: readonly ServiceChange[] }>(
+interface WithChanges {
+  readonly services: readonly ServiceChange[];
+}
+
+/** A comparison, and the pins with which it was made. */
+interface Pinned<Compared> {
+  readonly pins: Pins;
+  readonly compared: Compared;
+}
+
+/** Services that share data. */
+interface Group {
+  readonly members: readonly Service[];
+  /** Those that get a pin now. */
+  readonly unpinned: readonly Service[];
+  /** The cell that has their data. Undefined: none is known. */
+  readonly dataCell: string | undefined;
+}
+
+/** Each cell that is tried costs an auction. */
+const triedCellsMax = 3;
+
+/**
+ * Compares the services with what runs, and pins those that share data on the host to one cell. Only a service that
+ * gets new instances anyway is pinned, so none is replaced for that alone.
+ */
+export async function compareOnOneCell<Compared extends WithChanges>(
   comparing: Comparing,
   steps: Steps<Compared>,
 ): Promise<Compared & { readonly hostWarnings: string[] }> {
   const { state, target } = comparing;
-  const groups = groupsOf(target.services);
-  let pins = earlierPins(comparing, groups.flat().filter(isFree));
-  let compared = await steps.compare(withPins(target, pins));
+  const groups = groupBySharedData(target.services);
+  const pins = earlierPins(comparing, groups.flat().filter(isFree));
+  let plan: Pinned<Compared> = { pins, compared: await steps.compare(withPins(target, pins)) };
+
   const hostWarnings: string[] = [];
-  for (const group of groups) {
-    const starting = group.filter(({ lrp }) =>
-      compared.services.some((one) => one.guid === lrp.guid && (one.action === 'create' || one.update)),
-    );
-    if (starting.length === 0) continue;
-    const placeOf = (one: Service) => pins.get(one.lrp.guid) ?? pinOf(one.lrp) ?? homeOf(state, one);
-    // A reader has no data where it runs, so it follows the writers.
-    const dataPlaceOf = (one: Service) => (one.lrp.placement.sticky ? placeOf(one) : undefined);
-    const known = group.map(dataPlaceOf).find((cellId) => cellId !== undefined);
-    const open = starting.filter((one) => isFree(one) && !pins.has(one.lrp.guid));
-    const played = open.length === 0 ? undefined : await steps.play(compared.services);
-    const chosen = played?.moves.filter(({ guid }) => group.some(({ lrp }) => lrp.guid === guid)) ?? [];
-    const candidates = known === undefined ? [...new Set(chosen.map(({ to }) => to))].slice(0, 3) : [known];
-    for (const cellId of open.length === 0 ? [] : candidates) {
-      const more = new Map([
-        ...pins,
-        ...open.map((one) => [one.lrp.guid, dataPlaceOf(one) ?? cellId] as const),
-      ]);
-      const next = await steps.compare(withPins(target, more));
-      // What does not fit on one cell must start all the same.
-      if ((await steps.play(next.services))?.unplaced.length !== played?.unplaced.length) continue;
-      [pins, compared] = [more, next];
-      break;
-    }
-    const chosenCell = known === undefined ? pins.get(open[0]?.lrp.guid ?? '') : undefined;
-    const cells = cellsFor(state, group);
-    if (chosenCell !== undefined && cells.length > 1) hostWarnings.push(choiceText(group, chosenCell, cells));
+  for (const members of groups) {
+    const unpinned = members.filter((one) => needsPin(plan, one));
+    if (unpinned.length === 0) continue;
+
+    const [dataCell] = members.flatMap((one) => dataCellOf(state, plan.pins, one) ?? []);
+    const group = { members, unpinned, dataCell };
+    plan = await pinGroup(comparing, steps, plan, group);
+    hostWarnings.push(...choiceWarnings(state, plan.pins, group));
   }
-  return { ...compared, hostWarnings };
+  return { ...plan.compared, hostWarnings };
+}
+
+const needsPin = ({ pins, compared }: Pinned<WithChanges>, service: Service): boolean =>
+  compared.services.some((change) => change.guid === service.lrp.guid && startsAnew(change)) &&
+  isFree(service) &&
+  !pins.has(service.lrp.guid);
+
+/** The cell on which a service has its data. A reader has none where it runs, so it follows the writers. */
+function dataCellOf(state: ClusterState, pins: Pins, service: Service): string | undefined {
+  const { lrp } = service;
+  return lrp.placement.sticky ? (pins.get(lrp.guid) ?? pinOf(lrp) ?? homeOf(state, service)) : undefined;
+}
+
+/** Pins a group to the cell that has its data, or to one that the auction would choose for a member. */
+async function pinGroup<Compared extends WithChanges>(
+  { state, target }: Comparing,
+  steps: Steps<Compared>,
+  plan: Pinned<Compared>,
+  { members, unpinned, dataCell }: Group,
+): Promise<Pinned<Compared>> {
+  const withoutPins = await steps.play(plan.compared.services);
+  const moves = withoutPins?.moves.filter(({ guid }) => members.some(({ lrp }) => lrp.guid === guid)) ?? [];
+  const auctioned = [...new Set(moves.map(({ to }) => to))].slice(0, triedCellsMax);
+
+  for (const cellId of dataCell === undefined ? auctioned : [dataCell]) {
+    const added = unpinned.map((one) => [one.lrp.guid, dataCellOf(state, plan.pins, one) ?? cellId] as const);
+    const pins = new Map([...plan.pins, ...added]);
+    const compared = await steps.compare(withPins(target, pins));
+    const played = await steps.play(compared.services);
+    if (played?.unplaced.length === withoutPins?.unplaced.length) return { pins, compared };
+  }
+
+  // What does not fit on one cell must start all the same.
+  return plan;
+}
+
+/** Warns when Skep has chosen one of several cells for a group, because the data may lie on another. */
+function choiceWarnings(state: ClusterState, pins: Pins, { members, unpinned, dataCell }: Group): string[] {
+  const [first] = unpinned;
+  const chosen = first && dataCell === undefined ? pins.get(first.lrp.guid) : undefined;
+  const cells = cellsFor(state, members);
+  return chosen !== undefined && cells.length > 1 ? [choiceText(members, chosen, cells)] : [];
 }
 
 function choiceText(group: readonly Service[], cellId: string, cells: readonly string[]): string {
   const names = listed(group.map(({ name }) => name));
-  const paths = listed([...new Set(group.flatMap(({ lrp }) => dataOf(lrp)))]);
+  const paths = listed([...new Set(group.flatMap(({ lrp }) => writtenPaths(lrp)))]);
   return `Skep chose ${cellId} for ${names} among ${listed(cells)}, and keeps that cell because of ${paths}. If the data lies on another host, name it: x-skep: {lrp: {placement: {constraints: [${pinText('CELL')}]}}}`;
 }

@@ -21,7 +21,8 @@ import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
 import { askable, runningImages } from '../images/images.ts';
-import { type Comparing, compareServices, type ServiceChange } from './compare-services.ts';
+import type { MissedData } from '../volumes/moved-mounts.ts';
+import { type Comparing, compareServices, type ServiceChange, startsAnew } from './compare-services.ts';
 import { hasJoined, missedData } from './joined.ts';
 import { ownLrp } from './records.ts';
 
@@ -39,65 +40,143 @@ interface Compared {
   readonly dataWarnings: readonly string[];
 }
 
-/** A new mount would delete what a container has there. So only a service whose instances start anew gets one. */
+/** A service and the `VOLUME`s of its image. */
+interface ServiceImage {
+  readonly service: ApplicationService;
+  readonly declared: Declared;
+  /** The mounts that Skep adds for them. */
+  readonly mounts: readonly VolumeMount[];
+}
+
+interface ServiceNeeds extends ServiceImage {
+  readonly getsNewInstances: boolean;
+  /** Those of `declared` that the cell does not store in the volume above them. */
+  readonly separate: Declared;
+}
+
+/**
+ * Compares the services with what runs, and adds a volume for each `VOLUME` of their images. A new mount would delete
+ * what a container has there, so only a service that gets new instances anyway gets one.
+ */
 export async function compareKeepingData(
   context: ApiContext,
   comparing: Comparing,
   adoptions: readonly Adoption[],
   signal: AbortSignal,
 ): Promise<Compared> {
-  const { target: wished } = comparing;
-  const asked = await Promise.all(wished.services.map((one) => askImage(context, wished, one, signal)));
-  const kept = wished.services.map((service, at) => keptMounts(comparing, service, asked[at]));
-  const first = compareServices({ ...comparing, target: withMounts(wished, kept) });
-  const isAnew = first.map(({ action, update }) => action === 'create' || update !== undefined);
-  const declared = await Promise.all(
-    wished.services.map(async (service, at): Promise<Declared> => {
-      const had = kept[at] ?? [];
-      const apart = asked[at]?.filter(
-        (folder) => !staysBelow(comparing, service, plainDirectory(folder), had),
-      );
-      if (apart === undefined || !isAnew[at]) return apart;
-      const joined: string[] = [];
-      for (const path of unkept(apart, service.lrp).map(plainDirectory)) {
-        if (hasOwn(comparing, service, path, had)) continue;
-        if (await hasJoined(context, wished, service, path, signal)) joined.push(path);
-      }
-      return apart.filter((folder) => !joined.includes(plainDirectory(folder)));
-    }),
+  const existing = await inspectImages(context, comparing, signal);
+  const changesSoFar = compareServices({ ...comparing, target: withMounts(comparing.target, existing) });
+
+  const needs = await Promise.all(
+    existing.map((image, at) => findNeeds(context, comparing, image, changesSoFar[at], signal)),
   );
-  const taken = new Set(
-    [...wished.services.flatMap(({ lrp }) => volumeMounts(lrp)), ...kept.flat()].map(({ volume }) => volume),
-  );
-  for (const { name } of wished.volumes) taken.add(name);
-  const mounts = wished.services.map((service, at) => {
-    const [folders, had = []] = [declared[at], kept[at]];
-    return folders && isAnew[at] ? mountsFor(service, folders, had, taken) : had;
-  });
-  const target = withMounts(wished, mounts);
-  const isSame = JSON.stringify(mounts) === JSON.stringify(kept);
-  const missed = wished.services.map((service, at) =>
-    missedData(service, (asked[at] ?? []).map(plainDirectory), lrpBefore(comparing, service), adoptions),
-  );
-  const services = (isSame ? first : compareServices({ ...comparing, target })).map((change, at) => {
-    const told = (change.action === 'create' ? (mounts[at] ?? []) : []).map(({ path, volume }) => ({
-      field: `mount ${path}`,
-      after: `volume ${volume}, because the image keeps data there`,
-    }));
-    const startsWithout = (missed[at] ?? []).map(({ path }) => path);
-    return {
-      ...change,
-      differences: [...change.differences, ...told],
-      ...(startsWithout.length > 0 && { startsWithout }),
-    };
-  });
-  const dataWarnings = [
-    ...missed.flat().map(({ warning }) => warning),
-    ...warningsOf(target, declared, isAnew),
-  ];
-  return { target, services, dataWarnings };
+  const planned = assignVolumes(comparing.target, needs);
+  const target = withMounts(comparing.target, planned);
+  const changes = haveSameMounts(existing, planned)
+    ? changesSoFar
+    : compareServices({ ...comparing, target });
+
+  // The changes are in the order of the services. Removals follow them.
+  const missed = planned.map((image) => findMissedData(comparing, image, adoptions));
+  return {
+    target,
+    services: changes.map((change, at) => explainChange(change, planned[at]?.mounts, missed[at])),
+    dataWarnings: [
+      ...missed.flat().map(({ warning }) => warning),
+      ...unknownImageWarnings(planned),
+      ...planned.flatMap(noVolumeWarnings),
+    ],
+  };
 }
 
+/** Asks the cells for the `VOLUME`s of each service, and finds the mounts that it has for them already. */
+async function inspectImages(
+  context: ApiContext,
+  comparing: Comparing,
+  signal: AbortSignal,
+): Promise<ServiceImage[]> {
+  const { target } = comparing;
+  const answers = await Promise.all(
+    target.services.map(async (service) => ({
+      service,
+      declared: await askImage(context, target, service, signal),
+    })),
+  );
+  return answers.map(({ service, declared }) => ({
+    service,
+    declared,
+    mounts: existingMounts(comparing, service, declared),
+  }));
+}
+
+/** Finds the `VOLUME`s of a service that need a volume of their own. */
+async function findNeeds(
+  context: ApiContext,
+  comparing: Comparing,
+  image: ServiceImage,
+  change: ServiceChange | undefined,
+  signal: AbortSignal,
+): Promise<ServiceNeeds> {
+  const { service, declared } = image;
+  const getsNewInstances = change !== undefined && startsAnew(change);
+  const candidates = declared?.filter((path) => !staysInVolumeAbove(comparing, image, plainDirectory(path)));
+  if (candidates === undefined || !getsNewInstances)
+    return { ...image, getsNewInstances, separate: candidates };
+
+  // A new volume would hide data that has joined the volume above, and only the cell may remember that.
+  const joined: string[] = [];
+  for (const path of unkept(candidates, service.lrp).map(plainDirectory)) {
+    if (hasOwnVolume(comparing, image, path)) continue;
+    if (await hasJoined(context, comparing.target, service, path, signal)) joined.push(path);
+  }
+  const separate = candidates.filter((path) => !joined.includes(plainDirectory(path)));
+  return { ...image, getsNewInstances, separate };
+}
+
+/** Gives the services that get new instances a mount for each separate `VOLUME`. The others keep their mounts. */
+function assignVolumes({ volumes }: Revision, all: readonly ServiceNeeds[]): ServiceNeeds[] {
+  const mounted = all.flatMap(({ service, mounts }) => [...volumeMounts(service.lrp), ...mounts]);
+  const taken = new Set([...mounted.map(({ volume }) => volume), ...volumes.map(({ name }) => name)]);
+
+  return all.map((needs) => {
+    const { service, separate, mounts, getsNewInstances } = needs;
+    if (separate === undefined || !getsNewInstances) return needs;
+    return { ...needs, mounts: chooseMounts(service, separate, mounts, taken) };
+  });
+}
+
+function haveSameMounts(before: readonly ServiceImage[], after: readonly ServiceImage[]): boolean {
+  const text = (images: readonly ServiceImage[]) => JSON.stringify(images.map(({ mounts }) => mounts));
+  return text(before) === text(after);
+}
+
+/** Finds the `VOLUME`s in which the new instances would not see the data that they have now. */
+function findMissedData(
+  comparing: Comparing,
+  { service, declared = [] }: ServiceImage,
+  adoptions: readonly Adoption[],
+): MissedData[] {
+  return missedData(service, declared.map(plainDirectory), lrpBefore(comparing, service), adoptions);
+}
+
+/** Adds to a change the mounts that a new service gets for its image, and the directories in which it starts empty. */
+function explainChange(
+  change: ServiceChange,
+  mounts: readonly VolumeMount[] = [],
+  missed: readonly MissedData[] = [],
+): ServiceChange {
+  const added = (change.action === 'create' ? mounts : []).map(({ path, volume }) => ({
+    field: `mount ${path}`,
+    after: `volume ${volume}, because the image keeps data there`,
+  }));
+  return {
+    ...change,
+    differences: [...change.differences, ...added],
+    ...(missed.length > 0 && { startsWithout: missed.map(({ path }) => path) }),
+  };
+}
+
+/** The LRP of the service as it runs, or as it ran before `skep down`. */
 const lrpBefore = ({ state, current, target }: Comparing, { name, lrp }: ApplicationService) =>
   ownLrp(state, target.name, lrp.guid) ?? current?.services.find((one) => one.name === name)?.lrp;
 
@@ -108,6 +187,7 @@ export function unkept(folders: readonly string[], lrp: DesiredLrpSpec | Sidecar
   return [...new Set(paths)].filter((path) => !carried.includes(path)).sort();
 }
 
+/** Asks for the `VOLUME`s of the image of a service. A cell that runs this image is asked alone. */
 async function askImage(
   context: ApiContext,
   { digests }: Revision,
@@ -122,6 +202,7 @@ async function askImage(
   return await declaredBy(context, image, runner ? [runner] : askable(context, state), signal);
 }
 
+/** Asks these cells for the `VOLUME`s of an image. While none has it, the silent ones are asked again. */
 export async function declaredBy(
   context: ApiContext,
   image: string,
@@ -139,66 +220,80 @@ export async function declaredBy(
   return undefined;
 }
 
-const hasOwn = (
+/** Whether the directory has a volume of its own: a mount, or a volume that an earlier mount has left. */
+const hasOwnVolume = (
   { state, target }: Comparing,
-  { name }: ApplicationService,
+  { service, mounts }: ServiceImage,
   path: string,
-  kept: readonly VolumeMount[],
 ): boolean =>
-  kept.some((one) => one.path === path) ||
-  volumeOf(state, { domain: target.name, name: `${unnamedVolumeOf(name, path)}.0` }) !== undefined;
+  mounts.some((one) => one.path === path) ||
+  volumeOf(state, { domain: target.name, name: `${unnamedVolumeOf(service.name, path)}.0` }) !== undefined;
 
 /** Whether the cell stores the directory in the volume above it. One that has a volume of its own keeps that. */
-function staysBelow(
-  comparing: Comparing,
-  service: ApplicationService,
-  path: string,
-  kept: readonly VolumeMount[],
-): boolean {
+function staysInVolumeAbove(comparing: Comparing, image: ServiceImage, path: string): boolean {
   const { state, current, target } = comparing;
-  const { name, lrp } = service;
+  const { name, lrp } = image.service;
   const mount = volumeAbove(lrp, path);
-  const record = (volume: string) => volumeOf(state, { domain: target.name, name: volume });
-  if (mount === undefined || mount.readOnly === true || hasOwn(comparing, service, path, kept)) return false;
-  if ((target.volumes.find((one) => one.name === mount.volume) ?? record(mount.volume))?.driver) return false;
-  const isAlone = (services: Revision['services']): boolean => {
-    const users = services.filter((one) =>
-      volumeMounts(one.lrp).some(({ volume }) => volume === mount.volume),
-    );
-    return users.length > 0 && users.every((one) => one.name === name && writesAlone(one.lrp, mount));
-  };
+  if (mount === undefined || mount.readOnly === true) return false;
+  if (hasOwnVolume(comparing, image, path) || hasDriver(comparing, mount.volume)) return false;
+
   // It may have joined before others came to share the volume. A new volume would hide that data.
   const first = state.actual.get(lrp.guid)?.get(0)?.ordinary?.value;
   if (first?.imageData?.folders.some((one) => pathIn(one) === path && one.place !== 'container')) return true;
-  if (first === undefined && isAlone(current?.services ?? [])) return true;
-  return isAlone(target.services) && !hasOlderHost(state, capabilities.imageData);
+  if (first === undefined && isOnlyUser(current?.services ?? [], name, mount)) return true;
+
+  return isOnlyUser(target.services, name, mount) && !hasOlderHost(state, capabilities.imageData);
+}
+
+function hasDriver({ state, target }: Comparing, name: string): boolean {
+  const volume =
+    target.volumes.find((one) => one.name === name) ?? volumeOf(state, { domain: target.name, name });
+  return volume?.driver !== undefined;
+}
+
+/** Whether only this service mounts the volume, and no two of its instances share it. */
+function isOnlyUser(services: Revision['services'], name: string, mount: VolumeMount): boolean {
+  const users = services.filter(({ lrp }) => volumeMounts(lrp).some(({ volume }) => volume === mount.volume));
+  return users.length > 0 && users.every((one) => one.name === name && writesAlone(one.lrp, mount));
 }
 
 /** The mounts that the service has for its image so far. They stay, even if no cell can be asked now. */
-function keptMounts(comparing: Comparing, service: ApplicationService, declared: Declared): VolumeMount[] {
-  const [{ current }, { name, lrp }] = [comparing, service];
+function existingMounts(
+  comparing: Comparing,
+  service: ApplicationService,
+  declared: Declared,
+): VolumeMount[] {
+  const { name, lrp } = service;
   const before = lrpBefore(comparing, service);
-  return (before ? volumeMounts(withoutSidecars(before)) : []).filter(({ volume, path, each }) => {
-    const isNamedSo = [volume, volume.replace(/-\d+$/, '')].includes(unnamedVolumeOf(name, path));
-    const isMoved = volumeMounts(lrp).some((mount) => mount.volume === volume && mount.each);
-    const wasInFile = current?.volumes.some((one) => one.name === volume) === true;
-    const wanted = unkept(wasInFile && declared ? declared : [path], lrp);
-    return each === true && isNamedSo && !isMoved && wanted.includes(path);
+  if (before === undefined) return [];
+
+  return volumeMounts(withoutSidecars(before)).filter(({ volume, path, each }) => {
+    const hasGeneratedName = [volume, volume.replace(/-\d+$/, '')].includes(unnamedVolumeOf(name, path));
+    const isMountedByFile = volumeMounts(lrp).some((mount) => mount.volume === volume && mount.each);
+    if (each !== true || !hasGeneratedName || isMountedByFile) return false;
+
+    // A mount that the file has dropped stays only if the image asks for it.
+    const wasInFile = comparing.current?.volumes.some((one) => one.name === volume) === true;
+    return unkept(wasInFile && declared ? declared : [path], lrp).includes(path);
   });
 }
 
-/** @param taken the names of the application's volumes. It gets the new ones */
-function mountsFor(
+/**
+ * Chooses a mount for each directory: the existing one, or a new volume with a free name.
+ * @param taken the names of the application's volumes. It gets the new ones
+ */
+function chooseMounts(
   { name, lrp }: ApplicationService,
   declared: readonly string[],
-  kept: readonly VolumeMount[],
+  existing: readonly VolumeMount[],
   taken: Set<string>,
 ): VolumeMount[] {
   const mounts: VolumeMount[] = [];
   for (const path of unkept(declared, lrp)) {
     let volume = unnamedVolumeOf(name, path);
     for (let number = 2; taken.has(volume); number++) volume = `${unnamedVolumeOf(name, path)}-${number}`;
-    const mount = kept.find((one) => one.path === path) ?? { kind: 'volume', volume, each: true, path };
+    const mount = existing.find((one) => one.path === path) ?? { kind: 'volume', volume, each: true, path };
+
     // An image may name a path that cannot be mounted, or too many.
     if (!mountsSchema.safeParse([...(lrp.mounts ?? []), ...mounts, mount]).success) continue;
     taken.add(mount.volume);
@@ -207,34 +302,33 @@ function mountsFor(
   return mounts;
 }
 
-const withMounts = (revision: Revision, mounts: readonly (readonly VolumeMount[])[]): Revision => ({
+const lrpWithMounts = ({ service: { lrp }, mounts }: ServiceImage): DesiredLrpSpec =>
+  mounts.length === 0 ? lrp : { ...lrp, mounts: [...(lrp.mounts ?? []), ...mounts] };
+
+/** The revision with the mounts that Skep adds to its services. */
+const withMounts = (revision: Revision, images: readonly ServiceImage[]): Revision => ({
   ...revision,
-  services: revision.services.map((service, at) => {
-    const { lrp } = service;
-    const more = mounts[at] ?? [];
-    return more.length === 0
-      ? service
-      : { ...service, lrp: { ...lrp, mounts: [...(lrp.mounts ?? []), ...more] } };
-  }),
+  services: images.map((image) =>
+    image.mounts.length === 0 ? image.service : { ...image.service, lrp: lrpWithMounts(image) },
+  ),
 });
 
-function warningsOf(
-  { services }: Revision,
-  declared: readonly Declared[],
-  isAnew: readonly boolean[],
-): string[] {
-  const unknown = services
-    .filter((_, at) => isAnew[at] && declared[at] === undefined)
-    .map(({ name }) => name);
-  const atStake = services.flatMap(({ name, lrp }, at) => {
-    const folders = unkept(declared[at] ?? [], lrp);
-    return folders.length === 0
-      ? []
-      : `${name} keeps data in ${folders.join(', ')} without a volume, and starts without it after an update or on another cell. Save that data, then list the directory under \`volumes\``;
-  });
-  if (unknown.length === 0) return atStake;
+/** Warns about services that get new instances of an image whose `VOLUME`s no cell knows. */
+function unknownImageWarnings(all: readonly ServiceNeeds[]): string[] {
+  const unknown = all
+    .filter(({ getsNewInstances, declared }) => getsNewInstances && declared === undefined)
+    .map(({ service }) => service.name);
+  if (unknown.length === 0) return [];
   return [
     `Skep cannot see the VOLUMEs of the image of ${unknown.join(', ')}: no cell that answered has it yet. Data in a VOLUME that the file does not list under \`volumes\` may stay behind when an instance is replaced`,
-    ...atStake,
+  ];
+}
+
+/** Warns about the `VOLUME`s of a service that are still in no volume after the apply. */
+function noVolumeWarnings(needs: ServiceNeeds): string[] {
+  const paths = unkept(needs.separate ?? [], lrpWithMounts(needs));
+  if (paths.length === 0) return [];
+  return [
+    `${needs.service.name} keeps data in ${paths.join(', ')} without a volume, and starts without it after an update or on another cell. Save that data, then list the directory under \`volumes\``,
   ];
 }

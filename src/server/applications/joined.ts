@@ -28,11 +28,13 @@ export async function hasJoined(
   const { state } = context.replica;
   const mount = volumeAbove(lrp, path);
   if (mount === undefined || mount.readOnly === true) return false;
+
   const volume = recordsOf(state, target, mount.volume).find(({ isNew }) => isNew !== true);
   const home = volume?.home;
   if (volume === undefined || home === undefined) return false;
   const presence = state.cells.get(home)?.value;
   if (presence !== undefined && !keepsImageData(presence)) return false;
+
   const text = volumeText(volume);
   const below = path.slice(plainDirectory(mount.path).length + 1);
   const place = { setId: volume.data, subpath: mount.subpath, below };
@@ -43,6 +45,7 @@ export async function hasJoined(
     },
   );
   if (owner === undefined) return false;
+
   const service = target.services.find((one) => owner.startsWith(`${one.lrp.guid}/`));
   if (service !== undefined) return service.name === name;
   throw new SkepError(
@@ -55,6 +58,8 @@ export async function hasJoined(
 }
 
 /**
+ * Finds the `VOLUME`s in which a service would start without its data: an adopted volume lacks it, or a mount has
+ * moved.
  * @param folders the `VOLUME`s of its image
  * @param before the LRP that runs now
  */

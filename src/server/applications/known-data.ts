@@ -20,7 +20,9 @@ import { type KnownDataMatch, knownRefusal } from '../volumes/known-text.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { findAdoptions } from './adopt.ts';
 
-/** Known data says more than a refusal to adopt, so it comes first. */
+/**
+ * Finds the Docker volumes to adopt. If that is refused and data is known, it throws about that data, which says more.
+ */
 export async function adoptionsFor(
   context: ApiContext,
   asked: Revision,
@@ -34,6 +36,7 @@ export async function adoptionsFor(
       field: 'empty',
       hint: `its volumes: ${names.join(', ') || 'none'}`,
     });
+
   try {
     return await findAdoptions(context, asked, choices, signal);
   } catch (error) {
@@ -42,7 +45,10 @@ export async function adoptionsFor(
   }
 }
 
-/** Returns the volumes that `--empty` starts beside data of their own name. */
+/**
+ * Throws when a new volume has known data that is neither adopted nor given up with `--empty`. Returns the volumes
+ * that `--empty` starts beside data of their own name.
+ */
 export async function admitVolumesOf(
   context: ApiContext,
   { name: domain, services, volumes }: Revision,
@@ -53,6 +59,7 @@ export async function admitVolumesOf(
   const { state } = context.replica;
   const lrps = services.map(({ lrp }) => lrp);
   const ids = newVolumesOf(state, domain, lrps).filter(({ name }) => !entryOf(volumes, name)?.driver);
+
   // The Docker volume is that very data, or the operator prefers it.
   const isAdopted = ({ wanted, data }: KnownDataMatch): boolean =>
     adoptions.some(
@@ -61,19 +68,24 @@ export async function admitVolumesOf(
     );
   const isEmpty = ({ wanted }: KnownDataMatch): boolean =>
     empty.includes(entryOf(volumes, wanted.name)?.name ?? '');
+
   const known = (await knownData(context, ids, signal, volumes)).filter((one) => !isAdopted(one));
-  const open = known.filter((one) => !isEmpty(one));
-  if (open.length > 0)
+  const undecided = known.filter((one) => !isEmpty(one));
+  if (undecided.length > 0)
     throw knownRefusal(state, [
-      ...open,
-      ...open.flatMap((one) => mountedInside(state, one, lrps, ids, volumes)),
+      ...undecided,
+      ...undecided.flatMap((one) => mountedInside(state, one, lrps, ids, volumes)),
     ]);
+
   const emptied = known.flatMap(({ wanted, data }) => (isSameVolume(wanted, data) ? wanted : []));
   if (emptied.length > 0) refuseOlderHosts(state, capabilities.knownData);
   return emptied;
 }
 
-/** A volume without a name below a mount has no name in Docker to compare. It often holds the database itself. */
+/**
+ * Finds the known data of unnamed volumes that are mounted below a matched one. They have no name in Docker to
+ * compare, and often hold the database itself.
+ */
 function mountedInside(
   state: ClusterState,
   { wanted, data: { domain } }: KnownDataMatch,
@@ -90,6 +102,7 @@ function mountedInside(
         outer.some((one) => one.path !== path && isWithin(path, one.path)),
     );
   });
+
   return ids.flatMap((id) => {
     const data = volumeOf(state, { domain, name: id.name });
     const isInner = inner.some(({ volume }) => id.name.startsWith(`${volume}.`));
@@ -97,7 +110,7 @@ function mountedInside(
   });
 }
 
-/** The servers and the home ask again before the first start, so the record must hold the choice. */
+/** Stores that these volumes are to start empty, because the servers and the home ask again before the first start. */
 export async function noteEmptied(context: ApiContext, call: Call, ids: readonly VolumeId[]): Promise<void> {
   for (const id of ids) {
     const key = volumeKey(id);

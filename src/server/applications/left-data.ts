@@ -6,18 +6,22 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountedDataLeft, placesOnCells } from '../volumes/data-places.ts';
-import type { ServiceChange } from './compare-services.ts';
+import { type ServiceChange, startsAnew } from './compare-services.ts';
 
-/** @param current the last revision. After `skep down` nothing runs, but its data is still there */
+/**
+ * Says which data a change leaves behind, in one sentence for each place.
+ * @param current the last revision. After `skep down` nothing runs, but its data is still there
+ */
 export function leftDataOf(
   state: ClusterState,
   current: Revision | undefined,
-  { guid, action, before, next, update }: ServiceChange,
+  change: ServiceChange,
 ): string[] {
+  const { guid, before, next } = change;
   const ran = before ?? current?.services.find(({ lrp }) => lrp.guid === guid)?.lrp;
   if (ran === undefined || next === undefined) return [];
-  const startsAnew = action === 'create' || update !== undefined;
-  if (!startsAnew) return leftByScaling(state, next);
+  if (!startsAnew(change)) return leftByScaling(state, next);
+
   // In a paused update, instances still run the definition before.
   const running = [...(state.actual.get(guid)?.values() ?? [])].flatMap(
     ({ ordinary }) => (before && ordinary && lrpOf(state, ordinary.value)) ?? [],
@@ -25,7 +29,10 @@ export function leftDataOf(
   return [...new Set([...new Set([ran, ...running])].flatMap((one) => mountedDataLeft(state, one, next)))];
 }
 
-/** Mounted data waits for its instance to return. The cell deletes that of a `VOLUME` after some days. */
+/**
+ * Says which `VOLUME`s lose their instance when it scales down. The cell deletes those after some days, while mounted
+ * data waits for its instance to return.
+ */
 function leftByScaling(state: ClusterState, next: DesiredLrp): string[] {
   if (next.everyCell === true) return [];
   const sentences = placesOnCells(state, next)

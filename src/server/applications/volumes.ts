@@ -32,6 +32,7 @@ export const volumesIn = ({ volumes }: ClusterState, domain: string): Volume[] =
 const mountedBy = (lrps: readonly (DesiredLrpSpec | undefined)[]): Set<string> =>
   new Set(lrps.flatMap((lrp) => (lrp === undefined ? [] : volumeMounts(lrp).map(({ volume }) => volume))));
 
+/** Whether an entry of the file stands for one volume for each instance. */
 export const isForEach = ({ services, volumes }: Revision, name: string): boolean =>
   services.some(({ lrp }) =>
     volumeMounts(lrp).some((mount) => mount.volume === name && (mount.each ?? lrp.everyCell)),
@@ -53,51 +54,82 @@ interface Compared {
   readonly now: number;
 }
 
+/** Lists what an apply does to the volumes of an application. Throws for an entry that Skep cannot follow. */
 export function compareVolumes(
   state: ClusterState,
   application: Application | undefined,
   target: Revision,
-  { current, services, refill, adoptions, now }: Compared,
+  compared: Compared,
 ): VolumeChange[] {
-  const had = mountedBy(services.map(({ before }) => before));
-  const wanted = mountedBy(services.map(({ next }) => next));
+  const had = mountedBy(compared.services.map(({ before }) => before));
+  const wanted = mountedBy(compared.services.map(({ next }) => next));
   const listed = new Map(target.volumes.map((volume) => [volume.name, volume]));
-  const changes = [...new Set([...listed.keys(), ...wanted])].flatMap((name): VolumeChange[] => {
+
+  const changes = [...new Set([...listed.keys(), ...wanted])].flatMap((name) => {
     const entry = listed.get(name) ?? { name };
     const records = recordsOf(state, target, name);
-    const [volume] = records;
-    const adopts = adoptions.filter((one) => one.entry === name);
-    refuseVolume(target, entry, volume !== undefined || adopts.length > 0);
-    const { fill } = entry;
-    const differences =
-      records.length === 0
-        ? settingsOfNew(entry)
-        : [
-            ...records.flatMap((one) => standbyDifferences(entry, one, now)).slice(0, 1),
-            ...(records.some((one) => lacksCover(entry, one)) ? [coverDifference(entry)] : []),
-          ];
-    if (adopts.length > 0) return [{ name, action: 'adopt', adopts, differences }];
-    if (fill !== undefined && (volume === undefined || volume.isNew === true))
-      return [{ name, action: 'fill', folder: fill.folder, differences }];
-    if (volume === undefined)
-      return wanted.has(name) && !had.has(name) ? [{ name, action: 'create', differences }] : [];
-    if (fill !== undefined && refill.includes(name))
-      return [{ name, action: 'refill', folder: fill.folder, differences }];
-    // Skep asks once about each change.
-    const isDecided = current?.volumes.some((one) => one.name === name && one.fill?.digest === fill?.digest);
-    if (fill !== undefined && isOutdated(application, entry) && !isDecided)
-      return [{ name, action: 'outdated', folder: fill.folder, differences }];
-    return differences.length === 0 ? [] : [{ name, action: 'update', differences }];
+    const adopts = compared.adoptions.filter((one) => one.entry === name);
+    refuseVolume(target, entry, records.length > 0 || adopts.length > 0);
+
+    const isNewlyMounted = wanted.has(name) && !had.has(name);
+    return chooseChange(application, compared, { entry, records, adopts, isNewlyMounted }) ?? [];
   });
-  // Nothing runs after `skep down`, but the data of the last revision is still there.
-  const lastRan = application?.apply.kind === 'down' ? (current?.services ?? []) : [];
-  const stored = [...mountedBy(lastRan.map(({ lrp }) => lrp))].filter(
-    (name) => current !== undefined && recordsOf(state, current, name).length > 0,
-  );
-  const left = [...new Set([...had, ...stored])].filter((name) => !wanted.has(name));
+
+  const earlier = new Set([...had, ...storedSinceDown(state, application, compared.current)]);
+  const left = [...earlier].filter((name) => !wanted.has(name));
   return [...changes, ...left.map((name): VolumeChange => ({ name, action: 'leave', differences: [] }))];
 }
 
+/** An entry of the file, and what the cluster has for it. */
+interface EntryState {
+  readonly entry: ApplicationVolume;
+  readonly records: readonly Volume[];
+  readonly adopts: Adoption[];
+  readonly isNewlyMounted: boolean;
+}
+
+/** Decides what the apply does for one entry. Undefined: nothing. */
+function chooseChange(
+  application: Application | undefined,
+  { current, refill, now }: Compared,
+  { entry, records, adopts, isNewlyMounted }: EntryState,
+): VolumeChange | undefined {
+  const { name, fill } = entry;
+  const [volume] = records;
+  const differences = volume === undefined ? settingsOfNew(entry) : changedSettings(entry, records, now);
+  if (adopts.length > 0) return { name, action: 'adopt', adopts, differences };
+
+  if (fill !== undefined) {
+    const { folder } = fill;
+    if (volume === undefined || volume.isNew === true) return { name, action: 'fill', folder, differences };
+    if (refill.includes(name)) return { name, action: 'refill', folder, differences };
+    // Skep asks once about each change.
+    const isDecided = current?.volumes.some((one) => one.name === name && one.fill?.digest === fill.digest);
+    if (isOutdated(application, entry) && !isDecided)
+      return { name, action: 'outdated', folder, differences };
+  }
+
+  if (volume === undefined) return isNewlyMounted ? { name, action: 'create', differences } : undefined;
+  return differences.length === 0 ? undefined : { name, action: 'update', differences };
+}
+
+const changedSettings = (entry: ApplicationVolume, records: readonly Volume[], now: number): Difference[] => [
+  ...records.flatMap((one) => standbyDifferences(entry, one, now)).slice(0, 1),
+  ...(records.some((one) => lacksCover(entry, one)) ? [coverDifference(entry)] : []),
+];
+
+/** The volumes that the last revision mounted before `skep down`. Nothing runs, but their data is still there. */
+function storedSinceDown(
+  state: ClusterState,
+  application: Application | undefined,
+  current: Revision | undefined,
+): string[] {
+  if (current === undefined || application?.apply.kind !== 'down') return [];
+  const mounted = mountedBy(current.services.map(({ lrp }) => lrp));
+  return [...mounted].filter((name) => recordsOf(state, current, name).length > 0);
+}
+
+/** Whether the directory of an entry has changed since it filled the volume. */
 export const isOutdated = (
   application: Application | undefined,
   { name, fill }: ApplicationVolume,
@@ -108,7 +140,7 @@ export const isOutdated = (
   fill.digest !== emptyDigest &&
   application.filled[name] !== fill.digest;
 
-/** For each directory that differs from what filled its volume, unless the plan says so already. */
+/** Warns about each directory that differs from what filled its volume, unless the plan says so already. */
 export function outdatedWarnings(
   application: Application | undefined,
   { volumes }: Revision,
@@ -179,10 +211,14 @@ const coverDifference = ({ backup }: Pick<ApplicationVolume, 'backup'>): Differe
   after: backup,
 });
 
+/** Whether the file and the record disagree about whether the backups of the cluster hold the volume. */
 const lacksCover = ({ backup }: ApplicationVolume, { noBackup }: Volume): boolean =>
   backup !== undefined && (backup === 'off') !== (noBackup === true);
 
-/** @param since it changes only the volumes that were created from then on */
+/**
+ * Turns the backups of volumes on or off, as the file says.
+ * @param since it changes only the volumes that were created from then on
+ */
 export async function settleCovers(
   context: ApiContext,
   call: Call,
@@ -197,7 +233,7 @@ export async function settleCovers(
   }
 }
 
-/** A file that says nothing leaves alone what an operator has set. */
+/** How the file changes the standby copy. A file that says nothing leaves alone what an operator has set. */
 function standbyDifferences({ standby }: ApplicationVolume, volume: Volume, now: number): Difference[] {
   if (standby === undefined || withStandby(volume, standby, now) === volume) return [];
   return [{ field: 'standby copy', before: standbyText(volume.standby), after: standbyText(standby) }];
@@ -207,8 +243,10 @@ function standbyDifferences({ standby }: ApplicationVolume, volume: Volume, now:
 export async function settleVolumes(context: ApiContext, call: Call, target: Revision): Promise<void> {
   const { replica, clock } = context;
   await settleCovers(context, call, target);
+
   for (const { name, driver, standby } of target.volumes) {
     if (!driver && !standby && standby !== false) continue;
+
     const each = isForEach(target, name);
     const isMissing = recordsOf(replica.state, target, name).length === 0;
     const onEveryCell = target.services.some(
@@ -217,6 +255,7 @@ export async function settleVolumes(context: ApiContext, call: Call, target: Rev
     // Later instances inherit the setting of the first one.
     if (isMissing && (driver ?? standby) && !onEveryCell)
       await create(context, call, { domain: target.name, name: each ? `${name}.0` : name, driver });
+
     if (standby === undefined) continue;
     await changeVolumes(context, call, recordsOf(replica.state, target, name), {
       change(volume) {
