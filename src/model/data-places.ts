@@ -85,12 +85,15 @@ function dataFinder(user: DataUser) {
 
 /** The mounted data that `after` no longer finds at its path: the mount is gone, leads elsewhere, or a new one covers it. */
 export function mountsLeft(before: DataUser, after: DataUser): DataPlace[] {
-  const [foundBefore, foundAfter] = [dataFinder(before), dataFinder(after)];
+  const findBefore = dataFinder(before);
+  const findAfter = dataFinder(after);
   const containers = new Set(dataPlaces(before).map(({ sidecar }) => sidecar));
+
   return [...containers].flatMap((sidecar) => {
     const paths = new Set([...mountPaths(before, sidecar), ...mountPaths(after, sidecar)]);
     return [...paths].flatMap((path) => {
-      const [old, now] = [foundBefore(sidecar, path), foundAfter(sidecar, path)];
+      const old = findBefore(sidecar, path);
+      const now = findAfter(sidecar, path);
       const isKept = old?.kind === now?.kind && old?.source === now?.source;
       return old === undefined || isKept ? [] : old;
     });

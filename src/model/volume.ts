@@ -169,8 +169,8 @@ export function gapsAfter({ gaps = [] }: Pick<Volume, 'gaps'>, from: number, unt
 }
 
 /**
- * Another set counts from now on. This is the one step of a move, a takeover, an undo, a restore and an import. The set
- * that counted before is kept as an old copy.
+ * Makes another set the active copy, and keeps the one before as an old copy. This is the one step of a move, a
+ * takeover, an undo, a restore and an import.
  *
  * @param next without `at` it is as old as the record says, or lacks no write
  * @param writtenUntil when the old set was last written, as far as the cluster knows
@@ -180,38 +180,31 @@ export function switchData(
   next: Pick<DataSet, 'id' | 'cellId'> & { readonly at?: number | undefined },
   writtenUntil: number,
 ): Volume {
-  const { isNew, startsEmpty: _chosen, home, epoch, data, gaps: oldGaps, ...rest } = volume;
-  const old: DataSet[] =
-    isNew === true || home === undefined
-      ? []
-      : [
-          {
-            id: data,
-            kind: 'aside',
-            cellId: home,
-            epoch,
-            at: writtenUntil,
-            ...(oldGaps && { gaps: oldGaps }),
-          },
-        ];
-  const known = volume.sets.find(({ id }) => id === next.id);
-  const at = next.at ?? known?.at ?? writtenUntil;
-  const gaps = gapsAfter(known?.kind === 'aside' ? known : volume, at, writtenUntil);
-  const sets = [...volume.sets.filter(({ id }) => id !== next.id), ...old];
-  const spares = volume.spares && { spares: volume.spares.filter(({ id }) => id !== next.id) };
-  // The pauses of one disk say nothing about another.
-  const moved = volume.standby &&
-    next.cellId !== home && { standby: { ...volume.standby, pause: undefined, failed: undefined } };
+  const { isNew: _new, startsEmpty: _chosen, home, epoch, data: _old, gaps: _gaps, ...rest } = volume;
+  const { standby, spares } = volume;
+
+  // An old copy brings its own gaps. Any other set has those of the data that it was copied from.
+  const listed = volume.sets.find(({ id }) => id === next.id);
+  const completeUntil = next.at ?? listed?.at ?? writtenUntil;
+  const gaps = gapsAfter(listed?.kind === 'aside' ? listed : volume, completeUntil, writtenUntil);
+
   return {
     ...rest,
-    ...spares,
-    ...moved,
+    ...(spares && { spares: spares.filter(({ id }) => id !== next.id) }),
+    // The pauses of one disk say nothing about another.
+    ...(standby && next.cellId !== home && { standby: { ...standby, pause: undefined, failed: undefined } }),
     ...(gaps && { gaps }),
     home: next.cellId,
     epoch: epoch + 1,
     data: next.id,
-    sets,
+    sets: [...volume.sets.filter(({ id }) => id !== next.id), ...asOldCopy(volume, writtenUntil)],
   };
+}
+
+/** The active copy as an entry of `sets`. A volume that holds nothing yet has none. */
+function asOldCopy({ isNew, home, data, epoch, gaps }: Volume, writtenUntil: number): DataSet[] {
+  if (isNew === true || home === undefined) return [];
+  return [{ id: data, kind: 'aside', cellId: home, epoch, at: writtenUntil, ...(gaps && { gaps }) }];
 }
 
 /** What the store knew when somebody removed a set. The cell keeps a set whose label says more. */

@@ -106,16 +106,21 @@ export class ForeignTarget extends SkepError {
   }
 }
 
-/** Comes before every write and every removal. Returns the snapshots of the store. */
+/**
+ * Throws when another cluster owns the target, and records since when. It comes before every write and every removal.
+ * Returns the snapshots of the store.
+ */
 export async function checkOwner(context: ApiContext, call: Call, target: Target): Promise<Tagged[]> {
   const before = context.replica.state.clusterBackup?.value;
   const snapshots = await snapshotsAt(context, repositoryIn(target, storePath), call.signal);
+
   const owner = ownerIn(snapshots);
   const foreignSince = owner?.id === before?.owner ? undefined : (owner?.since ?? before?.since);
   if (foreignSince !== before?.foreignSince) {
     const change = (now: ClusterBackup) => (now.since === before?.since ? { ...now, foreignSince } : now);
     await changeClusterBackup(context, call, change);
   }
+
   if (foreignSince !== undefined) throw new ForeignTarget(target.target);
   return snapshots;
 }
@@ -135,7 +140,7 @@ const namedIn = ({ volumes, images }: Manifest): Named => ({
 /** By the id of a backup. A manifest never changes, and to read one takes a second. */
 const namedBy = new WeakMap<ApiContext['replica'], ReadonlyMap<string, Named>>();
 
-/** What must stay as long as the backups among these snapshots do. */
+/** Lists the snapshots of volumes and images that these backups name. They must stay as long as the backups do. */
 export async function namedSnapshots(
   context: ApiContext,
   target: Target,

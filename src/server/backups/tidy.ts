@@ -34,7 +34,8 @@ import {
 } from './target.ts';
 
 /**
- * The backups go first, so none that stays names an image that is gone. The job of each volume removes its old ones.
+ * Removes the expired backups of the store, and then the images that no backup names. In this order, none that stays
+ * names an image that is gone. The job of each volume removes its own.
  * @param freesSpace it takes long, so it happens once a week
  */
 export async function removeOld(
@@ -52,6 +53,7 @@ export async function removeOld(
     if (freesSpace) await store.prune();
     return ids;
   });
+
   const kept = snapshots.filter(({ id }) => !expired.includes(id));
   const named = new Set((await namedSnapshots(context, target, kept, signal)).images);
   await withRepository(context, repositoryIn(target, imagesPath), signal, async (images) => {

@@ -37,29 +37,36 @@ export function admitMounts<T extends Mounting>(
   return admitOwnMounts(state, admitted ? { ...work, sidecars: admitted } : work, made);
 }
 
+/** Checks the mounts of one container. */
 function admitOwnMounts<T extends Mounting>(state: ClusterState, work: T, made: readonly Volume[]): T {
   if (work.mounts === undefined) return work;
   const { mounts, ...rest } = work;
   if (mounts.length === 0) return rest as T;
+
   refuseOlderHosts(state, capabilities.volumes);
-  const admitted = mounts.map((mount): Mount => {
-    if (mount.kind === 'host') return mount;
-    const id = { domain: work.domain, name: mount.volume };
-    const volume = made.find(({ name }) => name === id.name) ?? volumeOf(state, id);
-    if (volume?.driver !== undefined) {
-      if (mount.each === true) throw notForEach(id, 'has a driver');
-      if (mount.readOnly !== true) refuseOtherWriter(state, volume);
-      return mount;
-    }
-    if (mount.each !== true && work.everyCell !== true) return mount;
-    if (mount.each !== true && volume?.home !== undefined) throw notForEach(id, `lies on ${volume.home}`);
-    if (id.name.length <= eachNameMax) return { ...mount, each: true };
-    throw refusal(
-      `the name of a volume for each instance has ${id.name.length} characters`,
-      `use at most ${eachNameMax}`,
-    );
-  });
-  return { ...work, mounts: admitted };
+  return { ...work, mounts: mounts.map((mount) => admitMount(state, work, mount, made)) };
+}
+
+/** Checks one mount, and marks it if each instance gets a volume of its own. */
+function admitMount(state: ClusterState, work: Mounting, mount: Mount, made: readonly Volume[]): Mount {
+  if (mount.kind === 'host') return mount;
+  const id = { domain: work.domain, name: mount.volume };
+  const volume = made.find(({ name }) => name === id.name) ?? volumeOf(state, id);
+
+  if (volume?.driver !== undefined) {
+    if (mount.each === true) throw notForEach(id, 'has a driver');
+    if (mount.readOnly !== true) refuseOtherWriter(state, volume);
+    return mount;
+  }
+
+  const isForEach = mount.each === true || work.everyCell === true;
+  if (!isForEach) return mount;
+  if (mount.each !== true && volume?.home !== undefined) throw notForEach(id, `lies on ${volume.home}`);
+  if (id.name.length <= eachNameMax) return { ...mount, each: true };
+  throw refusal(
+    `the name of a volume for each instance has ${id.name.length} characters`,
+    `use at most ${eachNameMax}`,
+  );
 }
 
 const notForEach = (id: VolumeId, why: string): SkepError =>
@@ -68,7 +75,10 @@ const notForEach = (id: VolumeId, why: string): SkepError =>
     'choose another name for their volumes',
   );
 
-/** Equal for two volumes that lead to the same files. Undefined: only the name of the volume decides that. */
+/**
+ * Names the storage behind a driver, so that two volumes with the same files get the same text. Undefined: only the
+ * name of the volume decides that.
+ */
 function deviceOf({ driver }: Volume): string | undefined {
   if (driver === undefined) return undefined;
   const { type, o = '', device } = driver.options;
@@ -83,7 +93,10 @@ function deviceOf({ driver }: Volume): string | undefined {
   return `${(host || (path.startsWith('//') ? '' : address)).toLowerCase()}:${path.replace(/\/+$/, '')}`;
 }
 
-/** For `write`: two servers must not give one storage to two applications at the same moment. */
+/**
+ * The storage that the work writes to, for `write`. Two servers must not give it to two applications at the same
+ * moment.
+ */
 export const storageUniques = (state: ClusterState, work: Mounting): Unique[] =>
   volumeMounts(work).flatMap(({ volume: name, readOnly }) => {
     const volume = readOnly === true ? undefined : volumeOf(state, { domain: work.domain, name });
@@ -91,6 +104,7 @@ export const storageUniques = (state: ClusterState, work: Mounting): Unique[] =>
     return device === undefined ? [] : { unique: device };
   });
 
+/** Throws when another application writes to the same storage. */
 function refuseOtherWriter(state: ClusterState, volume: Volume): void {
   const device = deviceOf(volume);
   for (const { value: other } of device === undefined ? [] : state.volumes.all.values()) {
@@ -117,7 +131,10 @@ export function admitTaskMounts<T extends Mounting>(state: ClusterState, task: T
   );
 }
 
-/** The volume of an instance is named after its index or its cell. So the switch would start all of them empty. */
+/**
+ * Throws when an LRP with a volume for each instance switches to or from every cell. Such a volume is named after its
+ * index or its cell, so all would start empty.
+ */
 export function refuseSwitch(before: DesiredLrp, next: DesiredLrp): void {
   if (before.everyCell === next.everyCell) return;
   const own =
@@ -143,6 +160,7 @@ export function ensureVolume(
 ): Volume {
   refuseBadDriver(request);
   if (existing === undefined) return newVolume(request, now, draw);
+
   const text = volumeText(request);
   const driverText = ({ driver }: typeof request): string =>
     JSON.stringify([
@@ -156,6 +174,7 @@ export function ensureVolume(
       hint: `choose another name, or remove it first, ${loses}: skep volume rm ${text}`,
     });
   }
+
   if (request.home === undefined || request.home === existing.home) return existing;
   if (existing.home === undefined) return { ...existing, home: request.home };
   throw new SkepError('ResourceExists', `volume ${text} exists already, on ${existing.home}`, {

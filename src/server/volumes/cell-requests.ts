@@ -1,14 +1,20 @@
 /** Answers what cells ask and report about volumes. A cell changes only what lies on its own disk. */
 
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
-import { hasDrifted } from '../../api/volumes/volume-protocol.ts';
+import { type DiskWriter, hasDrifted } from '../../api/volumes/volume-protocol.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
-import { isSameVolume, type VolumeId, volumesOf, volumeText } from '../../model/volume-use.ts';
+import {
+  isSameVolume,
+  type VolumeId,
+  type VolumeUse,
+  volumesOf,
+  volumeText,
+} from '../../model/volume-use.ts';
 import type { Put } from '../../store/bbs.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
@@ -30,101 +36,163 @@ import { laterStateProblem } from './later-state.ts';
 import { olderImageProblem, olderTaskProblem, withLaterWriters } from './later-writers.ts';
 
 type Asked = CellRequestParams<'openVolume'>;
+type User<Kind> = Extract<Asked['user'], { kind: Kind }>;
 type Answer = CellRequestResult<'openVolume'>;
 
 const notNow = (message: string): SkepError => new SkepError('ResourceConflict', message);
 
-/** Throws `ResourceConflict` while the container must wait, and `InvalidStateTransition` when it must never start. */
+/**
+ * Decides whether a container may start on a volume, and what its cell must do first. Throws `ResourceConflict` while
+ * the container must wait, and `InvalidStateTransition` when it must never start.
+ */
 export async function openVolume(context: CellContext, asked: Asked): Promise<Answer> {
-  const { replica, cellId, clock } = context;
-  const { writers, volumeId, data } = asked;
   // A refusal writes nothing, so this comes first.
-  if (replica.state.restored !== undefined && writers !== undefined)
-    await settle(context, asked, false, (volume) => {
-      const isOwn = volume?.id === volumeId && volume.home === cellId && volume.data === data;
-      return { next: isOwn ? withLaterWriters(replica.state, volume, writers, clock.now()) : volume };
-    });
+  if (context.replica.state.restored !== undefined && asked.writers !== undefined)
+    await recordLaterWriters(context, asked, asked.writers);
+
   let answer: Answer = {};
   await settle(context, asked, false, (volume) => {
-    const opened = open(context, volume, asked);
+    const opened = decideOpening(context, volume, asked);
     answer = opened.answer;
     return opened;
   });
   return answer;
 }
 
-function open(context: CellContext, volume: Volume | undefined, asked: Asked): Change & { answer: Answer } {
+/** Stores the writers that the disk of the home knows, and the restored store does not. */
+function recordLaterWriters(
+  context: CellContext,
+  asked: Asked,
+  writers: readonly DiskWriter[],
+): Promise<void> {
+  const { replica, cellId, clock } = context;
+  return settle(context, asked, false, (volume) => {
+    const isOwn = volume?.id === asked.volumeId && volume.home === cellId && volume.data === asked.data;
+    return { next: isOwn ? withLaterWriters(replica.state, volume, writers, clock.now()) : volume };
+  });
+}
+
+/** Returns the answer for the cell, and the record with the snapshot and the writer of this start. */
+function decideOpening(
+  context: CellContext,
+  stored: Volume | undefined,
+  asked: Asked,
+): Change & { answer: Answer } {
   const { cellId, clock } = context;
   const { state } = context.replica;
-  const text = volumeText(asked);
-  const isAsTold =
-    volume?.id === asked.volumeId && volume.epoch === asked.epoch && volume.data === asked.data;
-  if (!isAsTold || volume.home !== cellId)
-    throw notNow(`cell ${cellId} is not the home of volume ${text} in epoch ${asked.epoch}`);
-  if (volume.hold !== undefined) throw notNow(`volume ${text} is held: ${volume.hold.text}`);
-  const data = earlierData(foundSets(state, volume), volume);
-  if (data !== undefined)
-    throw notNow(`${knownText({ wanted: volume, data })}; ${waysOn({ wanted: volume, data })}`);
-  waitFor(volume, laterStateProblem(state, volume));
-  const writing = writingOf(state, cellId, asked, volume);
+  const volume = requireHome(stored, asked, cellId);
+  refuseWhileBlocked(state, volume);
+  const writing = admitUser(state, cellId, asked, volume);
   if (asked.isInUse === true) return { next: volume, answer: {} };
-  const { isNew, startsEmpty: _chosen, ...made } = volume;
-  if (isNew === true && asked.isMade !== true) return { next: volume, answer: { first: 'make' } };
+
+  // The cell does each of these, and then asks again.
+  if (volume.isNew === true && asked.isMade !== true) return { next: volume, answer: { first: 'make' } };
   const before = writing && snapshotDue(volume, writing);
   if (before !== undefined && asked.snapshot === undefined)
     return { next: volume, answer: { first: 'snapshot', isUpdate: before.update !== undefined } };
-  let next: Volume = isNew === true ? made : volume;
-  let dropped: DataSet[] = [];
-  if (typeof asked.snapshot === 'object') {
-    const { id, at } = asked.snapshot;
-    const set = {
-      id,
-      kind: 'snapshot',
-      cellId,
-      epoch: volume.epoch,
-      at: Math.min(at, clock.now()),
-      before,
-    } as const;
-    const isKnown = id === volume.data || volume.sets.some((one) => one.id === id);
-    if (!isKnown && before === undefined) dropped = [set];
-    // A young volume may have been measured only while it was empty. The cell measures a set without a size.
-    else if (!isKnown)
-      ({ volume: next, dropped } = withSnapshot(next, { ...set, bytes: volume.bytes || undefined }));
-  }
-  if (writing !== undefined)
-    next = withWriter(next, writing, ({ lrp, lrpEpoch }) => lrpNamed(state, lrp)?.epoch === lrpEpoch);
-  const puts = dropped.map(({ id, cellId: where }) =>
-    put(discardKey(where, id), {
-      v: 1,
-      id,
-      cellId: where,
-      volumeId: volume.id,
-      isCopy: true,
-      at: clock.now(),
-    }),
-  );
-  return { next, puts, answer: {} };
+
+  const { volume: opened, dropped } = recordSnapshot(context, markAsMade(volume), asked, before);
+  const next =
+    writing === undefined
+      ? opened
+      : withWriter(opened, writing, ({ lrp, lrpEpoch }) => lrpNamed(state, lrp)?.epoch === lrpEpoch);
+  return { next, puts: dropped.map((set) => discardCopy(volume, set, clock.now())), answer: {} };
 }
+
+/** Returns the record if the cell is its home, and knows the same epoch and active copy. Otherwise it throws. */
+function requireHome(volume: Volume | undefined, asked: Asked, cellId: CellId): Volume {
+  const isAsAsked =
+    volume?.id === asked.volumeId && volume.epoch === asked.epoch && volume.data === asked.data;
+  if (isAsAsked && volume.home === cellId) return volume;
+  throw notNow(`cell ${cellId} is not the home of volume ${volumeText(asked)} in epoch ${asked.epoch}`);
+}
+
+/** Throws while the volume is held, or while a person must choose between the record and data on a disk. */
+function refuseWhileBlocked(state: ClusterState, volume: Volume): void {
+  if (volume.hold !== undefined) throw notNow(`volume ${volumeText(volume)} is held: ${volume.hold.text}`);
+
+  const data = earlierData(foundSets(state, volume), volume);
+  if (data !== undefined)
+    throw notNow(`${knownText({ wanted: volume, data })}; ${waysOn({ wanted: volume, data })}`);
+
+  refuseOnProblem(volume, laterStateProblem(state, volume));
+}
+
+function markAsMade(volume: Volume): Volume {
+  const { isNew, startsEmpty: _chosen, ...made } = volume;
+  return isNew === true ? made : volume;
+}
+
+/**
+ * Adds the snapshot that the cell has made to the record. `dropped` has the sets that cells are to delete.
+ * @param before what a snapshot is due for. Undefined: none is due any more, so this one is dropped
+ */
+function recordSnapshot(
+  { cellId, clock }: CellContext,
+  volume: Volume,
+  { snapshot }: Asked,
+  before: DataSet['before'],
+): { volume: Volume; dropped: DataSet[] } {
+  if (typeof snapshot !== 'object') return { volume, dropped: [] };
+  const { id } = snapshot;
+  if (id === volume.data || volume.sets.some((one) => one.id === id)) return { volume, dropped: [] };
+
+  const at = Math.min(snapshot.at, clock.now());
+  const set = { id, kind: 'snapshot', cellId, epoch: volume.epoch, at, before } as const;
+  if (before === undefined) return { volume, dropped: [set] };
+
+  // A young volume may have been measured only while it was empty. The cell measures a set without a size.
+  return withSnapshot(volume, { ...set, bytes: volume.bytes || undefined });
+}
+
+/** Orders a cell to delete a set that never was the active copy. */
+const discardCopy = (volume: Volume, { id, cellId }: DataSet, at: number): Put =>
+  put(discardKey(cellId, id), { v: 1, id, cellId, volumeId: volume.id, isCopy: true, at });
 
 const lrpNamed = (state: ClusterState, guid: string): DesiredLrp | undefined =>
   state.desired.get(guid as DesiredLrp['guid'])?.value;
 
-/** Undefined: it only reads, or it is a task that belongs to no update. */
-function writingOf(state: ClusterState, cellId: CellId, asked: Asked, volume: Volume): Writing | undefined {
-  const { user } = asked;
-  const writes = (uses: ReturnType<typeof volumesOf>): boolean =>
-    uses.some((use) => isSameVolume(use, asked) && use.mount.readOnly !== true);
-  if (user.kind === 'task') {
-    const task = state.tasks.get(user.guid)?.value;
-    if (task?.cellId !== cellId) throw notNow(`task ${user.guid} is not assigned to cell ${cellId}`);
-    if (writes(volumesOf(task))) waitFor(volume, olderTaskProblem(state, volume, task.image));
-    const rollout = [...state.rollouts.values()]
-      .map(({ value }) => value)
-      .find(({ change, ended }) => ended === undefined && change?.before?.task === user.guid);
-    const lrp = rollout && lrpNamed(state, rollout.guid);
-    if (rollout?.change === undefined || lrp === undefined || !writes(volumesOf(task))) return undefined;
-    return { ...writerFacts(lrp), definition: rollout.change.to, isTask: true, rollout };
-  }
+/**
+ * Throws unless the instance or task may use the volume on this cell. Returns the definition with which it writes.
+ * Undefined: it only reads, or it is a task that belongs to no update.
+ */
+function admitUser(
+  state: ClusterState,
+  cellId: CellId,
+  { user }: Asked,
+  volume: Volume,
+): Writing | undefined {
+  return user.kind === 'task'
+    ? admitTask(state, cellId, user, volume)
+    : admitInstance(state, cellId, user, volume);
+}
+
+function admitTask(
+  state: ClusterState,
+  cellId: CellId,
+  user: User<'task'>,
+  volume: Volume,
+): Writing | undefined {
+  const task = state.tasks.get(user.guid)?.value;
+  if (task?.cellId !== cellId) throw notNow(`task ${user.guid} is not assigned to cell ${cellId}`);
+  if (!writesTo(volumesOf(task), volume)) return undefined;
+  refuseOnProblem(volume, olderTaskProblem(state, volume, task.image));
+
+  // The command before an update writes for the new definition.
+  const rollout = [...state.rollouts.values()]
+    .map(({ value }) => value)
+    .find(({ change, ended }) => ended === undefined && change?.before?.task === user.guid);
+  const lrp = rollout && lrpNamed(state, rollout.guid);
+  if (rollout?.change === undefined || lrp === undefined) return undefined;
+  return { ...writerFacts(lrp), definition: rollout.change.to, isTask: true, rollout };
+}
+
+function admitInstance(
+  state: ClusterState,
+  cellId: CellId,
+  user: User<'lrp'>,
+  volume: Volume,
+): Writing | undefined {
   const slots = state.actual.get(user.guid)?.get(user.index);
   const actual = [slots?.ordinary, slots?.suspect, slots?.evacuating]
     .map((record) => record?.value)
@@ -132,45 +200,43 @@ function writingOf(state: ClusterState, cellId: CellId, asked: Asked, volume: Vo
   const lrp = actual && lrpOf(state, actual);
   if (actual === undefined || lrp === undefined)
     throw notNow(`the instance is not assigned to cell ${cellId}`);
-  if (lrp.generation !== lrpNamed(state, lrp.guid)?.generation) refuseAfterReturn(state, lrp);
+  if (lrp.generation !== lrpNamed(state, lrp.guid)?.generation) refuseOldDefinition(state, lrp);
+
+  if (!writesTo(volumesOf(lrp, actual), volume)) return undefined;
+  refuseOnProblem(volume, olderImageProblem(state, volume, lrp));
   const rollout = activeRollout(state, lrp.guid);
-  const writing = { ...writerFacts(lrp), definition: lrp.generation, isTask: false, rollout };
-  if (!writes(volumesOf(lrp, actual))) return undefined;
-  waitFor(volume, olderImageProblem(state, volume, lrp));
-  return writing;
+  return { ...writerFacts(lrp), definition: lrp.generation, isTask: false, rollout };
 }
 
-function waitFor(volume: Volume, problem: VolumeProblem | undefined): void {
+const writesTo = (uses: readonly VolumeUse[], volume: VolumeId): boolean =>
+  uses.some((use) => isSameVolume(use, volume) && use.mount.readOnly !== true);
+
+function refuseOnProblem(volume: Volume, problem: VolumeProblem | undefined): void {
   if (problem !== undefined) throw notNow(`volume ${volumeText(volume)}: ${problem.text}; ${problem.hint}`);
 }
 
-/** A claim may have been made just before an undo. Its definition must not meet the data that has returned. */
-function refuseAfterReturn(state: ClusterState, { guid, generation }: DesiredLrp): void {
+/**
+ * Throws for a definition that the LRP has left, unless an update is still going forward. A claim may have been made
+ * just before an undo, and its definition must not meet the data that has returned.
+ */
+function refuseOldDefinition(state: ClusterState, { guid, generation }: DesiredLrp): void {
   const change = activeRollout(state, guid)?.change;
   if (change !== undefined && change.back === undefined) return;
   throw new SkepError('InvalidStateTransition', `${guid} is no longer to run definition ${generation}`);
 }
 
+/** Stores the sizes that a cell has measured, and removes the orders to delete that it has dealt with. */
 export async function reportVolumes(
   context: CellContext,
   { sizes, deleted }: CellRequestParams<'reportVolumes'>,
 ): Promise<Record<string, never>> {
   const { cellId, commits } = context;
   for (const { id, bytes, ...names } of sizes) {
-    await settle(context, names, true, (volume) => {
-      if (volume?.id !== names.volumeId) return { next: volume };
-      if (volume.home === cellId && volume.data === id)
-        return { next: hasDrifted(volume.bytes, bytes) ? { ...volume, bytes } : volume };
-      const set = volume.sets.find(
-        (one) => one.id === id && one.cellId === cellId && one.bytes === undefined,
-      );
-      return {
-        next: set
-          ? { ...volume, sets: volume.sets.with(volume.sets.indexOf(set), { ...set, bytes }) }
-          : volume,
-      };
-    });
+    await settle(context, names, true, (volume) => ({
+      next: volume?.id === names.volumeId ? withSize(volume, { id, cellId }, bytes) : volume,
+    }));
   }
+
   if (deleted.length > 0)
     await commits.commit({
       compare: [],
@@ -180,13 +246,26 @@ export async function reportVolumes(
   return {};
 }
 
+/** The record with the size of one set. The active copy follows larger changes, and another set gets its size once. */
+function withSize(volume: Volume, { id, cellId }: Pick<DataSet, 'id' | 'cellId'>, bytes: number): Volume {
+  if (volume.home === cellId && volume.data === id)
+    return hasDrifted(volume.bytes, bytes) ? { ...volume, bytes } : volume;
+
+  const set = volume.sets.find((one) => one.id === id && one.cellId === cellId && one.bytes === undefined);
+  if (set === undefined) return volume;
+  return { ...volume, sets: volume.sets.with(volume.sets.indexOf(set), { ...set, bytes }) };
+}
+
 interface Change {
   /** The same object: the record stays. */
   readonly next: Volume | undefined;
   readonly puts?: readonly Put[];
 }
 
-/** @param trustsCache false: a majority confirms the answer, and this server's copy is as new as that answer */
+/**
+ * Applies a change to the record of a volume, unless it throws a refusal.
+ * @param trustsCache false: a majority confirms the answer, and this server's copy is as new as that answer
+ */
 function settle(
   context: CellContext,
   id: VolumeId,
@@ -211,6 +290,7 @@ function settle(
       throw error;
     }
   };
+
   return settleReport<Slot<Volume> | 'unread'>(context, {
     subject,
     cached: () => (trustsCache ? replica.state.volumes.all.get(key) : 'unread'),

@@ -34,7 +34,10 @@ export interface VolumeChange {
   readonly alongside?: Alongside | undefined;
 }
 
-/** Returns the records as they are afterwards. Cells are told to delete the copies that the change gives up. */
+/**
+ * Changes the volumes, and tells cells to delete the copies that the change gives up. Returns the records as they are
+ * afterwards.
+ */
 export async function changeVolumes(
   context: ApiContext,
   call: Call,
@@ -49,25 +52,24 @@ export async function changeVolumes(
       if (before === undefined) throw noSuchVolume(context.replica.state, id);
       const after = change(before);
       if (after === before) return before;
-      puts.push(put(volumeKey(id), after));
-      for (const set of copiesGivenUp(before, after)) {
-        const discard = { v: 1, ...set, volumeId: before.id, at: context.clock.now() } as const;
-        puts.push(put(discardKey(set.cellId, set.id), discard));
-      }
-      const said = typeof line === 'function' ? line(before) : line;
-      if (said !== undefined) {
-        puts.push(
-          putEvent(context, call, {
-            type: said.type,
-            subject: volumeText(id),
-            message: clipReason(said.message),
-          }),
-        );
+
+      puts.push(put(volumeKey(id), after), ...discardGivenUp(before, after, context.clock.now()));
+      const event = typeof line === 'function' ? line(before) : line;
+      if (event !== undefined) {
+        const message = clipReason(event.message);
+        puts.push(putEvent(context, call, { type: event.type, subject: volumeText(id), message }));
       }
       return after;
     });
+
     const others = alongside?.decide(records.slice(ids.length));
     return { puts: [...puts, ...(others?.puts ?? [])], deletes: others?.deletes, result };
   });
   return result;
 }
+
+/** The orders to delete the standby copies and spares that a change gives up. */
+export const discardGivenUp = (before: Volume, after: Volume, at: number): Put[] =>
+  copiesGivenUp(before, after).map((set) =>
+    put(discardKey(set.cellId, set.id), { v: 1, ...set, volumeId: before.id, at }),
+  );

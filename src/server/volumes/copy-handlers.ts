@@ -27,8 +27,8 @@ import { hasSet, refuseFixed, togetherWith, whyOtherOwners } from './targets.ts'
 
 const refusal = (message: string, hint: string) => new SkepError('InvalidStateTransition', message, { hint });
 
-/** Throws unless the home can send the data now. */
-function homeOf(state: ClusterState, volume: Volume): CellId {
+/** Returns the home of a volume. Throws unless it can send the data now. */
+function requireHomeWithData(state: ClusterState, volume: Volume): CellId {
   const { home, data, isNew } = volume;
   const text = volumeText(volume);
   if (home === undefined || isNew === true)
@@ -57,12 +57,14 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
   const volumes = all.map(volumeText);
   if (volume.job?.kind === 'move' && volume.job.to === to)
     return { job: volume.job.id, from: volume.job.from, volumes };
+
   for (const one of all) refuseFixed(state, one);
   for (const one of all) refuseLaterState(state, one);
   requireCell(state, to);
   if (volume.home === to) throw new SkepError('ResourceExists', `volume ${volumes[0]} is on ${to} already`);
-  const from = homeOf(state, volume);
+  const from = requireHomeWithData(state, volume);
   refuseTarget(context, all, to);
+
   const job = {
     kind: 'move',
     id: randomName(context.rng),
@@ -74,7 +76,7 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
   } as const;
   await changeVolumes(context, call, all, {
     change(one) {
-      if (homeOf(state, one) === from) return withJob(one, job);
+      if (requireHomeWithData(state, one) === from) return withJob(one, job);
       throw new SkepError('ResourceConflict', `volume ${volumeText(one)} has just left ${from}`, {
         hint: 'try again',
       });
@@ -84,43 +86,51 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
   return { job: job.id, from, volumes };
 };
 
+/** Cancels the job of a volume. If it is held for a restore that has failed, it may now begin empty. */
 const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, call) => {
   await currentState(context, call.signal);
-  const text = volumeText(params);
   const [volume] = await changeVolumes(context, call, [params], {
-    change(one) {
-      const { job, hold, ...idle } = one;
-      // A restore of the store ends the job that was to bring the first data, and notes no end.
-      const cutOff = one.isNew === true ? { id: one.id, at: context.clock.now() } : undefined;
-      const failed = job === undefined && hold !== undefined ? (one.ended?.['restore'] ?? cutOff) : undefined;
-      if (failed !== undefined) {
-        const restore = {
-          ...failed,
-          outcome: 'cancelled',
-          text: `${call.actor} let it begin empty`,
-        } as const;
-        return { ...idle, ended: { ...one.ended, restore } };
-      }
-      if (job === undefined)
-        throw refusal(
-          `no job runs on volume ${text}`,
-          `to see how the last ones ended: skep volume show ${text}`,
-        );
-      if (job.kind === 'move' && job.switched !== undefined)
-        throw refusal(
-          `volume ${text} is on ${job.to} already`,
-          `to roll back: skep volume move ${text} ${job.from}`,
-        );
-      return job.cancelledBy === undefined ? { ...one, job: { ...job, cancelledBy: call.actor } } : one;
-    },
+    change: (one) => letBeginEmpty(one, call.actor, context.clock.now()) ?? cancelJob(one, call.actor),
     line: ({ job }) => ({
       type: 'volume.changed',
       message: job === undefined ? 'let it begin empty' : `its ${jobLabels[job.kind]} is to be cancelled`,
     }),
   });
-  const { id = '', kind = 'restore' } = volume?.job ?? { id: volume?.ended?.['restore']?.id };
-  return { job: id, text: jobLabels[kind], ...(volume?.job === undefined && { beginsEmpty: true }) };
+
+  if (volume?.job !== undefined) return { job: volume.job.id, text: jobLabels[volume.job.kind] };
+  return { job: volume?.ended?.['restore']?.id ?? '', text: jobLabels.restore, beginsEmpty: true };
 };
+
+/** Lifts the hold of a volume whose data has not come. Undefined: it has no such hold. */
+function letBeginEmpty(volume: Volume, actor: string, now: number): Volume | undefined {
+  const { job, hold, ...idle } = volume;
+  if (job !== undefined || hold === undefined) return undefined;
+
+  // A restore of the store ends the job that was to bring the first data, and notes no end.
+  const cutOff = volume.isNew === true ? { id: volume.id, at: now } : undefined;
+  const failed = volume.ended?.['restore'] ?? cutOff;
+  if (failed === undefined) return undefined;
+
+  const restore = { ...failed, outcome: 'cancelled', text: `${actor} let it begin empty` } as const;
+  return { ...idle, ended: { ...volume.ended, restore } };
+}
+
+/** Marks the job as cancelled, so that the leader ends it. Throws when there is none, or when it is too late. */
+function cancelJob(volume: Volume, actor: string): Volume {
+  const { job } = volume;
+  const text = volumeText(volume);
+  if (job === undefined)
+    throw refusal(
+      `no job runs on volume ${text}`,
+      `to see how the last ones ended: skep volume show ${text}`,
+    );
+  if (job.kind === 'move' && job.switched !== undefined)
+    throw refusal(
+      `volume ${text} is on ${job.to} already`,
+      `to roll back: skep volume move ${text} ${job.from}`,
+    );
+  return job.cancelledBy === undefined ? { ...volume, job: { ...job, cancelledBy: actor } } : volume;
+}
 
 const onText = ({ everyMs }: { everyMs: number }) => `gets a standby copy every ${spanOf(everyMs)}`;
 
@@ -154,6 +164,7 @@ const setStandby: Handler<'setStandby'> = async (context, { params, body: { now,
     throw new SkepError('InvalidStateTransition', owners, {
       hint: 'choose a cell with the same userns-remap',
     });
+
   const old = volume.standby || standbySettingSchema.parse({});
   const setting = {
     everyMs: wish.everyMs ?? old.everyMs,
@@ -165,10 +176,11 @@ const setStandby: Handler<'setStandby'> = async (context, { params, body: { now,
     now === true
       ? ({ kind: 'copy', id: randomName(context.rng), by: call.actor, since, volumes: all.length } as const)
       : undefined;
+
   await changeVolumes(context, call, all, {
     change(one) {
       const next = withStandby(one, setting, since);
-      if (job !== undefined) homeOf(state, one);
+      if (job !== undefined) requireHomeWithData(state, one);
       return job === undefined ? next : withJob(next, job);
     },
     line: (one) =>
@@ -185,7 +197,7 @@ const removeStandby: Handler<'removeStandby'> = async (context, { params }, call
   await changeVolumes(context, call, all, {
     change(one) {
       // The copy may be all that is left.
-      if (standbyCopyOf(one) !== undefined) homeOf(state, one);
+      if (standbyCopyOf(one) !== undefined) requireHomeWithData(state, one);
       return withStandby(one, false, context.clock.now());
     },
     line: { type: 'volume.changed', message: 'has no standby copy any more' },
@@ -210,7 +222,9 @@ const setLrpStandby: Handler<'setLrpStandby'> = async (context, { params: { guid
   const why = whyNoStandby(uses.length, lrp.everyCell);
   if (why !== undefined)
     throw new SkepError('InvalidRequest', `${guid} ${why}`, { hint: 'leave --standby out' });
-  const [now, setting] = [context.clock.now(), standbySettingSchema.parse({})];
+
+  const now = context.clock.now();
+  const setting = standbySettingSchema.parse({});
   await write(context, call, uses.map(volumeKey), (records) => {
     const puts = uses.flatMap(({ mount, ...id }, place) => {
       const volume = ensureVolume(decodeRecord('volume', records[place]), id, now, () =>

@@ -14,7 +14,7 @@ export type Found = FoundSet & {
 };
 
 /**
- * Of the cells that are present, without what an operator has removed.
+ * Lists the sets that present cells have found, without those that an operator has removed.
  * @param id absent: of all volumes
  */
 export function foundSets(state: ClusterState, id?: VolumeId): Found[] {
@@ -32,6 +32,7 @@ export function foundSets(state: ClusterState, id?: VolumeId): Found[] {
     }
   }
   if (all.length === 0) return all;
+
   // A label may have missed a rename, so the record gives the name.
   const records = new Map([...volumes.all.values()].map(({ value }) => [value.id, value]));
   return all.flatMap((set) => {
@@ -49,25 +50,32 @@ export const renamedSet = (found: readonly Found[], volume: Volume): Found | und
     ({ id, labelled }) => isAsRestored(volume) && id === volume.data && labelled !== volumeText(volume),
   );
 
-/** A set which shows that a restored store does not have the latest state of this volume. */
+/** Finds a set which shows that a restored store does not have the latest state of this volume. */
 export function laterSet(state: ClusterState, volume: Volume): Found | undefined {
   if (state.restored === undefined) return undefined;
   const found = foundSets(state, volume);
-  const isLater = (set: Found): boolean =>
-    set.volumeId === volume.id &&
-    (volume.isNew === true ? set.hasCounted === true : latestEpoch(set) > volume.epoch);
-  // A later volume had this name, or another restore has led to another copy in this epoch.
-  const isRival = ({ id, volumeId, hasCounted, replacedIn, epoch, at = 0 }: Found): boolean =>
-    id !== volume.data &&
-    hasCounted === true &&
-    replacedIn === undefined &&
-    (volumeId === volume.id ? epoch === volume.epoch : at > volume.createdAt);
-  return (
-    renamedSet(found, volume) ?? found.find((set) => isLater(set) || (isAsRestored(volume) && isRival(set)))
-  );
+  return renamedSet(found, volume) ?? found.find((set) => isAhead(set, volume) || isRival(set, volume));
 }
 
-/** A set that has counted since the backup is an old copy with later writes, whatever the record says. */
+/** Whether a set of this volume has seen a later epoch, or was active although the record says that it is new. */
+function isAhead(set: Found, volume: Volume): boolean {
+  if (set.volumeId !== volume.id) return false;
+  return volume.isNew === true ? set.hasCounted === true : latestEpoch(set) > volume.epoch;
+}
+
+/** Whether the label of another set says that it is the active copy, while the record is still as it was restored. */
+function isRival(set: Found, volume: Volume): boolean {
+  const claimsToBeActive = set.hasCounted === true && set.replacedIn === undefined;
+  if (!isAsRestored(volume) || set.id === volume.data || !claimsToBeActive) return false;
+
+  // Another restore has led to another copy in this epoch, or a later volume had this name.
+  return set.volumeId === volume.id ? set.epoch === volume.epoch : (set.at ?? 0) > volume.createdAt;
+}
+
+/**
+ * Corrects the sets of a record by their labels. One that was active since the backup is an old copy with later
+ * writes.
+ */
 export function withFoundSets(volume: Volume, found: readonly Found[], now: number): Volume {
   const sets = volume.sets.map((set): DataSet => {
     const label = found.find(({ id, hasCounted }) => id === set.id && hasCounted === true);

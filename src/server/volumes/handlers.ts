@@ -78,6 +78,7 @@ function refuseHome(state: ClusterState, cellId: CellId): void {
   });
 }
 
+/** Removes a volume or one of its sets, and orders the cells to delete the data. */
 const removeVolume: Handler<'removeVolume'> = async (context, { params, query }, call) => {
   const state = await latestState(context, call.signal);
   const key = volumeKey(params);
@@ -90,11 +91,13 @@ const removeVolume: Handler<'removeVolume'> = async (context, { params, query },
         hint: `look at it again: skep volume show ${subject}`,
       });
     }
+
     const removal =
       query.set === undefined
         ? volume && volumeRemoval(state, volume, query.lost)
         : setRemoval(state, params, volume, query.set);
     if (removal === undefined) throw noSuchVolume(state, params);
+
     const { next, sets, message } = removal;
     const at = context.clock.now();
     return {

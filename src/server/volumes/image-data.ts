@@ -53,6 +53,7 @@ export async function directoriesAtStake(
   const { state } = context.replica;
   // A migration often uses the image of its database. Nothing reads what it leaves there.
   if (lrp.completes === 'must') return [];
+
   const all = instancesOf(state, lrp.guid);
   const running = all.filter((one) => one.state === 'RUNNING');
   const isSafe = (path: string): boolean =>
@@ -60,6 +61,7 @@ export async function directoriesAtStake(
     running.every((one) =>
       [...directoriesAt(one, 'volume'), ...directoriesAt(one, 'joining')].includes(path),
     );
+
   const places = [...placesOnCells(state, lrp), ...(await keptPlaces(context, lrp, signal))];
   const recorded = places.filter(({ kind }) => kind === 'image').map(pathIn);
   const folders = unmounted(declared.map(plainDirectory), lrp).filter((path) => !isSafe(path));
@@ -73,15 +75,15 @@ export function imageDirectories({ images, replica: { state } }: ApiContext, lrp
   return [...declared.map(plainDirectory), ...recorded.map(pathIn)];
 }
 
-/** Asks the cells. Only an operator may decide that an instance starts without this data. */
+/** Asks the cells for the directories whose data a new container would lack. Only an operator may give that data up. */
 export async function directoriesWithData(
   context: ApiContext,
   lrp: DesiredLrp,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const desk = new CellImageLookup(context);
+  const lookup = new CellImageLookup(context);
   const running = runningImages(context.replica.state, lrp);
-  const answers = await Promise.all(running.map(([cellId, image]) => desk.held([cellId], image, signal)));
+  const answers = await Promise.all(running.map(([cellId, image]) => lookup.held([cellId], image, signal)));
   const images = answers.flatMap((held) => [...held.values()].flatMap((image) => image ?? []));
   if (running.length > 0 && images.length === 0) {
     throw new SkepError('Unavailable', 'no cell said whether its containers hold data');
@@ -209,7 +211,10 @@ export const joinedDirectories = (state: ClusterState, volume: Volume): string[]
 export const directoryOutside = (state: ClusterState, volume: Volume) =>
   foldersBelow(state, volume).find(({ place }) => place !== 'volume');
 
-/** Whoever has set up backups or a standby copy believes that they hold all below the mount. */
+/**
+ * Warns when backups or a standby copy lack a `VOLUME` below the mount. Whoever has set them up believes that they
+ * hold it.
+ */
 export function outsideProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   if ((volume.backup ?? volume.standby) === undefined) return [];
   const outside = directoryOutside(state, volume);
@@ -227,7 +232,10 @@ export function outsideProblems(state: ClusterState, volume: Volume): VolumeProb
   return [{ severity: 'warning', text, hint, ways, isPartial: true }];
 }
 
-/** An older cell would hide a directory that has joined a volume behind an empty one. */
+/**
+ * Throws when the cell runs an older release, which would hide a directory that has joined a volume behind an empty
+ * one.
+ */
 export function refuseOlderHome(state: ClusterState, volumes: readonly Volume[], cellId: CellId): void {
   if (keepsImageData(state.cells.get(cellId)?.value)) return;
   for (const volume of volumes) {

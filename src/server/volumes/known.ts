@@ -21,7 +21,7 @@ interface Work extends Mounting {
   readonly autoscale?: { readonly max: number } | undefined;
 }
 
-/** A cell that is away gets its instance when it returns. */
+/** All cells, also those that are away: they get their instance when they return. */
 const cellsOf = ({ cells, roster }: ClusterState): string[] => [
   ...new Set([...cells.keys(), ...Object.keys(roster?.value.cells ?? {})]),
 ];
@@ -43,8 +43,10 @@ export function newVolumesOf(state: ClusterState, domain: string, all: readonly 
   const ids = [...new Set(all.flatMap((work) => namesOf(state, work)))]
     .filter((name) => !had.has(name))
     .map((name): VolumeId => ({ domain, name }));
+
   const missing = ids.filter((id) => volumeOf(state, id) === undefined);
   refusePastLimit('volume', state.volumes.all.size, missing.length);
+
   return ids.filter((id) => {
     const volume = volumeOf(state, id);
     // A restore or an import is about to fill it.
@@ -53,27 +55,29 @@ export function newVolumesOf(state: ClusterState, domain: string, all: readonly 
   });
 }
 
-/** By each name that it may have in Docker: what holds data. Volumes come before sets, and newer ones first. */
-function holdersOf(
-  state: ClusterState,
-  found: ReadonlyMap<string, Found[]>,
-): Map<string, KnownDataMatch['data'][]> {
+type Holder = KnownDataMatch['data'];
+
+/** Indexes what holds data by each name that it may have in Docker. Volumes come before sets, and newer ones first. */
+function byDockerName(state: ClusterState, found: ReadonlyMap<string, Found[]>): Map<string, Holder[]> {
   const volumes = [...state.volumes.all.values()]
     .map(({ value }) => value)
     .filter(({ isNew, driver }) => isNew !== true && driver === undefined)
     .sort((a, b) => b.createdAt - a.createdAt);
-  const sets = [...found.values()].flatMap((all) => latestSet(all) ?? []);
-  const holders = new Map<string, KnownDataMatch['data'][]>();
-  for (const data of [
-    ...volumes,
-    ...sets.filter((set) => volumeOf(state, set)?.isNew ?? !volumeOf(state, set)),
-  ])
+  const setsWithoutVolume = [...found.values()]
+    .flatMap((sets) => latestSet(sets) ?? [])
+    .filter((set) => {
+      const volume = volumeOf(state, set);
+      return volume === undefined || volume.isNew === true;
+    });
+
+  const holders = new Map<string, Holder[]>();
+  for (const data of [...volumes, ...setsWithoutVolume])
     for (const name of new Set([...possibleNames(data), ...adoptedName(data)]))
       holders.set(name, [...(holders.get(name) ?? []), data]);
   return holders;
 }
 
-/** Of several volumes that had one name, the newest counts. */
+/** Indexes renamed volumes by their earlier names. Of several that had one name, the newest wins. */
 function byEarlierName(state: ClusterState, found: readonly Found[]): Map<string, Volume> {
   const renamed = [...state.volumes.all.values()]
     .map(({ value }) => value)
@@ -82,6 +86,7 @@ function byEarlierName(state: ClusterState, found: readonly Found[]): Map<string
   const names = new Map(
     renamed.flatMap((volume) => (volume.earlierNames ?? []).map((name) => [name, volume])),
   );
+
   // A restored store may have missed a rename. Then only the disk has that name.
   for (const set of found) {
     const volume = volumeOf(state, set);
@@ -91,10 +96,13 @@ function byEarlierName(state: ClusterState, found: readonly Found[]): Map<string
   return names;
 }
 
-const adoptedName = (data: KnownDataMatch['data']): string[] =>
+const adoptedName = (data: Holder): string[] =>
   isFound(data) || data.adopted === undefined ? [] : [data.adopted.name];
 
-/** @param entries those of the Compose file that is being planned. Absent: the stored files count */
+/**
+ * Finds the known data of each of these new volumes.
+ * @param entries those of the Compose file that is being planned. Absent: the stored files count
+ */
 export async function knownData(
   context: ApiContext,
   ids: readonly VolumeId[],
@@ -103,37 +111,58 @@ export async function knownData(
 ): Promise<KnownDataMatch[]> {
   if (ids.length === 0) return [];
   const { state } = context.replica;
-  const found = Map.groupBy(foundSets(state), volumeText);
-  const holders = holdersOf(state, found);
-  const storedEntry = entryReader(context, signal);
-  const inOtherApplication = async (wanted: VolumeId): Promise<KnownDataMatch | undefined> => {
-    const others = (name: string) =>
-      (holders.get(name) ?? []).filter(
-        ({ domain }) => domain !== wanted.domain && !state.rehearsals.has(domain),
-      );
-    if (entries === undefined && possibleNames(wanted).flatMap(others).length === 0) return undefined;
-    const entry = entries === undefined ? await storedEntry(wanted) : entryOf(entries, wanted.name);
-    const dockerName = entry === undefined ? plainName(wanted) : nameByEntry(entry, wanted.name);
-    if (dockerName === undefined) return undefined;
-    for (const data of others(dockerName)) {
-      const theirs = await storedEntry(data);
-      // Its file is forgotten, or there was none. A file that asks for this very name probably means it.
-      const guessed = entry === undefined ? [plainName(data)] : possibleNames(data);
-      const names = theirs === undefined ? guessed : [nameByEntry(theirs, data.name)];
-      if ([...names, ...adoptedName(data)].includes(dockerName)) return { wanted, data, dockerName };
-    }
-    return undefined;
+  const onDisks = Map.groupBy(foundSets(state), volumeText);
+  const renamed = byEarlierName(state, [...onDisks.values()].flat());
+  const search = {
+    state,
+    entries,
+    holders: byDockerName(state, onDisks),
+    storedEntry: entryReader(context, signal),
   };
-  const renamed = byEarlierName(state, [...found.values()].flat());
-  const all: KnownDataMatch[] = [];
+
+  const matches: KnownDataMatch[] = [];
   for (const wanted of ids) {
-    const data = latestSet(found.get(volumeText(wanted)) ?? []);
-    const known = data === undefined ? await inOtherApplication(wanted) : { wanted, data };
-    const heir = renamed.get(volumeText(wanted));
-    if (known !== undefined) all.push(known);
-    else if (heir !== undefined) all.push({ wanted, data: heir, wasRenamed: true });
+    const onDisk = latestSet(onDisks.get(volumeText(wanted)) ?? []);
+    const match =
+      onDisk === undefined ? await findInOtherApplication(search, wanted) : { wanted, data: onDisk };
+    const earlierOwner = renamed.get(volumeText(wanted));
+    if (match !== undefined) matches.push(match);
+    else if (earlierOwner !== undefined) matches.push({ wanted, data: earlierOwner, wasRenamed: true });
   }
-  return all;
+  return matches;
+}
+
+interface Search {
+  readonly state: ClusterState;
+  readonly entries: readonly ApplicationVolume[] | undefined;
+  readonly holders: ReadonlyMap<string, Holder[]>;
+  readonly storedEntry: ReturnType<typeof entryReader>;
+}
+
+/** Finds data of another application that has the same name in Docker as the wanted volume. */
+async function findInOtherApplication(
+  { state, entries, holders, storedEntry }: Search,
+  wanted: VolumeId,
+): Promise<KnownDataMatch | undefined> {
+  const otherHolders = (name: string) =>
+    (holders.get(name) ?? []).filter(
+      ({ domain }) => domain !== wanted.domain && !state.rehearsals.has(domain),
+    );
+  // Read no stored file when nothing could match.
+  if (entries === undefined && possibleNames(wanted).flatMap(otherHolders).length === 0) return undefined;
+
+  const entry = entries === undefined ? await storedEntry(wanted) : entryOf(entries, wanted.name);
+  const dockerName = entry === undefined ? plainName(wanted) : nameByEntry(entry, wanted.name);
+  if (dockerName === undefined) return undefined;
+
+  for (const data of otherHolders(dockerName)) {
+    const theirEntry = await storedEntry(data);
+    // Its file is forgotten, or there was none. A file that asks for this very name probably means it.
+    const guessed = entry === undefined ? [plainName(data)] : possibleNames(data);
+    const names = theirEntry === undefined ? guessed : [nameByEntry(theirEntry, data.name)];
+    if ([...names, ...adoptedName(data)].includes(dockerName)) return { wanted, data, dockerName };
+  }
+  return undefined;
 }
 
 /** Throws when the work would get a new volume whose data is known. What it mounted `before` is not asked again. */

@@ -44,7 +44,7 @@ function imageOn({ name }: Volume, defined: Defined, sidecar: string | undefined
   return container && isWritten ? imageToRun(container) : undefined;
 }
 
-/** An entry ends when somebody removes its LRP, or restores other data into the volume. */
+/** The entries that still hold. One ends when somebody removes its LRP, or restores other data into the volume. */
 const laterWritersOf = (state: ClusterState, { laterWriters = [], restored }: Volume): LaterWriter[] =>
   laterWriters.filter(
     ({ lrp, lrpEpoch, at }) => lrpNamed(state, lrp)?.epoch === lrpEpoch && at > (restored?.at ?? 0),
@@ -59,32 +59,66 @@ export function withLaterWriters(
 ): Volume {
   const restoredAt = state.restored?.value.at;
   if (restoredAt === undefined) return volume;
+
   const known = laterWritersOf(state, volume);
-  const found = onDisk.flatMap((writer): LaterWriter[] => {
-    const { lrp } = writer;
-    const desired = lrpNamed(state, lrp);
-    if (writer.restoredAt === restoredAt || desired === undefined || desired.createdAt > restoredAt)
-      return [];
-    const written = [{ name: undefined, image: writer.image }, ...(writer.sidecars ?? [])];
-    // A restart with `pull_policy: always` changes the images of a definition.
-    const noted = lrpAt(state, desired, writer.definition);
-    const hasItsImages =
-      noted === undefined || written.every(({ image }) => imagesToRun(noted).includes(image));
-    if (writerOf(volume, writer)?.definition === writer.definition && hasItsImages) return [];
-    const stored = writerOf(volume, { lrp, lrpEpoch: desired.epoch });
-    const history = historyOf(state, desired).filter(({ at }) => at <= restoredAt);
-    const wanted = history.find(({ number }) => number === desired.generation) ?? history[0];
-    const restored = [stored && lrpAt(state, desired, stored.definition), wanted].flatMap((one) => one ?? []);
-    return written.flatMap(({ name: sidecar, image }) => {
-      const entry = { lrp, lrpEpoch: desired.epoch, sidecar, image };
-      if (known.some((one) => isSameContainer(one, entry) && one.image === image)) return [];
-      const images = restored.flatMap((one) => imageOn(volume, one, sidecar) ?? []);
-      return { ...entry, older: [...new Set(images)].filter((one) => one !== image), at: now };
-    });
-  });
+  const isKnown = (entry: LaterWriter): boolean =>
+    known.some((one) => isSameContainer(one, entry) && one.image === entry.image);
+  const found = onDisk
+    .flatMap((writer) => findMissedWrites(state, volume, writer, restoredAt, now))
+    .filter((entry) => !isKnown(entry));
   if (found.length === 0) return volume;
+
   const others = known.filter((old) => !found.some((one) => isSameContainer(one, old)));
   return { ...volume, laterWriters: [...others, ...found] };
+}
+
+/** Returns an entry for each container of a writer on the disk, if the restored store has missed that writer. */
+function findMissedWrites(
+  state: ClusterState,
+  volume: Volume,
+  writer: DiskWriter,
+  restoredAt: Millis,
+  now: Millis,
+): LaterWriter[] {
+  const desired = lrpNamed(state, writer.lrp);
+  if (desired === undefined) return [];
+  const isSinceRestore = writer.restoredAt === restoredAt || desired.createdAt > restoredAt;
+  if (isSinceRestore || isRecorded(state, volume, desired, writer)) return [];
+
+  const definitions = restoredDefinitions(state, volume, desired, restoredAt);
+  return containersOf(writer).map(({ name: sidecar, image }) => {
+    const images = definitions.flatMap((one) => imageOn(volume, one, sidecar) ?? []);
+    const older = [...new Set(images)].filter((one) => one !== image);
+    return { lrp: writer.lrp, lrpEpoch: desired.epoch, sidecar, image, older, at: now };
+  });
+}
+
+/** The main container, which has no name, and the sidecars. */
+const containersOf = ({ image, sidecars = [] }: DiskWriter) => [{ name: undefined, image }, ...sidecars];
+
+/** Whether the record names this writer, with the same definition and images. */
+function isRecorded(state: ClusterState, volume: Volume, desired: DesiredLrp, writer: DiskWriter): boolean {
+  if (writerOf(volume, writer)?.definition !== writer.definition) return false;
+
+  // A restart with `pull_policy: always` changes the images of a definition.
+  const stored = lrpAt(state, desired, writer.definition);
+  return (
+    stored === undefined || containersOf(writer).every(({ image }) => imagesToRun(stored).includes(image))
+  );
+}
+
+/** The definitions that the restored store would start on the volume: its last writer, and the one that the LRP had. */
+function restoredDefinitions(
+  state: ClusterState,
+  volume: Volume,
+  desired: DesiredLrp,
+  restoredAt: Millis,
+): Defined[] {
+  const writer = writerOf(volume, { lrp: desired.guid, lrpEpoch: desired.epoch });
+  const lastWritten = writer && lrpAt(state, desired, writer.definition);
+  const history = historyOf(state, desired).filter(({ at }) => at <= restoredAt);
+  const wanted = history.find(({ number }) => number === desired.generation) ?? history[0];
+  return [lastWritten, wanted].flatMap((one) => one ?? []);
 }
 
 /** Why an instance with this definition must not write to the volume. Undefined: it may. */
@@ -146,13 +180,16 @@ export function waitsForStray(
 ): boolean {
   const lrp = lrpOf(state, actual);
   if (actual.state !== 'CLAIMED' || lrp === undefined || missedStart(state, lrp, now)) return false;
+
   const volumes = volumesOf(lrp, actual).flatMap((use) =>
     use.mount.readOnly === true ? [] : (volumeOf(state, use) ?? []),
   );
   if (volumes.some((volume) => olderImageProblem(state, volume, lrp))) return false;
+
   const isSame = definition === definitionOf(lrp);
   if (writtenOnCell(lrp, actual) && (isSame || isChosenAnew(state, lrp))) return true;
   if (volumes.length > 0 && isCreatedAnew(state, lrp)) return true;
+
   // Without an entry, nobody has compared the images yet.
   const isCompared = (volume: Volume) => laterWritersOf(state, volume).some((one) => one.lrp === lrp.guid);
   return volumes.some((volume) => isSame || isCompared(volume));

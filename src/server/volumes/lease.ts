@@ -43,13 +43,17 @@ interface Lease {
   check?(): void;
 }
 
-/** Resolves when nothing mounts the volumes any more, with the time at which the hold began. Tasks are never killed. */
+/**
+ * Holds the volumes, and waits until nothing mounts them. Returns the time at which the hold began. Tasks are never
+ * killed: it waits for them first.
+ */
 export async function takeLease(job: Job, lease: Lease): Promise<number> {
   const { context } = job;
   const { replica, clock } = context;
   for (const giveUpAt = clock.monotonic() + workWaitMs; ; ) {
     await lease.catchUp?.();
     await prepareNextStarts(job);
+
     const work = await workBefore(job, lease);
     if (work !== undefined) {
       if (clock.monotonic() >= giveUpAt)
@@ -60,6 +64,7 @@ export async function takeLease(job: Job, lease: Lease): Promise<number> {
       await awaitEnd(job, lease, work);
       continue;
     }
+
     lease.check?.();
     const hold = { text: lease.text, since: clock.now() };
     const before = job.volumes;
@@ -68,9 +73,12 @@ export async function takeLease(job: Job, lease: Lease): Promise<number> {
       hold: volume.hold ?? hold,
       job: volume.job && { ...volume.job, progress: { text: 'stopping its instances' } },
     }));
+
     // An old copy of the state would not show a task that has just got its place.
     await latestState(context, job.signal);
     if (taskOf(replica.state, job) === undefined) return await awaitStop(job, lease).then(() => hold.since);
+
+    // A task came first, so lift the hold and wait for it.
     await job.save((volume) => ({ ...volume, hold: before.find(({ id }) => id === volume.id)?.hold }));
   }
 }
@@ -90,7 +98,10 @@ export async function prepareNextStarts(job: Job): Promise<void> {
   }
 }
 
-/** It leaves out cells that are away. They stop their containers when they learn of the new epoch. */
+/**
+ * Lists what mounts the volumes on present cells. Cells that are away stop their containers when they learn of the new
+ * epoch.
+ */
 export function mounters(state: ClusterState, volumes: readonly Volume[]): Mounter[] {
   const all = volumes
     .flatMap((volume) => mountersOf(state, volume))
@@ -145,7 +156,7 @@ async function awaitStop(job: Job, { cells }: Lease): Promise<void> {
   });
 }
 
-/** False when the time is up. Throws when one of the cells is lost. */
+/** Waits until the state meets a condition. False: the time is up. Throws when one of the cells is lost. */
 export async function until(
   job: Job,
   deadlineMs: number,

@@ -1,6 +1,6 @@
 /**
  * Moves volumes to another cell: copies while they are in use, stops their instances, copies the rest and switches. The
- * old data counts until the switch, which is one transaction.
+ * old data stays active until the switch, which is one transaction.
  */
 
 import { secondsText, standbyCopyOf } from '../../api/volumes/standby.ts';
@@ -22,6 +22,12 @@ import { togetherWith, whyNoTarget, whyOtherOwners } from './targets.ts';
 import { type Arrival, type Transfer, withTransfer } from './transfer.ts';
 
 type Move = RunningJob<'move'>;
+
+/** Since when the service is away, and how many instances ran. */
+interface Stopped {
+  readonly awaySince: number;
+  readonly instances: number;
+}
 
 const startWaitMs = 120_000;
 
@@ -61,6 +67,7 @@ export function refuseTarget(
   });
 }
 
+/** Copies the volumes to the new cell, and makes that cell their home. */
 async function copyAndSwitch(move: Move): Promise<void> {
   const { context } = move;
   const { from, to } = move.job;
@@ -68,32 +75,36 @@ async function copyAndSwitch(move: Move): Promise<void> {
   await move.save(withoutHold);
   // So that no long copy is made in vain.
   await prepareNextStarts(move);
+
   const images = imagesForMove(context.replica.state, move.volumes);
   await withTransfer(move, { from, to, images, maySnapshot: false }, async (transfer) => {
-    const switched = await stopUsers(move, transfer);
+    const stopped = await stopUsers(move, transfer);
     const arrival = (await transfer.last()) as Arrival;
+
     const why = whyNoTarget(context.replica.state, to);
     if (why !== undefined) throw new SkepError('Unavailable', `cell ${to} ${why}`);
-    const change = (volume: Volume): Volume => {
-      const set = arrival.setOf(volume);
-      const next = switchData(withoutHold(volume), set, set.at);
-      const sets = next.sets.map((one) => (one.id === volume.data ? { ...one, bytes: set.bytes } : one));
-      const job = { ...move.job, switched, progress: { text: `starting on ${to}` } };
-      return {
-        ...next,
-        sets,
-        job,
-        bytes: set.bytes,
-      };
-    };
-    await move
-      .save(change, { type: 'volume.moved', message: `moved from ${from} to ${to}` })
-      .catch(async (error: unknown) => {
-        // The store may have taken it without an answer.
-        await move.save((volume) => ({ ...volume }));
-        if (move.job.switched === undefined) throw error;
-      });
+    await switchHome(move, arrival, stopped);
   });
+}
+
+/** Makes the sets that have arrived the active copies, and lifts the hold. */
+async function switchHome(move: Move, arrival: Arrival, switched: Stopped): Promise<void> {
+  const { from, to } = move.job;
+  const change = (volume: Volume): Volume => {
+    const set = arrival.setOf(volume);
+    const next = switchData(withoutHold(volume), set, set.at);
+    const sets = next.sets.map((one) => (one.id === volume.data ? { ...one, bytes: set.bytes } : one));
+    const job = { ...move.job, switched, progress: { text: `starting on ${to}` } };
+    return { ...next, sets, job, bytes: set.bytes };
+  };
+
+  try {
+    await move.save(change, { type: 'volume.moved', message: `moved from ${from} to ${to}` });
+  } catch (error) {
+    // The store may have taken it without an answer. A write that changes nothing shows whether it has.
+    await move.save((volume) => ({ ...volume }));
+    if (move.job.switched === undefined) throw error;
+  }
 }
 
 const withoutHold = (volume: Volume): Volume =>
@@ -105,7 +116,8 @@ const runningOn = (state: ClusterState, move: Move, cellId: CellId): number =>
       at === cellId && instance && state.claimOn(cellId, instance.guid)?.record.value.state === 'RUNNING',
   ).length;
 
-async function stopUsers(move: Move, transfer: Transfer): Promise<{ awaySince: number; instances: number }> {
+/** Copies while the instances run, checks once more that the move can succeed, and stops them. */
+async function stopUsers(move: Move, transfer: Transfer): Promise<Stopped> {
   const { context } = move;
   const { from, to } = move.job;
   let instances = 0;
@@ -130,7 +142,7 @@ async function stopUsers(move: Move, transfer: Transfer): Promise<{ awaySince: n
   return { awaySince, instances };
 }
 
-/** The new home counts now, whatever happens here. */
+/** Waits until the instances run again, and ends the job. The new home stays, whatever happens here. */
 async function awaitStart(move: Move): Promise<void> {
   const { from, to, switched: { awaySince = 0, instances = 0 } = {} } = move.job;
   const { clock, replica } = move.context;
@@ -138,6 +150,7 @@ async function awaitStart(move: Move): Promise<void> {
     to,
   ]).catch(() => false);
   move.signal.throwIfAborted();
+
   const size = sizeText(move.volumes.reduce((sum, { sets }) => sum + (sets.at(-1)?.bytes ?? 0), 0));
   const moved = `moved ${size} from ${from} to ${to}`;
   if (!isBack) {

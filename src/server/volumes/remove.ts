@@ -21,7 +21,10 @@ export interface Removal {
 
 type Named = Pick<DataSet, 'id' | 'cellId'> & Partial<Pick<DataSet, 'kind'>>;
 
-/** The operator was not asked about later writes, or about a later name. A cell that is away has not reported them. */
+/**
+ * The order to delete a set. Its terms let the cell keep one with later writes or a later name: a cell that is away
+ * has not reported them, so the operator was not asked.
+ */
 const discardOf = (volume: Volume, { id, cellId, kind }: Named) => ({
   id,
   cellId,
@@ -30,38 +33,49 @@ const discardOf = (volume: Volume, { id, cellId, kind }: Named) => ({
   ...(id === volume.data && isAsRestored(volume) && { ifNamed: volumeText(volume) }),
 });
 
-/** @param isLost the operator gives the data up, and its users begin on an empty volume */
+/**
+ * Plans the removal of a volume with all its sets. Throws when it must stay.
+ * @param isLost the operator gives the data up, and its users begin on an empty volume
+ */
 export function volumeRemoval(state: ClusterState, volume: Volume, isLost: boolean): Removal {
-  const text = volumeText(volume);
-  const isAway = isOutOfReach(state, volume);
-  if (isLost && !isAway) {
-    throw new SkepError(
-      'InvalidStateTransition',
-      `volume ${text} is not lost${volume.home ? `: it is on ${volume.home}` : ''}`,
-      {
-        hint: 'leave --lost out',
-      },
-    );
+  if (isLost) refuseUnlessLost(state, volume);
+  else {
+    refuseLaterState(state, volume);
+    refuseInUse(state, volume);
   }
-  if (!isLost) refuseLaterState(state, volume);
-  const mountedBy = mountersOf(state, volume).map(({ guid }) => guid);
-  const refusal = isLost ? undefined : inUse({ text, users: usersOf(state, volume), mountedBy }, isAway);
-  if (refusal !== undefined) throw refusal;
+
   const { home, data, sets, spares = [] } = withoutJob(volume);
-  const all = [
-    ...(home === undefined ? [] : [{ id: data, cellId: home, kind: 'aside' } as const]),
-    ...sets,
-    ...spares,
-  ];
-  const how = isLost
-    ? `given up with its data on ${home}`
-    : home && volume.adopted?.set !== data
-      ? `removed with its data on ${home}`
-      : 'removed';
-  return { next: undefined, sets: all.map((set) => discardOf(volume, set)), message: how };
+  const active = home === undefined ? [] : [{ id: data, cellId: home, kind: 'aside' } as const];
+  return {
+    next: undefined,
+    sets: [...active, ...sets, ...spares].map((set) => discardOf(volume, set)),
+    message: removalText(volume, isLost),
+  };
 }
 
-/** @param volume undefined: only a cell knows of it */
+function refuseUnlessLost(state: ClusterState, volume: Volume): void {
+  if (isOutOfReach(state, volume)) return;
+  const message = `volume ${volumeText(volume)} is not lost${volume.home ? `: it is on ${volume.home}` : ''}`;
+  throw new SkepError('InvalidStateTransition', message, { hint: 'leave --lost out' });
+}
+
+function refuseInUse(state: ClusterState, volume: Volume): void {
+  const mountedBy = mountersOf(state, volume).map(({ guid }) => guid);
+  const use = { text: volumeText(volume), users: usersOf(state, volume), mountedBy };
+  const refusal = inUse(use, isOutOfReach(state, volume));
+  if (refusal !== undefined) throw refusal;
+}
+
+function removalText({ home, data, adopted }: Volume, isLost: boolean): string {
+  if (isLost) return `given up with its data on ${home}`;
+  // An adopted Docker volume stays on its cell.
+  return home && adopted?.set !== data ? `removed with its data on ${home}` : 'removed';
+}
+
+/**
+ * Plans the removal of one set: a snapshot, an old copy, or one that a cell has found. Throws when it must stay.
+ * @param volume undefined: only a cell knows of it
+ */
 export function setRemoval(
   state: ClusterState,
   id: VolumeId,
@@ -69,14 +83,14 @@ export function setRemoval(
   setId: string,
 ): Removal {
   const text = volumeText(id);
-  if (volume !== undefined) refuseLaterState(state, volume);
-  const set = volume?.sets.find((one) => one.id === setId);
-  if (setId === volume?.data || set?.kind === 'standby' || volume?.spares?.some((one) => one.id === setId)) {
-    const what = setId === volume?.data ? 'the active copy' : 'a part of the standby copy';
-    throw new SkepError('InvalidRequest', `${text}@${setId} is ${what}`, { hint: 'see skep volume --help' });
+  if (volume !== undefined) {
+    refuseLaterState(state, volume);
+    refuseNeededSet(volume, setId);
+    // This throws while a job may read the set, or make it the active copy. A refresh of the standby copy does neither.
+    withoutJob(volume);
   }
-  // A job may be reading the set, or about to make it count. A standby copy does neither, so it continues.
-  if (volume !== undefined) withoutJob(volume);
+
+  const set = volume?.sets.find((one) => one.id === setId);
   if (volume !== undefined && set !== undefined) {
     return {
       next: { ...volume, sets: volume.sets.filter((one) => one !== set) },
@@ -84,6 +98,7 @@ export function setRemoval(
       message: `${setName(volume, set)} was removed from ${set.cellId}`,
     };
   }
+
   const found = foundSets(state, id).find((one) => one.id === setId);
   if (found !== undefined) {
     const { cellId, volumeId } = found;
@@ -93,7 +108,21 @@ export function setRemoval(
       message: `${text}@${setId} was removed from ${cellId}`,
     };
   }
+
   throw new SkepError('ResourceNotFound', `volume ${text} has no older data ${text}@${setId}`, {
     hint: `to see what it has: skep volume show ${text}`,
+  });
+}
+
+/** Throws for the active copy, the standby copy and its spares. */
+function refuseNeededSet(volume: Volume, setId: string): void {
+  const isActive = setId === volume.data;
+  const isStandby = volume.sets.find(({ id }) => id === setId)?.kind === 'standby';
+  const isSpare = volume.spares?.some(({ id }) => id === setId) === true;
+  if (!isActive && !isStandby && !isSpare) return;
+
+  const what = isActive ? 'the active copy' : 'a part of the standby copy';
+  throw new SkepError('InvalidRequest', `${volumeText(volume)}@${setId} is ${what}`, {
+    hint: 'see skep volume --help',
   });
 }

@@ -18,22 +18,27 @@ const renameVolume: Handler<'renameVolume'> = async (context, { params: from, bo
   const { signal } = call;
   const state = await latestState(context, signal);
   const seen = existingVolume(state, from);
-  const [oldText, newText] = [volumeText(from), volumeText(to)];
+  const oldText = volumeText(from);
+  const newText = volumeText(to);
   if (isSameVolume(from, to))
     throw new SkepError('InvalidRequest', `volume ${oldText} has that name already`, { field: 'name' });
   refuseOlderHosts(state, capabilities.knownData, 'renamed volumes');
+
   const application = state.applications.get(from.domain)?.value;
   const file =
     application && (await readRevision(context, application, application.history[0].number, signal));
   const isInFile = entryOf(file?.volumes ?? [], from.name) !== undefined;
+
   // The vault binds a value to its key, so the password is encrypted again.
   const hasKeys = seen.backup !== undefined && seen.backup.ofCluster === undefined;
   const repository = hasKeys && (await storedRepository(context, 'backup', from, signal));
   const sealed =
     repository && (await sealedPut(context, backupKeysKey('backup', to), JSON.stringify(repository), signal));
+
   const keys = [volumeKey(from), volumeKey(to), { unique: 'backup-targets' }];
   const { revision, result } = await write(context, call, keys, ([source, target]) => {
-    const [volume, taken] = [decodeRecord('volume', source), decodeRecord('volume', target)];
+    const volume = decodeRecord('volume', source);
+    const taken = decodeRecord('volume', target);
     if (volume === undefined) throw noSuchVolume(state, from);
     if (volume.id !== seen.id || volume.backup?.since !== seen.backup?.since) {
       const message = `somebody else has just changed volume ${oldText}: nothing was changed`;
@@ -41,6 +46,7 @@ const renameVolume: Handler<'renameVolume'> = async (context, { params: from, bo
     }
     refuseSource(context.replica.state, volume);
     refuseTarget(taken, volume);
+
     const next = renamed(volume, to, taken);
     const puts = [
       put(volumeKey(to), next),

@@ -35,6 +35,7 @@ export function refuseSource(state: ClusterState, volume: Volume): void {
         hint: 'keep the name, or copy the files to a new volume',
       },
     );
+
   // Whatever mounts the old name would start on a new and empty volume.
   const users = usersOf(state, volume);
   const names = new Set([...users, ...mountersOf(state, volume)].map(({ guid }) => guid));
@@ -45,18 +46,23 @@ export function refuseSource(state: ClusterState, volume: Volume): void {
         : `first: ${stopCommands(state, volume).join(' && ')}`;
     throw conflict(`volume ${text} is used by ${[...names].join(', ')}`, hint);
   }
+
   const application = state.applications.get(volume.domain)?.value;
   if (application !== undefined && isApplying(application) && application.apply.kind !== 'down')
     throw conflict(
       `${volume.domain} is being applied, and a service that is not applied yet may mount volume ${text}`,
       'try again when that has ended: skep apps',
     );
+
   refuseBusy(volume);
   if (hold !== undefined)
     throw conflict(`volume ${text} is held: ${hold.text}`, `see: skep volume show ${text}`);
 }
 
-/** Only a volume that holds nothing gives its name up. An instance that waits on it then gets the data. */
+/**
+ * Throws unless the new name is free, or its volume holds nothing. An instance that waits on that one then gets the
+ * data.
+ */
 export function refuseTarget(taken: Volume | undefined, volume: Volume): void {
   if (taken === undefined) return;
   const text = volumeText(taken);
@@ -72,7 +78,10 @@ export function refuseTarget(taken: Volume | undefined, volume: Volume): void {
     );
 }
 
-/** @param taken the new volume that had the name */
+/**
+ * The record under its new name. Its backups keep the name that they had first.
+ * @param taken the new volume that had the name
+ */
 export function renamed(volume: Volume, to: VolumeId, taken: Volume | undefined): Volume {
   const { domain, name, backup } = volume;
   const first = volume.backedUpAs ?? (backup && { domain, name });

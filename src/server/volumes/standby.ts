@@ -25,7 +25,7 @@ import type { JobKind } from './jobs.ts';
 import { pauseFacts } from './pause-facts.ts';
 import type { RunningJob } from './running-job.ts';
 import { hasSet, togetherWith, whyNoTarget, whyOtherOwners } from './targets.ts';
-import { CellFault, withTransfer } from './transfer.ts';
+import { CellFault, type LatePause, withTransfer } from './transfer.ts';
 
 /** A cell that restarts gets its copy refreshed when it is back. That is cheaper than a new copy elsewhere. */
 export const absenceMs = 120_000;
@@ -52,7 +52,7 @@ export const standbyKind: JobKind<'copy'> = {
     return at === undefined ? undefined : { at, job: { kind: 'copy' }, volumes };
   },
   note: (state, volume, now) =>
-    inherited(state, volume, now) ?? offer(state, volume) ?? returned(state, volume),
+    inheritSetting(state, volume, now) ?? offerTakeover(state, volume) ?? announceOldHome(state, volume),
   run: refresh,
   failed(volume, error) {
     const { standby, home, spares } = volume;
@@ -65,7 +65,7 @@ export const standbyKind: JobKind<'copy'> = {
   },
 };
 
-/** A takeover needs all of them, as they were at one moment. */
+/** The volumes that share a refresh. A takeover needs all of them, as they were at one moment. */
 const copiedTogether = (state: ClusterState, volume: Volume): Volume[] =>
   togetherWith(state, volume).filter(({ standby, isNew }) => standby !== false && isNew !== true);
 
@@ -93,6 +93,7 @@ function hasTarget(state: ClusterState, volume: Volume): boolean {
   return false;
 }
 
+/** Whether the standby copy is of this epoch, within reach, and on a cell where it may stay. */
 function isInPlace(state: ClusterState, volume: Volume, cell: CellId | undefined): boolean {
   const copy = standbyCopyOf(volume);
   if (copy?.epoch !== volume.epoch || !hasSet(state, copy) || !mayTake(state, volume, copy.cellId))
@@ -100,7 +101,7 @@ function isInPlace(state: ClusterState, volume: Volume, cell: CellId | undefined
   return cell === undefined || cell === copy.cellId || !mayTake(state, volume, cell);
 }
 
-/** Undefined: no refresh is wanted, or none is possible now. */
+/** When the next refresh is due. Undefined: none is wanted, or none is possible now. */
 function dueAt(state: ClusterState, volume: Volume, requested: CellId | undefined): Millis | undefined {
   const { standby, home, data, isNew, hold } = volume;
   if (!standby || home === undefined || isNew === true || hold !== undefined) return undefined;
@@ -113,13 +114,15 @@ function dueAt(state: ClusterState, volume: Volume, requested: CellId | undefine
   return member === undefined ? at : Math.max(at, (member.lostAt ?? Infinity) + absenceMs);
 }
 
-function inherited(state: ClusterState, volume: Volume, now: Millis) {
+/** Gives the volume of a further instance the setting of the first one. */
+function inheritSetting(state: ClusterState, volume: Volume, now: Millis) {
   if (volume.standby !== undefined) return undefined;
   const first = volumeOf(state, { ...volume, name: volume.name.replace(/\.\d+$/, '.0') })?.standby;
   return first && first.isForEach === true ? { volume: withStandby(volume, first, now) } : undefined;
 }
 
-function offer(state: ClusterState, volume: Volume) {
+/** Offers the takeover in the event log, once for each loss of the home. */
+function offerTakeover(state: ClusterState, volume: Volume) {
   const { standby, home } = volume;
   const copy = standbyCopyOf(volume);
   const lostAt = home && lostAtOf(state, home);
@@ -131,7 +134,8 @@ function offer(state: ClusterState, volume: Volume) {
   };
 }
 
-function returned(state: ClusterState, volume: Volume) {
+/** Says in the event log that the home from before a takeover is back with its old copy. */
+function announceOldHome(state: ClusterState, volume: Volume) {
   const set = volume.sets.find(({ isAwaited }) => isAwaited);
   if (set === undefined || !hasSet(state, set)) return undefined;
   const name = setName(volume, set);
@@ -145,6 +149,7 @@ function returned(state: ClusterState, volume: Volume) {
   };
 }
 
+/** Chooses the cell for the copy. One that could run the users of the volumes comes first. */
 function chooseCell(
   { context: { replica, explainer }, volumes }: RunningJob<'copy'>,
   volume: Volume,
@@ -162,17 +167,20 @@ function chooseCell(
   throw new SkepError('InsufficientResources', 'no other cell can take it', { hint: 'see: skep cells' });
 }
 
+/** Copies the volumes to the standby cell, and replaces their standby copies with what has arrived. */
 async function refresh(job: RunningJob<'copy'>): Promise<void> {
-  const { clock, replica } = job.context;
+  const { clock } = job.context;
   const lead = leadOf(job.volumes);
   const { standby, home: from } = lead ?? {};
   if (lead === undefined || !standby || from === undefined)
     throw new SkepError('Cancelled', 'it was turned off');
+
   const to = chooseCell(job, lead);
   await job.save((volume) => ({
     ...(volume.standby === undefined ? withStandby(volume, standby, clock.now()) : volume),
     spares: volume.spares?.filter(({ cellId }) => cellId === to),
   }));
+
   const limitMs = limitOf(job.volumes, standby);
   // A snapshot of a fragmented file is slow, and so is a pass over a busy one. After a failure the other way gets its turn.
   const maySnapshot = (standby.failed?.count ?? 0) % 2 === 0;
@@ -184,18 +192,8 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
       return await transfer.last(limitMs);
     },
   );
-  if ('lateMs' in arrival) {
-    const facts = pauseFacts(replica.state, job.volumes, limitMs);
-    const { expectedMs } = arrival;
-    // This try did without the snapshot that the next one may use, so it is no reason for a long rest.
-    if (expectedMs !== undefined && !maySnapshot && facts.canSnapshot === true)
-      throw new SkepError('Timeout', `without a snapshot, ${declinedText(expectedMs, limitMs)}`);
-    if (expectedMs !== undefined) throw new PauseDeclined(facts, Math.round(expectedMs));
-    const pause = { at: clock.now(), ms: Math.round(arrival.lateMs ?? limitMs), ranOut: true };
-    await job.save((volume) => ({ ...volume, standby: volume.standby && { ...volume.standby, pause } }));
-    const { hint } = pauseAdvice({ ...facts, pause, expectedMs: undefined });
-    throw new SkepError('Timeout', ranOutText(limitMs), { hint });
-  }
+  if ('lateMs' in arrival) return await failForPause(job, arrival, limitMs, maySnapshot);
+
   const { pausedMs } = arrival;
   const text = `has a standby copy on ${to}. ${pausedMs === 0 ? 'No container ran' : `The pause took ${secondsText(pausedMs)}`}`;
   const isNews = standbyCopyOf(lead)?.cellId !== to || standby.failed !== undefined;
@@ -204,6 +202,28 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
     text,
     isNews ? 'volume.copied' : undefined,
   );
+}
+
+/** Throws for a refresh whose pause would have been too long, or has run out. It records a pause that has run out. */
+async function failForPause(
+  job: RunningJob<'copy'>,
+  { lateMs, expectedMs }: LatePause,
+  limitMs: number,
+  maySnapshot: boolean,
+): Promise<never> {
+  const { clock, replica } = job.context;
+  const facts = pauseFacts(replica.state, job.volumes, limitMs);
+  if (expectedMs !== undefined) {
+    // This try did without the snapshot that the next one may use, so it is no reason for a long rest.
+    if (!maySnapshot && facts.canSnapshot === true)
+      throw new SkepError('Timeout', `without a snapshot, ${declinedText(expectedMs, limitMs)}`);
+    throw new PauseDeclined(facts, Math.round(expectedMs));
+  }
+
+  const pause = { at: clock.now(), ms: Math.round(lateMs ?? limitMs), ranOut: true };
+  await job.save((volume) => ({ ...volume, standby: volume.standby && { ...volume.standby, pause } }));
+  const { hint } = pauseAdvice({ ...facts, pause, expectedMs: undefined });
+  throw new SkepError('Timeout', ranOutText(limitMs), { hint });
 }
 
 /** A copy that is missing, out of reach or older than promised. A lost home is another problem, and the worse one. */
@@ -262,7 +282,8 @@ export const graceMs = { waiting: 60_000, begun: 300_000 };
 /** It counts from the interval that the user has asked for, also while Skep spares the service another pause. */
 function lateness(volume: Volume, standby: Standby, now: Millis) {
   const { everyMs, since, pause } = standby;
-  const [copy, name] = [standbyCopyOf(volume), volumeText(volume)];
+  const copy = standbyCopyOf(volume);
+  const name = volumeText(volume);
   const nextAt = refreshAt(volume, standby, copy !== undefined);
   const lateMs = now - Math.max(copy === undefined ? nextAt : copy.at + everyMs, since);
   if (copy && pause && nextAt > now && lateMs > Math.min(everyMs, graceMs.waiting))

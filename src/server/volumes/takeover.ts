@@ -1,12 +1,14 @@
-/** Makes the standby copy of a volume count, because its home is lost. Only an operator decides that. */
+/** Makes the standby copy of a volume the active copy, because its home is lost. Only an operator decides that. */
 
 import { atText } from '../../api/moments.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { Takeover } from '../../api/volumes/volume-copy-routes.ts';
 import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { CellId } from '../../model/ids.ts';
 import { type DataSet, switchData, type Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { latestState } from '../write.ts';
@@ -19,57 +21,44 @@ const readyDeadlineMs = 5_000;
 
 const refusal = (message: string, hint: string) => new SkepError('InvalidStateTransition', message, { hint });
 
-/** Throws when there can be no takeover. */
-function plan({ replica: { state }, explainer }: ApiContext, id: VolumeId) {
+/** A volume, and the standby copy that takes over. */
+interface Pair {
+  readonly volume: Volume;
+  readonly copy: DataSet;
+}
+
+/** Plans the takeover of a volume, and of those that are mounted with it. Throws when there can be none. */
+function planTakeover({ replica: { state }, explainer }: ApiContext, id: VolumeId) {
   const volume = existingVolume(state, id);
   const text = volumeText(volume);
   const from = volume.home;
   refuseFixed(state, volume);
   if (from === undefined) throw refusal(`volume ${text} holds nothing yet`, 'there is nothing to take over');
+
   const volumes = togetherWith(state, volume).filter(({ isNew }) => isNew !== true);
   if (state.cells.has(from) && volumes.every(({ data }) => hasSet(state, { cellId: from, id: data })))
     throw refusal(
       `the home of ${text}, ${from}, is not lost`,
       `to leave it without losing a write: skep volume move ${text} CELL`,
     );
-  const copyOf = (one: Volume): DataSet => {
-    const copy = standbyCopyOf(one);
-    const name =
-      one === volume ? `volume ${text}` : `volume ${volumeText(one)}, which is mounted with ${text},`;
-    if (copy === undefined)
-      throw refusal(
-        `${name} has no complete standby copy`,
-        `bring ${from} back, or see what else is left: skep volume show ${volumeText(one)}`,
-      );
-    if (hasSet(state, copy)) return copy;
+
+  const to = requireCopy(state, volume, volume).cellId;
+  const pairs = volumes.map((one) => ({ volume: one, copy: requireCopy(state, one, volume) }));
+  const elsewhere = pairs.find(({ copy }) => copy.cellId !== to);
+  if (elsewhere !== undefined)
     throw refusal(
-      `${name} has its copy on ${copy.cellId}, where it is out of reach`,
-      `see: skep cell show ${copy.cellId}`,
-    );
-  };
-  const to = copyOf(volume).cellId;
-  const pairs = volumes.map((one) => ({ volume: one, copy: copyOf(one) }));
-  const apart = pairs.find(({ copy }) => copy.cellId !== to);
-  if (apart !== undefined)
-    throw refusal(
-      `the copies of ${text} and ${volumeText(apart.volume)} are on different cells`,
+      `the copies of ${text} and ${volumeText(elsewhere.volume)} are on different cells`,
       `bring ${from} back`,
     );
+
   const obstacle = explainer?.obstacleOn(state, volumes, to);
   const takeover: Takeover = {
     from,
     to,
     lostAt: state.cells.has(from) ? undefined : (state.roster?.value.cells[from]?.lostAt ?? 0),
-    copies: pairs.map(({ volume: one, copy }) => ({
-      volume: volumeText(one),
-      id: copy.id,
-      at: copy.at,
-      epoch: one.epoch,
-      bytes: copy.bytes,
-      homeBytes: one.bytes,
-    })),
+    copies: pairs.map(describeCopy),
     warnings: [
-      ...pairs.flatMap(({ volume: one, copy }) => olderDataWarning(one, copy)),
+      ...pairs.flatMap(olderDataWarning),
       ...mixedTimesWarning(pairs),
       ...(obstacle === undefined ? [] : [`For now, ${obstacle}.`]),
     ],
@@ -77,7 +66,38 @@ function plan({ replica: { state }, explainer }: ApiContext, id: VolumeId) {
   return { takeover, pairs };
 }
 
-function olderDataWarning(volume: Volume, copy: DataSet): string[] {
+/**
+ * Returns the standby copy of a volume. Throws when it has none within reach.
+ * @param named the volume that the operator has named
+ */
+function requireCopy(state: ClusterState, volume: Volume, named: Volume): DataSet {
+  const text = volumeText(volume);
+  const subject =
+    volume === named ? `volume ${text}` : `volume ${text}, which is mounted with ${volumeText(named)},`;
+  const copy = standbyCopyOf(volume);
+  if (copy === undefined)
+    throw refusal(
+      `${subject} has no complete standby copy`,
+      `bring ${named.home} back, or see what else is left: skep volume show ${text}`,
+    );
+  if (!hasSet(state, copy))
+    throw refusal(
+      `${subject} has its copy on ${copy.cellId}, where it is out of reach`,
+      `see: skep cell show ${copy.cellId}`,
+    );
+  return copy;
+}
+
+const describeCopy = ({ volume, copy }: Pair): Takeover['copies'][number] => ({
+  volume: volumeText(volume),
+  id: copy.id,
+  at: copy.at,
+  epoch: volume.epoch,
+  bytes: copy.bytes,
+  homeBytes: volume.bytes,
+});
+
+function olderDataWarning({ volume, copy }: Pair): string[] {
   if (copy.epoch === volume.epoch) return [];
   const text = volumeText(volume);
   return [
@@ -85,8 +105,8 @@ function olderDataWarning(volume: Volume, copy: DataSet): string[] {
   ];
 }
 
-/** They were copied one by one, before something mounted them together. */
-function mixedTimesWarning(pairs: readonly { volume: Volume; copy: DataSet }[]): string[] {
+/** Warns about copies of different times. They were made one by one, before something mounted the volumes together. */
+function mixedTimesWarning(pairs: readonly Pair[]): string[] {
   if (new Set(pairs.map(({ copy }) => copy.at)).size <= 1) return [];
   const names = pairs.map(({ volume }) => volumeText(volume)).join(', ');
   return [
@@ -94,81 +114,89 @@ function mixedTimesWarning(pairs: readonly { volume: Volume; copy: DataSet }[]):
   ];
 }
 
-/** A cell that the brain has not marked yet, or that was forgotten, was lost by now at the latest. */
+/**
+ * Fills in an unknown time of the loss. A cell that the brain has not marked, or that was forgotten, is lost by now.
+ */
 const dated = (takeover: Takeover, now: number): Takeover =>
   takeover.lostAt === 0 ? { ...takeover, lostAt: now } : takeover;
 
 const getTakeover: Handler<'getTakeover'> = async (context, { params }, call) => {
   await currentState(context, call.signal);
-  return dated(plan(context, params).takeover, context.clock.now());
+  return dated(planTakeover(context, params).takeover, context.clock.now());
 };
 
+/** Switches to the standby copies that the operator was shown, in one transaction. */
 const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body }, call) => {
   await latestState(context, call.signal);
   const now = context.clock.now();
-  const { pairs, ...planned } = plan(context, params);
+  const { pairs, ...planned } = planTakeover(context, params);
   const takeover = dated(planned.takeover, now);
   const { from, to, lostAt = now } = takeover;
-  refuseOlderHome(
-    context.replica.state,
-    pairs.map(({ volume }) => volume),
-    to,
-  );
-  const changed = () =>
-    new SkepError(
-      'ResourceConflict',
-      'the copies are no longer those that were shown, so nothing was taken over',
-      {
-        hint: `look again: skep volume takeover ${volumeText(params)}`,
-      },
-    );
-  if (
-    pairs
-      .map(({ copy }) => copy.id)
-      .sort()
-      .join() !== body.copies.toSorted().join()
-  )
-    throw changed();
-  for (const { volume, copy } of pairs) {
-    const set = { isIdle: true, volumeId: volume.id, setId: copy.id };
-    await askCell(context, to, 'setReady', set, call.signal, readyDeadlineMs).catch((error: unknown) => {
-      throw refusal(
-        `cell ${to} did not confirm its copy of ${volumeText(volume)}: ${messageOf(error)}`,
-        `see: skep cell show ${to}`,
-      );
-    });
-  }
-  const copyOf = (volume: Volume): DataSet => {
-    const copy = standbyCopyOf(volume);
-    const isShown = pairs.some((pair) => pair.copy.id === copy?.id && pair.volume.epoch === volume.epoch);
-    if (copy === undefined || !isShown) throw changed();
-    return copy;
-  };
-  await changeVolumes(
-    context,
-    call,
-    pairs.map(({ volume }) => volume),
-    {
-      change(volume) {
-        // The home may have returned while the cell was asked.
-        plan(context, params);
-        const idle = jobEnded(volume, {
-          at: now,
-          outcome: 'failed',
-          text: 'the standby copy was taken over',
-        });
-        const standby = volume.standby && { ...volume.standby, failed: undefined };
-        const next = switchData(idle, copyOf(volume), lostAt);
-        const sets = next.sets.map((set) => (set.id === volume.data ? { ...set, isAwaited: true } : set));
-        return { ...next, sets, hold: undefined, spares: undefined, standby };
-      },
-      line: (volume) => ({
-        type: 'volume.takeover',
-        message: `${to} took over from ${from} with the copy made ${atText(copyOf(volume).at)}. Later writes are missing. What ${from} holds is kept as the old copy ${volumeText(volume)}@${volume.epoch}`,
-      }),
+  const volumes = pairs.map(({ volume }) => volume);
+
+  refuseOlderHome(context.replica.state, volumes, to);
+  const copyIds = pairs.map(({ copy }) => copy.id);
+  if (copyIds.toSorted().join() !== body.copies.toSorted().join()) throw copiesChanged(params);
+  for (const pair of pairs) await confirmCopy(context, to, pair, call.signal);
+
+  await changeVolumes(context, call, volumes, {
+    change(volume) {
+      // This throws if the home has returned while the cell was asked.
+      planTakeover(context, params);
+      return switchToCopy(volume, requirePlannedCopy(volume, pairs, params), lostAt, now);
     },
-  );
+    line: (volume) => ({
+      type: 'volume.takeover',
+      message: `${to} took over from ${from} with the copy made ${atText(requirePlannedCopy(volume, pairs, params).at)}. Later writes are missing. What ${from} holds is kept as the old copy ${volumeText(volume)}@${volume.epoch}`,
+    }),
+  });
   return takeover;
 };
+
+const copiesChanged = (named: VolumeId): SkepError =>
+  new SkepError(
+    'ResourceConflict',
+    'the copies are no longer those that were shown, so nothing was taken over',
+    {
+      hint: `look again: skep volume takeover ${volumeText(named)}`,
+    },
+  );
+
+/** Throws unless the cell says that the copy is ready on its disk. */
+async function confirmCopy(
+  context: ApiContext,
+  cellId: CellId,
+  { volume, copy }: Pair,
+  signal: AbortSignal,
+): Promise<void> {
+  const set = { isIdle: true, volumeId: volume.id, setId: copy.id };
+  await askCell(context, cellId, 'setReady', set, signal, readyDeadlineMs).catch((error: unknown) => {
+    throw refusal(
+      `cell ${cellId} did not confirm its copy of ${volumeText(volume)}: ${messageOf(error)}`,
+      `see: skep cell show ${cellId}`,
+    );
+  });
+}
+
+/** Returns the standby copy of a stored volume. Throws when that copy or the epoch has changed since the plan. */
+function requirePlannedCopy(volume: Volume, pairs: readonly Pair[], named: VolumeId): DataSet {
+  const copy = standbyCopyOf(volume);
+  const isPlanned = pairs.some((pair) => pair.copy.id === copy?.id && pair.volume.epoch === volume.epoch);
+  if (copy === undefined || !isPlanned) throw copiesChanged(named);
+  return copy;
+}
+
+/** The record after a takeover. Its job and its hold end, and the data of the lost home becomes an old copy. */
+function switchToCopy(volume: Volume, copy: DataSet, lostAt: number, now: number): Volume {
+  const idle = jobEnded(volume, { at: now, outcome: 'failed', text: 'the standby copy was taken over' });
+  const next = switchData(idle, copy, lostAt);
+  return {
+    ...next,
+    sets: next.sets.map((set) => (set.id === volume.data ? { ...set, isAwaited: true } : set)),
+    hold: undefined,
+    spares: undefined,
+    standby: volume.standby && { ...volume.standby, failed: undefined },
+  };
+}
 
 export const takeoverHandlers = { getTakeover, takeOverVolume };

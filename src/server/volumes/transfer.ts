@@ -43,6 +43,12 @@ export interface Arrival {
   setOf(volume: Volume): Omit<DataSet, 'kind'>;
 }
 
+/** The pause reached its limit, or the home did not pause because it expected that. */
+export interface LatePause {
+  readonly lateMs: number | undefined;
+  readonly expectedMs?: number | undefined;
+}
+
 type Job = Pick<RunningJob, 'context' | 'signal' | 'volumes' | 'save' | 'progress'>;
 
 const setIdLength = 16;
@@ -50,7 +56,10 @@ const setIdLength = 16;
 const linkWaitMs = 10_000;
 const linkRetryMs = 250;
 
-/** The new sets are spares in the records from the beginning, so none is ever left unnamed on a disk. */
+/**
+ * Opens a transfer for the work, and closes it afterwards. The new sets are spares in the records from the beginning,
+ * so none is ever left unnamed on a disk.
+ */
 export async function withTransfer<T>(
   job: Job,
   route: Route,
@@ -66,6 +75,20 @@ export async function withTransfer<T>(
     job.signal.removeEventListener('abort', close);
     close();
   }
+}
+
+/** Describes a new set for the receiver, with what it may begin from: its spares, or else its newest set. */
+function describeNewSet(volume: Volume, id: string, to: CellId, bytes: number): ReceiveAsk['sets'][number] {
+  const { id: volumeId, domain, name, epoch } = volume;
+  const spares = (volume.spares ?? []).filter(({ cellId }) => cellId === to).map((spare) => spare.id);
+  const seed = volume.sets.filter(({ cellId }) => cellId === to).sort((a, b) => b.at - a.at)[0]?.id;
+  return { id, volumeId, domain, name, epoch, bytes, spares, seed };
+}
+
+/** The time before which a set or a spare holds every change of the active copy. 0: that is not known. */
+function completeUntil({ sets, spares = [], data }: Volume, setId: string | undefined): number {
+  const { baseline } = [...sets, ...spares].find(({ id }) => id === setId) ?? {};
+  return baseline?.data === data ? baseline.at : 0;
 }
 
 export class Transfer {
@@ -87,35 +110,35 @@ export class Transfer {
     this.#sets = job.volumes.map((volume) => ({ volume, id: randomName(job.context.rng, setIdLength) }));
   }
 
+  /** Connects both cells, has the receiver prepare its sets, and tells the sender where to begin. */
   async open(): Promise<void> {
     const { from, to, maySnapshot, isStandby, images } = this.#route;
     const volumes = this.#sets.map(({ volume: { id, data, epoch } }) => ({ id, data, epoch }));
     await this.#ask(from, { action: 'send', volumes, maySnapshot, isHomeChecked: true });
     const { bytes } = await this.#with(from, (wire) => wire.receive('offer'));
+
     await this.#changeSpares((spares, id) => [...spares, { id, cellId: to }]);
     this.#job.progress(`preparing ${to}`);
-    const sets = this.#sets.map(({ volume, id }, place) => {
-      const { id: volumeId, domain, name, epoch } = volume;
-      const spares = (volume.spares ?? []).filter(({ cellId }) => cellId === to).map((spare) => spare.id);
-      const seed = volume.sets.filter(({ cellId }) => cellId === to).sort((a, b) => b.at - a.at)[0]?.id;
-      return { id, volumeId, domain, name, epoch, bytes: bytes[place] ?? 0, spares, seed };
-    });
+    const sets = this.#sets.map(({ volume, id }, place) => describeNewSet(volume, id, to, bytes[place] ?? 0));
     const address = this.#job.context.replica.state.cells.get(to)?.value.address;
     await this.#ask(to, { action: 'receive', sets, images: [...images], isStandby, listenAt: address });
     const ready = await this.#with(to, (wire) => wire.receive('ready'));
+
+    // The receiver has begun the new sets, so its earlier spares are given up.
     await this.#changeSpares((spares, id) =>
       spares.filter((spare) => spare.cellId !== to || spare.id === id),
     );
+
     // An older cell would miss a replaced directory, or a copy that somebody has changed. So all content is compared.
     const { state } = this.#job.context.replica;
-    const mayGoOn = cellProves(state, from) && cellProves(state, to);
+    const mayContinue = cellProves(state, from) && cellProves(state, to);
     const targets = this.#sets.map(({ volume }, place) => {
       const { origin, hasLinks = true } = ready.sets[place] ?? {};
-      const { baseline } = [...volume.sets, ...(volume.spares ?? [])].find(({ id }) => id === origin) ?? {};
-      return { since: mayGoOn && baseline?.data === volume.data ? baseline.at : 0, hasLinks };
+      return { since: mayContinue ? completeUntil(volume, origin) : 0, hasLinks };
     });
     const direct = ready.direct && address ? { ...ready.direct, address } : undefined;
     await this.#with(from, (wire) => wire.send({ kind: 'targets', sets: targets, direct }));
+
     this.#received = this.#relayBack();
     this.#received.catch(() => undefined);
   }
@@ -126,17 +149,16 @@ export class Transfer {
   }
 
   /**
-   * Copies the rest, and waits until it is on the disk of the receiver. `lateMs`: the pause reached its limit.
+   * Copies the rest, and waits until it is on the disk of the receiver.
    *
    * @param pauseLimitMs absent: the containers have stopped
    */
-  async last(
-    pauseLimitMs?: number,
-  ): Promise<Arrival | { readonly lateMs: number | undefined; readonly expectedMs?: number | undefined }> {
+  async last(pauseLimitMs?: number): Promise<Arrival | LatePause> {
     const { to } = this.#route;
     this.#text = 'copying the rest';
     const sent = await this.#order({ kind: 'last', pauseLimitMs }, ['sent', 'late']);
     if (sent.kind === 'late') return { lateMs: sent.pausedMs, expectedMs: sent.expectedMs };
+
     const proofs = sent.sets.flatMap(({ proof }) => proof ?? []);
     await this.#toReceiver({
       kind: 'complete',
@@ -144,6 +166,7 @@ export class Transfer {
       fingerprints: sent.sets.map(({ fingerprint }) => fingerprint),
     });
     await this.#received;
+
     const at = Math.min(sent.at, this.#job.context.clock.now());
     return {
       pausedMs: Math.round(sent.pausedMs),
@@ -160,7 +183,10 @@ export class Transfer {
     for (const wire of this.#wires.values()) wire.close();
   }
 
-  /** A copy counts only if it came from the home of the current epoch. */
+  /**
+   * Finds the volume among the sets. Throws when its epoch or its home has changed, because that copy must not be
+   * used.
+   */
   #placeOf({ id, epoch, home }: Volume): number {
     const place = this.#sets.findIndex(({ volume }) => volume.id === id && volume.epoch === epoch);
     if (place >= 0 && home === this.#route.from) return place;

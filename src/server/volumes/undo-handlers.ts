@@ -30,16 +30,19 @@ const planUndo: Handler<'planUndo'> = async (context, { params: { guid }, query 
   return { ...plan, warnings: [...plan.warnings, ...followWarnings(state, desired.domain, true)] };
 };
 
+/** Begins the undo that the operator was shown. Throws when the plan has changed since. */
 const startUndo: Handler<'startUndo'> = async (context, { params: { guid }, body }, call) => {
   const state = await currentState(context, call.signal);
   refuseOlderHosts(state, capabilities.volumes);
   const desired = refuseRemoved(state, guid, state.desired.get(guid)?.value);
+
   const { from, to, volumes } = undoPlan(state, desired, body.to);
   const snapshots = volumes.flatMap(({ snapshot }) => snapshot?.id ?? []);
   if (from !== body.from || snapshots.join() !== body.snapshots.join()) {
     const message = `${guid} or its snapshots have changed since the plan: nothing was changed`;
     throw new SkepError('ResourceConflict', message, { hint: 'try again' });
   }
+
   const begun = { id: randomName(context.rng), by: call.actor, since: context.clock.now() };
   await changeVolumes(context, call, volumes, {
     change(volume) {
@@ -70,11 +73,12 @@ const listVolumeSets: Handler<'listVolumeSets'> = async (context, { params }, ca
   };
 };
 
-/** What a cell has found says more than a record that is older than the disk. */
+/** Lists the sets of a volume. What a cell has found replaces the row of the record, which is older than the disk. */
 function setRows(state: ClusterState, id: VolumeId, now: number): SetRow[] {
   const volume = volumeOf(state, id);
   const found = foundSets(state, id);
   if (volume === undefined && found.length === 0) throw noSuchVolume(state, id);
+
   const { home, data = '', epoch = 1, isNew, sets = [] } = volume ?? {};
   const current = { id: data, epoch, kind: 'current', text: `the active copy, on ${home}` } as const;
   const named: SetRow[] = [
@@ -87,6 +91,7 @@ function setRows(state: ClusterState, id: VolumeId, now: number): SetRow[] {
       text: setText(set, now),
     })),
   ];
+
   const isMissing = ({ id, cellId }: SetRow) =>
     state.cells.get(cellId)?.value.volumeDisk?.missing?.includes(id);
   return [
@@ -115,40 +120,32 @@ function foundText({ cellId, folder, hasCounted, replacedIn, at }: Found, now: n
   return `${what}${at === undefined ? '' : ` ${spanOf(now - at)} ago`}, on ${cellId} in ${folder}`;
 }
 
+/** Makes a set the active copy. A job switches to a set of this volume. One of an earlier volume is taken at once. */
 const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, call) => {
   const state = await currentState(context, call.signal);
   refuseOlderHosts(state, capabilities.volumes);
   const now = context.clock.now();
   const subject = volumeText(params);
   const set = usableSet(state, params, body.set, now);
-  const found = foundSets(state, params);
-  const volumeId = found.find(({ id }) => id === set.id)?.volumeId ?? volumeOf(state, params)?.id ?? '';
-  const leastEpoch = 1 + Math.max(0, ...found.filter((one) => one.volumeId === volumeId).map(latestEpoch));
+  const { volumeId, leastEpoch } = findOwner(state, params, set);
+
   const key = volumeKey(params);
   const keys = [key, discardKey(set.cellId, set.id)];
   const { result } = await write<{ job?: string }>(context, call, keys, ([record, discard]) => {
     const volume = decodeRecord('volume', record);
     if (discard !== undefined)
       throw new SkepError('ResourceNotFound', `${subject}@${set.id} was removed meanwhile`);
+
     if (volume?.id === volumeId) {
       const begun = { id: randomName(context.rng), by: call.actor, since: now };
       const job = { kind: 'switch', ...begun, set: { id: set.id, cellId: set.cellId }, leastEpoch } as const;
       return { puts: [put(key, withJob(volume, job))], result: { job: job.id } };
     }
-    if (set.kind !== 'found' || (volume !== undefined && volume.isNew !== true)) {
-      const message = `${set.id} is the data of an earlier volume ${subject}, and today's has data of its own`;
-      throw new SkepError('ResourceConflict', message, {
-        hint: `give today's another name first: skep volume rename ${subject} ${subject}-new`,
-      });
-    }
+
     // Nothing has run on a new volume, so nothing must stop.
-    const {
-      isNew: _made,
-      startsEmpty: _chosen,
-      ...settings
-    }: Partial<Volume> = volume === undefined ? {} : withoutJob(volume);
+    refuseOverwrite(subject, volume, set);
     const data = { id: volumeId, home: set.cellId, epoch: leastEpoch, data: set.id, sets: [] };
-    const next: Volume = { v: 1, ...params, createdAt: now, ...settings, ...data };
+    const next: Volume = { v: 1, ...params, createdAt: now, ...settingsToKeep(volume), ...data };
     const message = `the data ${set.id} on ${set.cellId} counts now`;
     return {
       puts: [put(key, next), putEvent(context, call, { type: 'volume.switched', subject, message })],
@@ -158,12 +155,38 @@ const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, 
   return result;
 };
 
+/** Finds the id of the volume that a set belongs to, and the first epoch above all that its found sets have seen. */
+function findOwner(state: ClusterState, id: VolumeId, set: SetRow): { volumeId: string; leastEpoch: number } {
+  const found = foundSets(state, id);
+  const volumeId = found.find((one) => one.id === set.id)?.volumeId ?? volumeOf(state, id)?.id ?? '';
+  const epochs = found.filter((one) => one.volumeId === volumeId).map(latestEpoch);
+  return { volumeId, leastEpoch: 1 + Math.max(0, ...epochs) };
+}
+
+/** Throws unless a cell has found the set, and today's volume of that name holds nothing. */
+function refuseOverwrite(subject: string, volume: Volume | undefined, set: SetRow): void {
+  if (set.kind === 'found' && (volume === undefined || volume.isNew === true)) return;
+  const message = `${set.id} is the data of an earlier volume ${subject}, and today's has data of its own`;
+  throw new SkepError('ResourceConflict', message, {
+    hint: `give today's another name first: skep volume rename ${subject} ${subject}-new`,
+  });
+}
+
+/** What stays of a new volume when it gets data. Throws while it is busy. */
+function settingsToKeep(volume: Volume | undefined): Partial<Volume> {
+  if (volume === undefined) return {};
+  const { isNew: _made, startsEmpty: _chosen, ...settings } = withoutJob(volume);
+  return settings;
+}
+
+/** Returns the set with this id. Throws when `skep volume use` cannot switch to it. */
 function usableSet(state: ClusterState, id: VolumeId, setId: string, now: number): SetRow {
   const text = volumeText(id);
   const set = setRows(state, id, now).find((row) => row.id === setId);
   const hint = `to see its copies: skep volume use ${text}`;
   if (set === undefined)
     throw new SkepError('ResourceNotFound', `volume ${text} has no data ${setId}`, { field: 'set', hint });
+
   const volume = volumeOf(state, id);
   // After a restore, the operator may choose the copy that the record names.
   if (set.kind === 'current' && !(volume && laterSet(state, volume)))

@@ -53,7 +53,7 @@ const snapshotsOf = ({ sets }: Volume, lrp: DesiredLrp): Snapshot[] =>
       set.kind === 'snapshot' && set.before?.lrp === lrp.guid && set.before.lrpEpoch === lrp.epoch,
   );
 
-/** Undefined: its home can make them, or nobody knows. */
+/** Why a volume can have no snapshots. Undefined: its home can make them, or nobody knows. */
 function whyNoSnapshots({ cells }: ClusterState, { driver, home }: Volume): string | undefined {
   if (driver !== undefined) return 'a volume with a driver has no snapshots';
   const disk = home && cells.get(home)?.value.volumeDisk;
@@ -61,9 +61,43 @@ function whyNoSnapshots({ cells }: ClusterState, { driver, home }: Volume): stri
   return `snapshots need XFS or btrfs at ${disk.folder} on ${home}`;
 }
 
-/** Throws unless every volume that the old definition writes to can be as that definition left it. */
+/**
+ * Plans the return of an LRP and its data to an earlier definition. Throws unless every volume that this definition
+ * writes to can be as it left it.
+ */
 export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: number): UndoPlan {
   const { guid, generation: from } = desired;
+  const volumes = requireVolumes(state, desired);
+  const { before } = chooseSnapshot(state, desired, volumes, wanted);
+  const old = lrpAt(state, desired, before.from);
+  if (old === undefined)
+    throw new SkepError('ResourceNotFound', `definition ${before.from} of ${guid} is no longer kept`);
+  refuseBeforeTask(state, desired);
+
+  const warnings = skippedSnapshotWarnings(desired, before);
+  const rows = volumes.map((volume) => {
+    const snapshot = matchingSnapshot(volume, desired, before);
+    if (snapshot !== undefined) refuseAway(state, volume, snapshot);
+    else if (volume.driver !== undefined && writesTo(desired, volume))
+      warnings.push(`volume ${volumeText(volume)} has a driver, so its data does not return`);
+    else if (writesTo(old, volume) && isTouched(volume, desired, before))
+      throw noSnapshot(state, desired, [volume], ` of definition ${before.from}`);
+
+    return {
+      domain: volume.domain,
+      name: volume.name,
+      ...(snapshot && { snapshot: { id: snapshot.id, at: snapshot.at } }),
+      others: otherUsers(state, volume, desired),
+    };
+  });
+  warnings.push(...hostDirectoryWarnings(desired));
+
+  return { guid, from, to: before.from, volumes: rows, warnings };
+}
+
+/** Returns the volumes of the LRP. Throws when it has none, or too many for one transaction. */
+function requireVolumes(state: ClusterState, desired: DesiredLrp): Volume[] {
+  const { guid } = desired;
   const volumes = volumesUsedBy(state, desired);
   if (volumeMounts(desired).length === 0 || volumes.length === 0) {
     const hint = `to return only the definition: skep rollback ${guid}`;
@@ -74,42 +108,36 @@ export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: numb
       'TooLarge',
       `${guid} has ${volumes.length} volumes, and an undo takes ${volumesMax} at most`,
     );
-  const { before } = chosenSnapshot(state, desired, volumes, wanted);
-  const old = lrpAt(state, desired, before.from);
-  if (old === undefined)
-    throw new SkepError('ResourceNotFound', `definition ${before.from} of ${guid} is no longer kept`);
-  refuseBeforeTask(state, desired);
-  const { noSnapshotFor } = desired;
-  const warnings: string[] = [];
-  if (noSnapshotFor !== undefined)
-    warnings.push(
-      `the update to definition ${noSnapshotFor} kept no snapshot. This one is older: it is from before definition ${before.to} ran`,
-    );
-  const rows = volumes.map((volume) => {
-    const snapshot = snapshotsOf(volume, desired).findLast(
-      (set) =>
-        set.before.from === before.from && set.before.to === before.to && set.before.update === before.update,
-    );
-    if (snapshot !== undefined) refuseAway(state, volume, snapshot);
-    else if (volume.driver !== undefined && writesTo(desired, volume))
-      warnings.push(`volume ${volumeText(volume)} has a driver, so its data does not return`);
-    else if (writesTo(old, volume) && isTouched(volume, desired, before))
-      throw noSnapshot(state, desired, [volume], ` of definition ${before.from}`);
-    const others = usersOf(state, volume).filter((user) => user.kind !== 'lrp' || user.guid !== guid);
-    return {
-      domain: volume.domain,
-      name: volume.name,
-      ...(snapshot && { snapshot: { id: snapshot.id, at: snapshot.at } }),
-      others: others.map((user) =>
-        user.kind === 'lrp' ? user.guid : `${user.isSchedule ? 'schedule' : 'task'} ${user.guid}`,
-      ),
-    };
-  });
-  for (const mount of allMounts(desired))
-    if (mount.kind === 'host' && mount.readOnly !== true)
-      warnings.push(`the host directory ${mount.source} does not return`);
-  return { guid, from, to: before.from, volumes: rows, warnings };
+  return volumes;
 }
+
+/** The newest snapshot of a volume that was made for the same update. */
+const matchingSnapshot = (volume: Volume, lrp: DesiredLrp, { from, to, update }: Snapshot['before']) =>
+  snapshotsOf(volume, lrp).findLast(
+    ({ before }) => before.from === from && before.to === to && before.update === update,
+  );
+
+/** Names what uses the volume besides this LRP. */
+const otherUsers = (state: ClusterState, volume: Volume, { guid }: DesiredLrp): string[] =>
+  usersOf(state, volume)
+    .filter((user) => user.kind !== 'lrp' || user.guid !== guid)
+    .map((user) =>
+      user.kind === 'lrp' ? user.guid : `${user.isSchedule ? 'schedule' : 'task'} ${user.guid}`,
+    );
+
+function skippedSnapshotWarnings({ noSnapshotFor }: DesiredLrp, before: Snapshot['before']): string[] {
+  if (noSnapshotFor === undefined) return [];
+  return [
+    `the update to definition ${noSnapshotFor} kept no snapshot. This one is older: it is from before definition ${before.to} ran`,
+  ];
+}
+
+const hostDirectoryWarnings = (lrp: DesiredLrp): string[] =>
+  allMounts(lrp).flatMap((mount) =>
+    mount.kind === 'host' && mount.readOnly !== true
+      ? `the host directory ${mount.source} does not return`
+      : [],
+  );
 
 /** Whether something newer than the old definition may have written to a volume. */
 function isTouched(volume: Volume, desired: DesiredLrp, before: Snapshot['before']): boolean {
@@ -120,8 +148,11 @@ function isTouched(volume: Volume, desired: DesiredLrp, before: Snapshot['before
   );
 }
 
-/** Without a number: from before the last update. What a plain rollback kept holds newer data, so it does not count. */
-function chosenSnapshot(
+/**
+ * Chooses the snapshot to return to: the one that definition `wanted` left, or else the one from before the last
+ * update. What a plain rollback kept holds newer data, so it is not taken unasked.
+ */
+function chooseSnapshot(
   state: ClusterState,
   desired: DesiredLrp,
   volumes: readonly Volume[],
@@ -133,6 +164,7 @@ function chosenSnapshot(
   );
   if (wanted === undefined) refuseOlderSnapshot(desired, chosen);
   if (chosen !== undefined) return chosen;
+
   const numbers = [...new Set(all.map(({ before }) => before.from))];
   if (numbers.length === 0) throw noSnapshot(state, desired, volumes, '');
   const which = wanted === undefined ? 'an earlier definition' : `definition ${wanted}`;
@@ -141,7 +173,10 @@ function chosenSnapshot(
   });
 }
 
-/** Whoever names no number wants to undo the last update. A snapshot of an earlier one would take back much more. */
+/**
+ * Throws when the last update has no snapshot. Whoever names no number wants to undo that update, and a snapshot of an
+ * earlier one would take back much more.
+ */
 function refuseOlderSnapshot(
   { guid, generation, noSnapshotFor }: DesiredLrp,
   newest: Snapshot | undefined,
@@ -149,6 +184,7 @@ function refuseOlderSnapshot(
   const { from, to } = newest?.before ?? {};
   if (noSnapshotFor === undefined && (newest === undefined || from === generation || to === generation))
     return;
+
   const why = noSnapshotFor === undefined ? 'has no snapshot' : 'was told to keep no snapshot';
   const older =
     from === undefined
@@ -178,6 +214,7 @@ function noSnapshot(
   });
 }
 
+/** Throws unless the snapshot is on the disk of the home, and the home is present. */
 function refuseAway({ cells }: ClusterState, volume: Volume, { id, cellId }: DataSet): void {
   const text = volumeText(volume);
   if (cellId !== volume.home) {
@@ -195,7 +232,10 @@ function refuseAway({ cells }: ClusterState, volume: Volume, { id, cellId }: Dat
     );
 }
 
-/** A command that waits for the hold would run on the data that has returned. */
+/**
+ * Throws while the command before an update has not ended. It would wait for the hold, and then run on the returned
+ * data.
+ */
 export function refuseBeforeTask(state: ClusterState, { guid }: DesiredLrp): void {
   unfinishedTask(state, activeRollout(state, guid), true);
 }
@@ -215,6 +255,7 @@ export function snapshotOutlook(
         `with --no-snapshot, the data of ${listed(volumes)} cannot be rolled back after this update`,
       ],
     };
+
   const byReason = Map.groupBy(volumes, (volume) => whyNoSnapshots(state, volume));
   const kept = byReason.get(undefined) ?? [];
   // A cell of an older release makes it only after the stop.
@@ -236,7 +277,7 @@ export function snapshotOutlook(
 const toSnapshot = (text: string, guid: string): Advice =>
   advice({ text, command: ['rollback', guid, '--data'], loses: 'the writes since the update began' });
 
-/** A restore takes the newest backup, and one from after the update holds the damage too. */
+/** Advises a backup from before the update. A restore takes the newest one, and a later one holds the damage too. */
 function toBackup(text: string, volume: Volume, updatedAt: Millis): Advice {
   const name = volumeText(volume);
   const lastAt = volume.backup?.last?.at;

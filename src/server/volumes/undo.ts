@@ -1,5 +1,5 @@
 /**
- * Makes a set count that is complete already: holds the volumes, waits until their users have stopped, and switches. An
+ * Makes a complete set the active copy: holds the volumes, waits until their users have stopped, and switches. An
  * undo changes the definition of its LRP in the same transaction, so no definition ever meets the other one's data.
  */
 
@@ -26,27 +26,38 @@ const askDeadlineMs = 60_000;
 
 type Job = RunningJob<'undo'> | RunningJob<'switch'>;
 
+/** Returns an LRP to an earlier definition, and its volumes to their snapshots. */
 export const undoKind: JobKind<'undo'> = {
   atOnce: 16,
   async run(undo) {
     const { lrp, to } = undo.job;
     const stoppedAt = await stopUsers(undo, `${lrp} returns to definition ${to} with its data`);
+
     for (const volume of undo.volumes) {
       const set = snapshotOf(volume);
       if (set !== undefined) await requireReady(undo, volume, set, true);
     }
-    const change = (volume: Volume): Volume => {
-      const set = snapshotOf(volume);
-      const writers = volume.writers?.map((one) =>
-        one.lrp === lrp ? { ...one, definition: to, update: undefined } : one,
-      );
-      return { ...(set === undefined ? volume : switched(volume, set, stoppedAt)), writers };
-    };
+
+    const change = (volume: Volume) => returnToSnapshot(volume, { lrp, to }, stoppedAt);
     const text = `${lrp} has returned to definition ${to} with its data. The newer data is kept as an old copy`;
-    await undo.finish(change, text, 'volume.switched', returnOf(undo));
+    await undo.finish(change, text, 'volume.switched', rollBackLrp(undo));
   },
 };
 
+/** The record with its snapshot as the active copy, if it has one, and the old definition as the last writer. */
+function returnToSnapshot(
+  volume: Volume,
+  { lrp, to }: Pick<JobOf<'undo'>, 'lrp' | 'to'>,
+  stoppedAt: number,
+): Volume {
+  const set = snapshotOf(volume);
+  const writers = volume.writers?.map((one) =>
+    one.lrp === lrp ? { ...one, definition: to, update: undefined } : one,
+  );
+  return { ...(set === undefined ? volume : switchWithSizes(volume, set, stoppedAt)), writers };
+}
+
+/** Makes the set that an operator has chosen the active copy. */
 export const switchKind: JobKind<'switch'> = {
   atOnce: 16,
   async run(job) {
@@ -54,28 +65,30 @@ export const switchKind: JobKind<'switch'> = {
     const stoppedAt = await stopUsers(job, 'other data is about to count');
     const [old] = job.volumes;
     await requireReady(job, old, set, false);
+
+    // After a restore of the store, the disk may know that the active copy was replaced long ago.
     const onDisks = foundSets(job.context.replica.state, old);
-    const found = onDisks.find(({ id }) => id === old.data);
-    const writtenUntil = found?.replacedIn === undefined ? stoppedAt : (found.at ?? stoppedAt);
+    const label = onDisks.find(({ id }) => id === old.data);
+    const writtenUntil = label?.replacedIn === undefined ? stoppedAt : (label.at ?? stoppedAt);
+
     const change = (stored: Volume): Volume => {
       const volume = withFoundSets(stored, onDisks, stoppedAt);
-      // A restored store may name the right set, but in an old epoch or as not made yet.
       const next =
         set.id === volume.data
-          ? {
-              ...volume,
-              isNew: undefined,
-              home: set.cellId,
-              gaps: gapsAfter(volume, writtenUntil, stoppedAt),
-            }
-          : switched(volume, set, writtenUntil);
+          ? confirmActiveCopy(volume, set.cellId, writtenUntil, stoppedAt)
+          : switchWithSizes(volume, set, writtenUntil);
       return { ...next, epoch: Math.max(volume.epoch + 1, leastEpoch) };
     };
     await job.finish(change, `the data ${set.id} on ${set.cellId} counts now`, 'volume.switched');
   },
 };
 
-/** Throws when the snapshot of the job has gone from the record. */
+/** Keeps the set that the record names. A restored store may name the right one, but in an old epoch or as not made. */
+function confirmActiveCopy(volume: Volume, home: CellId, writtenUntil: number, stoppedAt: number): Volume {
+  return { ...volume, isNew: undefined, home, gaps: gapsAfter(volume, writtenUntil, stoppedAt) };
+}
+
+/** The snapshot to which the job returns the volume. Undefined: it needs none. Throws when the record has lost it. */
 function snapshotOf({ job, sets, ...volume }: Volume) {
   const id = job?.kind === 'undo' ? job.snapshot : undefined;
   const set = sets.find((one) => one.id === id);
@@ -86,16 +99,18 @@ function snapshotOf({ job, sets, ...volume }: Volume) {
   );
 }
 
-function switched(volume: Volume, set: JobOf<'switch'>['set'], stoppedAt: number): Volume {
+/** Switches to a set, and lets both the new and the old copy keep their sizes. */
+function switchWithSizes(volume: Volume, set: JobOf<'switch'>['set'], stoppedAt: number): Volume {
   const next = switchData(volume, set, stoppedAt);
   const sets = next.sets.map((one) => (one.id === volume.data ? { ...one, bytes: volume.bytes } : one));
   return { ...next, sets, bytes: volume.sets.find(({ id }) => id === set.id)?.bytes };
 }
 
-/** Returns when the last one had stopped. */
+/** Stops all that mounts the volumes. Returns the time at which the last one had stopped. */
 const stopUsers = (job: Job, text: string): Promise<number> =>
   takeLease(job, { text }).then(() => job.context.clock.now());
 
+/** Throws unless the cell says that the set is ready on its disk. */
 async function requireReady(
   { context, signal }: Job,
   { id: volumeId }: Volume,
@@ -117,7 +132,7 @@ async function requireReady(
 }
 
 /** What the undo writes about its LRP. An update in progress ends, and crashed instances need not wait for their turn. */
-function returnOf({ context, job, signal }: RunningJob<'undo'>): Alongside {
+function rollBackLrp({ context, job, signal }: RunningJob<'undo'>): Alongside {
   const { lrp: guid, lrpEpoch, from, to } = job;
   const slots = [...(context.replica.state.actual.get(guid)?.values() ?? [])];
   const crashed = slots.flatMap(({ ordinary }) => (ordinary?.value.state === 'CRASHED' ? [ordinary] : []));
@@ -130,10 +145,12 @@ function returnOf({ context, job, signal }: RunningJob<'undo'>): Alongside {
       if (desired.epoch !== lrpEpoch || ![from, to].includes(desired.generation) || old === undefined)
         throw new SkepError('ResourceConflict', `somebody else has changed ${guid} meanwhile`);
       refuseBeforeTask(state, desired);
+
       const returned =
         old === desired ? desired : redefineLrp(desired, definedBy(old), to, context.clock.now());
       const lrp = withSnapshotWaiver(returned, false);
       const next = lrp === desired ? [] : [put(desiredKey(guid), lrp)];
+
       const message = `rollback to definition ${to}, with its data`;
       const call = { actor: job.by ?? '', signal };
       const stillCrashed = crashed.filter(({ revision }, at) => instances[at]?.revision === revision);

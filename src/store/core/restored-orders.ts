@@ -8,6 +8,7 @@ import { type Rehearsal, withResult } from '../../model/rehearsal.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import { failTask, type Task } from '../../model/task.ts';
 import type { Volume } from '../../model/volume.ts';
+import type { VolumeJob } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { decode, encode } from './codec.ts';
 import { parseKey } from './keys.ts';
@@ -16,15 +17,18 @@ import { pauseUpdate } from './updates.ts';
 
 const reason = 'the state of the cluster was restored';
 
+/** Fails a pending task, because it may have run since the backup. */
 function failUnbegunTask(task: Task, now: Millis): Task {
   if (task.state !== 'PENDING') return task;
   const failed = failTask(task, `${reason}: it may have run since`, now);
   return failed.ok ? failed.next : task;
 }
 
+/** Ends an apply in progress, and marks its open steps and its revision as failed. */
 function endApply(application: Application, now: Millis): Application {
   const { apply, history } = application;
   if (apply.endedAt !== undefined) return application;
+
   const text = `${reason} before this had ended. Repeat the command if you still want it`;
   const steps = apply.steps.map(
     (step): Step =>
@@ -38,7 +42,10 @@ function endApply(application: Application, now: Millis): Application {
   };
 }
 
-/** Otherwise it would take a container that was replaced since for a crash, and roll back. A restart changes nothing. */
+/**
+ * Pauses an update in progress, which would take a container that was replaced since for a crash, and roll back. A
+ * restart changes nothing, so it continues.
+ */
 function pauseOpenUpdate(rollout: Rollout, now: Millis): Rollout {
   const { change, ended } = rollout;
   if (change === undefined || ended !== undefined || change.pause !== undefined) return rollout;
@@ -50,21 +57,26 @@ const cancelRehearsal = (rehearsal: Rehearsal, now: Millis): Rehearsal =>
     ? withResult(rehearsal, { outcome: 'cancelled', at: now, text: reason }, false)
     : rehearsal;
 
-/** Only a job that leaves the active copy as it is continues. */
+/** Cancels a job that would change the active copy. Other jobs continue. */
 function cancelJob(volume: Volume, now: Millis): Volume {
   const { job, ...idle } = volume;
-  if (job === undefined || job.kind === 'copy' || job.kind === 'backup') return volume;
-  if (job.kind === 'move' && job.switched !== undefined) return volume;
+  if (job === undefined || keepsActiveCopy(job)) return volume;
   if (volume.isNew !== true) return { ...volume, job: { cancelledBy: 'the restore of the store', ...job } };
-  // A cancellation would let it start empty.
+
+  // A cancellation would let a new volume start empty, so it is held until a person chooses.
   const name = volumeText(volume);
   const text = `${reason} while it got its data. Choose that data: skep volume use ${name}. Or let it begin empty: skep volume cancel ${name}`;
   return { ...idle, hold: { text, since: now } };
 }
 
+const keepsActiveCopy = (job: VolumeJob): boolean =>
+  job.kind === 'copy' || job.kind === 'backup' || (job.kind === 'move' && job.switched !== undefined);
+
 type Change<K extends Kind> = (record: RecordOf<K>, now: Millis) => RecordOf<K>;
 
-/** Every kind has a row, so nobody can add a kind of order without deciding about it. */
+/**
+ * What a restore does with each kind of record. Every kind has a row, so nobody can add one without deciding about it.
+ */
 const changes: { readonly [K in Kind]: Change<K> | 'stays' } = {
   task: failUnbegunTask,
   application: endApply,

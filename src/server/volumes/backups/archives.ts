@@ -84,14 +84,18 @@ export async function prepareImport(
 ) {
   authorizeLimited(caller, 'change');
   const query = validate(importQuerySchema, asked, 'query');
-  const [{ actor, requestId }, { ifNew }] = [caller, query];
+  const { actor, requestId } = caller;
+  const { ifNew } = query;
+
   await currentState(context, opening);
   const volume = volumeOrNew(context, query);
   if (ifNew) refuseUnlessNew(volume);
+  // This throws while the volume is busy.
   withoutJob(volume);
   refuseLimits(context.replica.state, volume);
   const to = receivingCell(context.replica.state, volume, query.cell as CellId | undefined);
   refuseApart(context.replica.state, volume, to);
+
   const set = randomName(context.rng);
   return serving(async (client, signal) => {
     await upload(

@@ -83,7 +83,10 @@ function runningInstances(state: ClusterState, volume: Volume) {
   });
 }
 
-/** During an update an instance may still run the old definition, and that one wrote the data. */
+/**
+ * Finds the writers of a volume, and the instance for the commands of its backup. It looks at what runs, because
+ * during an update an instance may still have the old definition, and that one wrote the data.
+ */
 function whoRuns(state: ClusterState, volume: Volume, settings: BackupSettings) {
   const running = runningInstances(state, volume);
   const writers = writersOf(
@@ -101,7 +104,7 @@ function whoRuns(state: ClusterState, volume: Volume, settings: BackupSettings) 
   return { writers, commands: { instanceGuid, sidecar, before, after }, note: '' };
 }
 
-/** When the agent ends in the middle, the next one makes the backup again. */
+/** Runs the work, and once more if the agent of the home restarts in the middle. */
 async function overRestart<T>(
   { context, signal }: RunningJob<'backup'>,
   home: CellId,
@@ -162,17 +165,33 @@ async function backUp(job: Job, home: CellId, parts: readonly Part[]): Promise<M
 const isVerificationDue = ({ verifiedAt }: VolumeBackup, now: number): boolean =>
   verifiedAt === undefined || now - verifiedAt >= verifyEveryMs;
 
+/** Backs up the volumes of the job, records their backups, and then removes old ones. */
 async function run(job: Job): Promise<void> {
   const { context } = job;
   const home = homeWithData(context.replica.state, job.volumes[0]);
   await requireOwnership(job);
+
   const parts: Part[] = [];
   for (const volume of job.volumes) parts.push(await partOf(job, volume));
   const answers = await overRestart(job, home, () => backUp(job, home, parts));
   const made = parts.flatMap((part, place) => (answers[place] ? { ...part, ...answers[place] } : []));
+
   const now = context.clock.now();
+  await recordBackups(job, home, made, now);
+
+  const ends = [];
+  for (const one of made) ends.push({ name: one.volume.name, ...(await tidy(job, home, one, now)) });
+  const failures = ends.flatMap(({ failure }) => failure ?? []);
+  if (failures.length > 0) throw new SkepError('Unavailable', failures.join('; '));
+
+  const texts = ends.map(({ name, text }) => (ends.length > 1 ? `${name}: ${text}` : text));
+  await job.finish((one) => one, texts.join('. '), 'volume.backup');
+}
+
+/** Stores each new backup as the last one of its volume. */
+function recordBackups(job: Job, home: CellId, made: readonly (Part & Made)[], now: number): Promise<void> {
   const { run: runId } = job.job;
-  await job.save((volume) => {
+  return job.save((volume) => {
     const one = made.find((part) => part.volume.id === volume.id);
     if (one === undefined) return volume;
     return noting(volume, {
@@ -184,14 +203,6 @@ async function run(job: Job): Promise<void> {
       ...(runId !== undefined && { forCluster: backupSchema.parse(one.backup), inRun: { id: runId } }),
     });
   });
-  const ends = [];
-  for (const one of made) ends.push(await tidy(job, home, one, now));
-  const failures = ends.flatMap(({ failure }) => failure ?? []);
-  if (failures.length > 0) throw new SkepError('Unavailable', failures.join('; '));
-  const texts = ends.map(({ text }, place) =>
-    ends.length > 1 ? `${made[place]?.volume.name}: ${text}` : text,
-  );
-  await job.finish((one) => one, texts.join('. '), 'volume.backup');
 }
 
 /** Removes old backups of one volume, and verifies its repository if that is due. Returns how its backup has ended. */
@@ -199,7 +210,9 @@ async function tidy(job: Job, home: CellId, made: Part & Made, now: number) {
   const { volume, settings, ask, backup, afterFailure } = made;
   const percent = settings.verifiedAt === undefined ? 100 : verifiedPercent;
   const verifyPercent = isVerificationDue(settings, now) ? percent : undefined;
-  let [note, tidyFailure] = ['', undefined as string | undefined];
+
+  let note = '';
+  let tidyFailure: string | undefined;
   try {
     const spared = await sparedBackups(job, volume);
     if (spared === undefined) note = '; old backups stay, because the target of the cluster does not answer';
@@ -215,6 +228,7 @@ async function tidy(job: Job, home: CellId, made: Part & Made, now: number) {
   } catch (error) {
     tidyFailure = `${verifyPercent ? 'the verification' : 'removing old backups'} failed: ${messageOf(error)}`;
   }
+
   const failure = [tidyFailure, afterFailure].filter(Boolean).join(', and ');
   const pause = backup.pauseMs === 0 ? 'no pause' : `a pause of ${(backup.pauseMs / 1_000).toFixed(1)} s`;
   return {

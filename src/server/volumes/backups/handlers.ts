@@ -62,42 +62,35 @@ function refuseSharedTarget(state: ClusterState, volume: Volume, target: string)
   }
 }
 
-/** A new target keeps the password, but the keys of one server never go to another. */
+type GivenKeys = Pick<HandlerInput<'setVolumeBackup'>['body'], keyof BackupKeys>;
+
+/** Chooses the keys for a target, has the home try them, and encrypts them for the store. */
 async function tryRepository(
   context: ApiContext,
   volume: Volume,
   target: string,
-  given: Pick<HandlerInput<'setVolumeBackup'>['body'], keyof BackupKeys>,
+  given: GivenKeys,
   call: Call,
 ) {
   const { home } = volume;
   // No key of the cluster's target goes to another one.
-  const backup = volume.backup?.ofCluster === undefined ? volume.backup : undefined;
-  const isSame = backup !== undefined && targetKey(backup.target) === targetKey(target);
-  const read = backup && storedRepository(context, 'backup', volume, call.signal);
-  // To set everything again is the remedy for keys that cannot be decrypted.
-  const stored = (await (given.password === undefined ? read : read?.catch(() => undefined)))?.keys;
-  const drawn = (given.password ?? stored) === undefined ? randomName(context.rng, passwordChars) : undefined;
-  const { s3, ssh } = isSame ? (stored ?? given) : given;
-  const keys = {
-    password: given.password ?? stored?.password ?? drawn ?? '',
-    s3: given.s3 ?? s3,
-    ssh: given.ssh ?? ssh,
-  };
+  const previous = volume.backup?.ofCluster === undefined ? volume.backup : undefined;
+  const isSame = previous !== undefined && targetKey(previous.target) === targetKey(target);
+  const stored = previous && (await readStoredKeys(context, volume, given, call));
+  const { keys, drawn } = chooseKeys(context, given, stored, isSame);
   const repository = { target, keys };
   refuseWrongKeys(repository);
+
   const cell = home && receivingCell(context.replica.state, volume, undefined);
-  const needsPassword = (error: unknown): never => {
-    if (!(error instanceof SkepError) || error.code !== 'ResourceExists') throw error;
-    const hint = `it holds a repository. Give its password: skep volume backup ${volumeText(volume)} --to TARGET --password-stdin`;
-    throw new SkepError(error.code, error.message, { field: 'password', hint });
-  };
-  const found = cell ? await listing(context, cell, repository, call).catch(needsPassword) : undefined;
+  const found = cell
+    ? await listing(context, cell, repository, call).catch((error: unknown) => askForPassword(volume, error))
+    : undefined;
+
   const warnings = [
     ...(found === undefined ? ['the volume has no home yet, so nobody has tried the target'] : []),
     ...(!isSame && found?.backups.length ? [`the target holds ${found.backups.length} backups already`] : []),
     ...(!isSame && stored && stored.password !== keys.password
-      ? [`Skep has forgotten the password of ${backup?.target}`]
+      ? [`Skep has forgotten the password of ${previous?.target}`]
       : []),
   ];
   const facts = {
@@ -106,6 +99,7 @@ async function tryRepository(
     ofCluster: undefined,
     ...(!(isSame && found?.exists) && { last: undefined, forCluster: undefined, verifiedAt: undefined }),
   };
+
   const sealed = await sealedPut(
     context,
     backupKeysKey('backup', volume),
@@ -115,6 +109,51 @@ async function tryRepository(
   return { sealed, drawn, warnings, facts };
 }
 
+/** Reads the stored keys. A failure is fine if a password is given: that mends keys that cannot be decrypted. */
+async function readStoredKeys(
+  context: ApiContext,
+  volume: Volume,
+  given: GivenKeys,
+  call: Call,
+): Promise<BackupKeys | undefined> {
+  try {
+    return (await storedRepository(context, 'backup', volume, call.signal)).keys;
+  } catch (error) {
+    if (given.password === undefined) throw error;
+    return undefined;
+  }
+}
+
+/**
+ * Completes the given keys from the stored ones, and draws a password if there is none. A new target keeps the password,
+ * but the login of one server never goes to another.
+ */
+function chooseKeys(
+  { rng }: ApiContext,
+  given: GivenKeys,
+  stored: BackupKeys | undefined,
+  isSameTarget: boolean,
+) {
+  const known = given.password ?? stored?.password;
+  const password = known ?? randomName(rng, passwordChars);
+  const login = isSameTarget ? stored : undefined;
+  return {
+    keys: { password, s3: given.s3 ?? login?.s3, ssh: given.ssh ?? login?.ssh },
+    drawn: known === undefined ? password : undefined,
+  };
+}
+
+/** Throws the error of a listing. If the target holds a repository already, it says how to give the password. */
+function askForPassword(volume: Volume, error: unknown): never {
+  if (!(error instanceof SkepError) || error.code !== 'ResourceExists') throw error;
+  const hint = `it holds a repository. Give its password: skep volume backup ${volumeText(volume)} --to TARGET --password-stdin`;
+  throw new SkepError(error.code, error.message, { field: 'password', hint });
+}
+
+/**
+ * Sets the target, the schedule and the commands of the backups of a volume. New keys are tried before they are
+ * stored.
+ */
 export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { params, body }, call) => {
   const { password, s3, ssh, ...given } = body;
   const hasKeys = [given.target, password, s3, ssh].some((one) => one !== undefined);
@@ -122,12 +161,14 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
   // Whoever chooses these can read the volume. A user for one application needs a grant instead.
   if (call.caller && application === undefined && (hasKeys || given.before || given.after || given.runIn))
     authorize(call.caller, 'console');
+
   const state = await currentState(context, call.signal);
   const volume = existingVolume(
     application === undefined ? state : narrowed(context, application).replica.state,
     params,
   );
   refuseDriver(volume);
+
   const target = given.target ?? settingsOf(volume).target;
   const staysInCluster =
     volume.backup?.ofCluster !== undefined && targetKey(target) === targetKey(volume.backup.target);
@@ -140,6 +181,7 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
     refuseUngranted(application, state.grants.get(application)?.value, [
       { kind: 'backupTargets', name: target },
     ]);
+
   const since = context.clock.now();
   const merged = (old: VolumeBackup | undefined): VolumeBackup => {
     // A target of its own gets the usual schedule and retention.
@@ -154,9 +196,11 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
   const nextAt = nextRun(wanted, since);
   if (wanted.before || wanted.after) commandsLrp(state, volume, wanted);
   refuseSharedTarget(state, volume, target);
+
   const tried = hasKeys
     ? await tryRepository(context, volume, target, { password, s3, ssh }, call)
     : undefined;
+
   const key = volumeKey(volume);
   const { result: next } = await write(context, call, [key, { unique: 'backup-targets' }], ([record]) => {
     const old = decodeRecord('volume', record);
@@ -168,12 +212,14 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
       );
     if (tried !== undefined) refuseWhileInUse(old);
     refuseSharedTarget(context.replica.state, old, target);
+
     const result = { ...old, noBackup: undefined, backup: { ...merged(old.backup), ...tried?.facts } };
     const commands = given.before || given.after ? ', with new commands' : '';
     const message = clipReason(`its backups go to ${target}, schedule ${wanted.schedule}${commands}`);
     const line = putEvent(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
     return { puts: [put(key, result), line, ...(tried ? [tried.sealed] : [])], result };
   });
+
   const own = targetWarning(next, volume.home && state.cells.get(volume.home)?.value.address);
   const warnings = [...(own === undefined ? [] : [own]), ...(tried?.warnings ?? [])];
   const proposal = wanted.before === undefined ? proposalOf(state, volume) : undefined;
@@ -189,6 +235,7 @@ function proposalOf(state: ClusterState, volume: Volume) {
   })[0];
 }
 
+/** Throws while a backup or a restore uses the repository. */
 function refuseWhileInUse(volume: Volume): void {
   if (volume.job?.kind === 'backup' || volume.job?.kind === 'restore') withoutJob(volume);
 }
@@ -229,6 +276,7 @@ const startVolumeBackup: Handler<'startVolumeBackup'> = async (context, { params
   return { jobId: job.id };
 };
 
+/** Has a cell list the backups of a volume, in its own repository or in the one that the request names. */
 async function backupsFor(
   context: ApiContext,
   { params, body }: HandlerInput<'listVolumeBackups'>,
@@ -241,6 +289,7 @@ async function backupsFor(
   else refuseWrongKeys(from);
   // Whoever has the password of a repository can read it anyway. But the cell dials for the caller, or opens its directories.
   if (from !== undefined && call.caller) authorize(call.caller, 'console');
+
   const cell = receivingCell(state, volume, body.cell);
   const repository = from ?? (await storedRepository(context, 'backup', volume, call.signal));
   const { exists, ...listed } = await listing(context, cell, repository, call);
@@ -249,6 +298,7 @@ async function backupsFor(
     one.volume === stored ? { ...one, volume: volumeText(volume) } : one,
   );
   if (exists || (from === undefined && volume.backup?.isNew === true)) return { volume, cell, backups };
+
   const owner = from === undefined ? volume.backup?.localTo : undefined;
   throw new SkepError('ResourceNotFound', `${cell} finds no repository at ${repository.target}`, {
     hint:
@@ -271,6 +321,7 @@ const restoreVolume: Handler<'restoreVolume'> = async (context, input, call) => 
   const backup = chosenBackup(backups, volumeText(volume), id);
   const presence = context.replica.state.cells.get(cell)?.value ?? { cellId: cell };
   refuseOlderCell(presence, volume, backup, from !== undefined);
+
   const job = {
     kind: 'restore',
     id: randomName(context.rng),

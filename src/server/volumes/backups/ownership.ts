@@ -17,7 +17,10 @@ import type { RunningJob } from '../running-job.ts';
 
 type Job = RunningJob<'backup'>;
 
-/** Undefined: the target does not answer, and no volume of the job needs it. */
+/**
+ * Uses the cluster's target after a check that this cluster owns it. Undefined: the target does not answer, and no
+ * volume of the job needs it.
+ */
 async function whileOwner<T>(
   { context, call, signal, volumes }: Job,
   use: (target: Target, snapshots: readonly Tagged[]) => Promise<T>,

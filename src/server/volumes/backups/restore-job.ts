@@ -1,9 +1,9 @@
-/** Restores and imports. Both fill a new set while the service runs. Then they stop it, and make that set count. */
+/** Restores and imports. Both fill a new set while the service runs. Then they stop it, and switch to that set. */
 
 import { z } from 'zod';
 import { atText } from '../../../api/moments.ts';
 import { refusePastLimit } from '../../../api/status/cluster-limits.ts';
-import { copiesGivenUp, refuseMoreOldCopies, withJob } from '../../../api/volumes/volume-jobs.ts';
+import { refuseMoreOldCopies, withJob } from '../../../api/volumes/volume-jobs.ts';
 import { setName } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
@@ -14,7 +14,7 @@ import type { JobOf } from '../../../model/volume-job.ts';
 import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
 import type { Put } from '../../../store/bbs.ts';
-import { backupKeysKey, discardKey, volumeKey } from '../../../store/core/keys.ts';
+import { backupKeysKey, volumeKey } from '../../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { cellForData } from '../../../store/core/volume-ways.ts';
@@ -22,6 +22,7 @@ import { linkedVolumes, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { noSuchCell } from '../../lookup.ts';
 import { decodeRecord, put, putEvent, write } from '../../write.ts';
+import { discardGivenUp } from '../change.ts';
 import { joinedDirectories } from '../image-data.ts';
 import type { JobKind } from '../jobs.ts';
 import { takeLease } from '../lease.ts';
@@ -45,31 +46,33 @@ export function volumeOrNew({ replica, clock, rng }: ApiContext, id: VolumeId): 
   return volume;
 }
 
-/** The cell that gets new data. */
+/** Chooses the cell for new data: the wanted one, the home, or else the best one. Throws when it cannot take it. */
 export function receivingCell(state: ClusterState, volume: Volume, wanted: CellId | undefined): CellId {
   const named = wanted ?? volume.home;
-  if (named !== undefined && state.cells.get(named)?.value.rootless !== undefined)
-    throw new SkepError('InvalidStateTransition', `cell ${named} runs without root, so it keeps no volumes`, {
-      field: 'cell',
-      hint: 'name another cell with --cell CELL',
-    });
-  if (named !== undefined && state.cells.has(named)) return named;
-  if (named !== undefined && named !== volume.home) throw noSuchCell(state, named);
-  if (named !== undefined) {
-    const message = `${named}, the home of volume ${volumeText(volume)}, is away`;
-    throw new SkepError('Unavailable', message, {
-      field: 'cell',
-      hint: 'name another cell with --cell CELL',
+  if (named === undefined) {
+    const best = cellForData(state, volume);
+    if (best !== undefined) return best;
+    throw new SkepError('InsufficientResources', 'no cell takes new work', {
+      hint: 'name one with --cell CELL',
     });
   }
-  const best = cellForData(state, volume);
-  if (best !== undefined) return best;
-  throw new SkepError('InsufficientResources', 'no cell takes new work', {
-    hint: 'name one with --cell CELL',
-  });
+
+  const another = { field: 'cell', hint: 'name another cell with --cell CELL' };
+  if (state.cells.get(named)?.value.rootless !== undefined)
+    throw new SkepError(
+      'InvalidStateTransition',
+      `cell ${named} runs without root, so it keeps no volumes`,
+      another,
+    );
+  if (state.cells.has(named)) return named;
+  if (named !== volume.home) throw noSuchCell(state, named);
+  throw new SkepError('Unavailable', `${named}, the home of volume ${volumeText(volume)}, is away`, another);
 }
 
-/** What mounts two volumes could run nowhere. Those on a home that is away are restored one after the other. */
+/**
+ * Throws when the volume would leave another one with which it is mounted, because their user could run nowhere. Those
+ * on a home that is away are restored one after the other.
+ */
 export function refuseApart(state: ClusterState, volume: Volume, to: CellId): void {
   if (to === volume.home) return;
   for (const id of linkedVolumes(state, [volume])) {
@@ -95,7 +98,7 @@ export function refuseUnlessNew(volume: Volume): void {
 }
 
 /**
- * Creates the record if there is none.
+ * Gives the volume its restore or import job, and creates the record if there is none.
  * @param seen the volume as the operator was asked about it
  */
 export async function beginNewData(
@@ -105,7 +108,8 @@ export async function beginNewData(
   job: JobOf<Kind>,
   more: readonly Put[] = [],
 ) {
-  const [key, subject, at] = [volumeKey(seen), volumeText(seen), job.since];
+  const key = volumeKey(seen);
+  const subject = volumeText(seen);
   await write(context, call, [key], ([record]) => {
     const volume = decodeRecord('volume', record) ?? (seen.isNew === true ? seen : undefined);
     if (volume?.id !== seen.id || volume.epoch !== seen.epoch)
@@ -114,12 +118,12 @@ export async function beginNewData(
         `volume ${subject} got other data meanwhile: nothing was changed`,
       );
     if (job.kind === 'import' && job.ifNew === true) refuseUnlessNew(volume);
+
     // Nothing may begin on an empty directory while the real data is on its way.
-    const hold = volume.isNew === true ? { hold: { text: holdText(job), since: at } } : {};
+    const hold = volume.isNew === true ? { hold: { text: holdText(job), since: job.since } } : {};
     const next = { ...withJob(volume, job), ...hold };
-    const discards = copiesGivenUp(volume, next).map((set) =>
-      put(discardKey(set.cellId, set.id), { v: 1, ...set, volumeId: volume.id, at }),
-    );
+    const discards = discardGivenUp(volume, next, job.since);
+
     const message = clipReason(`asked for ${sourceText(job)} on ${job.to}`);
     const line = putEvent(context, call, { type: 'volume.changed', subject, message });
     return { puts: [put(key, next), ...discards, ...more, line], result: undefined };
@@ -156,13 +160,17 @@ export const restoreJob: JobKind<'restore'> = {
   },
 };
 
-/** Each try fills a set of its own. So the cell of a deposed leader cannot write into one that counts. */
+/**
+ * Has the cell fetch the backup into a new set, and returns the id of that set. Each try has its own, so the cell of a
+ * deposed leader cannot write into the active copy.
+ */
 async function fetchBackup(job: RunningJob<'restore'>): Promise<string> {
   const { context, signal } = job;
   const [volume] = job.volumes;
   const { to, backup, isForeign } = job.job;
   const repository = await storedRepository(context, isForeign ? 'restore' : 'backup', volume, signal);
   const set = randomName(context.rng);
+
   try {
     const joined = joinedDirectories(context.replica.state, volume);
     const ask = {
@@ -180,6 +188,7 @@ async function fetchBackup(job: RunningJob<'restore'>): Promise<string> {
   }
 }
 
+/** Throws when the new data lacks a `VOLUME` that the old data holds, unless the operator has allowed that. */
 function refuseMissing({ job }: Running, lacks: readonly string[] = []): void {
   if (lacks.length === 0 || job.allowMissing === true) return;
   throw new SkepError(
@@ -189,7 +198,7 @@ function refuseMissing({ job }: Running, lacks: readonly string[] = []): void {
   );
 }
 
-/** A server that no longer leads leaves them for the next one. */
+/** Deletes the keys of a foreign repository. A server that no longer leads leaves them for the next one. */
 async function forgetKeys({ context, call }: RunningJob<'restore'>, volume: Volume): Promise<void> {
   if (call.signal.aborted) return;
   await write(context, call, [], () => ({
@@ -198,10 +207,13 @@ async function forgetKeys({ context, call }: RunningJob<'restore'>, volume: Volu
   })).catch((error: unknown) => context.log.warn('volume.keys_not_deleted', { reason: messageOf(error) }));
 }
 
+/** Stops the users of the volume, has the cell complete the new set, and makes that the active copy. */
 async function activateRestoredCopy(running: Running, set: string): Promise<void> {
   const { context, job } = running;
+  // Only the records of instances know these, so they are read before the instances stop.
   const joined = joinedDirectories(context.replica.state, running.volumes[0]);
   await takeLease(running, { text: holdText(job) });
+
   const [volume] = running.volumes;
   const ask = {
     action: 'completeSet',
@@ -209,27 +221,36 @@ async function activateRestoredCopy(running: Running, set: string): Promise<void
     joined,
     mustBeWhole: job.allowMissing !== true,
   } as const;
-  const { lacks = [], owners } = await askAboutBackups(running, job.to, ask, completedSchema);
-  refuseMissing(running, lacks);
+  const completed = await askAboutBackups(running, job.to, ask, completedSchema);
+  refuseMissing(running, completed.lacks);
+
   const at = context.clock.now();
-  const backup = job.kind === 'restore' ? job.backup : undefined;
-  const change = (one: Volume): Volume => {
-    if (job.kind === 'import' && job.ifNew === true) refuseUnlessNew(one);
-    const restored = { at, epoch: one.epoch + 1, backup, aside: one.isNew === true ? undefined : one.data };
-    // Nobody knows how old an archive is.
-    const madeAt = backup?.at ?? (one.isNew === true ? at : 0);
-    return { ...switchData(one, { id: set, cellId: job.to, at: madeAt }, at), restored };
-  };
   const after = switchData(volume, { id: set, cellId: job.to }, at);
-  const old = after.sets.find(({ id }) => id === volume.data);
-  const kept = old ? `; the data from before is kept on ${old.cellId} as ${setName(after, old)}` : '';
-  const warning =
+  const text = `${sourceText(job)} counts now on ${job.to}${oldCopyText(volume, after)}${warningsText(volume, completed)}`;
+  await running.finish((stored) => switchToRestored(stored, job, set, at), text, 'volume.restored');
+}
+
+/** The record with the restored or imported set as its active copy. */
+function switchToRestored(volume: Volume, job: JobOf<Kind>, set: string, at: number): Volume {
+  if (job.kind === 'import' && job.ifNew === true) refuseUnlessNew(volume);
+  const backup = job.kind === 'restore' ? job.backup : undefined;
+  const hadData = volume.isNew !== true;
+
+  // Nobody knows how old an archive is.
+  const madeAt = backup?.at ?? (hadData ? 0 : at);
+  const restored = { at, epoch: volume.epoch + 1, backup, aside: hadData ? volume.data : undefined };
+  return { ...switchData(volume, { id: set, cellId: job.to, at: madeAt }, at), restored };
+}
+
+function oldCopyText(before: Volume, after: Volume): string {
+  const old = after.sets.find(({ id }) => id === before.data);
+  return old ? `; the data from before is kept on ${old.cellId} as ${setName(after, old)}` : '';
+}
+
+function warningsText(volume: Volume, { lacks = [], owners }: z.infer<typeof completedSchema>): string {
+  const missing =
     lacks.length === 0
       ? ''
       : `. Warning: it has nothing in ${clipReason(lacks.join(', '))}, a VOLUME of the image, so the program starts empty there. To roll back: skep volume use ${volumeText(volume)}`;
-  await running.finish(
-    change,
-    `${sourceText(job)} counts now on ${job.to}${kept}${warning}${owners === undefined ? '' : `. Warning: ${owners}`}`,
-    'volume.restored',
-  );
+  return owners === undefined ? missing : `${missing}. Warning: ${owners}`;
 }

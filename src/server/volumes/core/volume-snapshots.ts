@@ -31,16 +31,20 @@ export const writerOf = (
   of: Pick<Writer, 'lrp' | 'lrpEpoch'>,
 ): Writer | undefined => writers.find(({ lrp, lrpEpoch }) => lrp === of.lrp && lrpEpoch === of.lrpEpoch);
 
-/** An old instance that restarts in the middle of an update changes nothing. */
+/** Whether it is an old instance that restarts in the middle of an update. That changes nothing. */
 const lagsBehind = ({ rollout, definition }: Writing): boolean =>
   rollout?.change !== undefined && rollout.change.back === undefined && definition !== rollout.change.to;
 
-/** What the snapshot would be for. Undefined: none is due. One update gets one, unless the user has waived it. Its rollback gets none. */
+/**
+ * Decides whether a snapshot is due before this write, and returns what it would be for. One update gets one, unless
+ * the user has waived it. Its rollback gets none.
+ */
 export function snapshotDue(volume: Volume, writing: Writing): DataSet['before'] {
   const last = writerOf(volume, writing);
   const { lrp, lrpEpoch, definition, rollout } = writing;
   if (last === undefined || last.definition === definition || lagsBehind(writing)) return undefined;
   if (writing.noSnapshotFor === definition) return undefined;
+
   const before = { lrp, lrpEpoch, from: last.definition, to: definition };
   if (rollout?.change === undefined) return before;
   return rollout.change.back !== undefined || last.update === rollout.id
@@ -57,11 +61,13 @@ export function withWriter(volume: Volume, writing: Writing, exists: (writer: Wr
   const last = writerOf(volume, writing);
   const { lrp, lrpEpoch, isTask, rollout } = writing;
   if (last === undefined ? isTask : lagsBehind(writing)) return volume;
+
   // After the command the old instances keep running, so the data is still theirs.
   const definition = isTask && last !== undefined ? last.definition : writing.definition;
-  const isNew = rollout?.change?.to === writing.definition;
-  const update = isNew ? rollout.id : last?.update;
+  const isOfUpdate = rollout?.change?.to === writing.definition;
+  const update = isOfUpdate ? rollout.id : last?.update;
   if (last?.definition === definition && last.update === update) return volume;
+
   const others = (volume.writers ?? []).filter((writer) => writer !== last && exists(writer));
   return { ...volume, writers: [...others, { lrp, lrpEpoch, definition, update }] };
 }
