@@ -78,13 +78,16 @@ export class CellMounts {
     return { ...spec, mounts, identity: { ...spec.identity, ...data } };
   }
 
-  /** A container that runs was started with the consent of the servers, even if an earlier agent asked them. */
+  /**
+   * Notes the epochs of a running container as agreed. It started with the consent of the servers, even under an
+   * earlier agent.
+   */
   sawRunning({ volumes = [] }: ContainerIdentity): void {
     for (const { volumeId, epoch } of volumes)
       this.#agreed.set(volumeId, Math.max(epoch, this.#agreed.get(volumeId) ?? 0));
   }
 
-  get #told(): AssignedVolumes {
+  get #assigned(): AssignedVolumes {
     return this.#options.assigned().volumes;
   }
 
@@ -116,43 +119,58 @@ export class CellMounts {
   }
 
   #recordOf(use: VolumeUse): AssignedVolume {
-    const record = this.#told.records.find((one) => isSameVolume(one, use));
+    const record = this.#assigned.records.find((one) => isSameVolume(one, use));
     if (record === undefined)
       throw new MountWait(`no server has told this cell about volume ${volumeText(use)}`);
     if (record.hold !== undefined) throw new MountWait(`volume ${volumeText(use)} is held: ${record.hold}`);
     return record;
   }
 
+  /** Checks and opens all that the container mounts. The caller holds the turns of its volumes. */
   async #prepare(starting: Starting, uses: readonly Use[]): Promise<Prepared> {
     const prepared: Prepared = { mounts: [], sets: [], joined: [], watched: [] };
+
     // What the cell refuses comes first, before any volume is touched.
     for (const mount of starting.work.mounts ?? [])
       if (mount.kind === 'host') await this.#addHostPath(prepared, starting.work.domain, mount, mount);
     await requireNoStrayWriter(this.#options.cell(), this.#options.assigned(), starting);
-    for (const { record, mount } of uses) {
-      const { volumeId, data: setId, epoch } = record;
-      const now = this.#recordOf({ ...record, mount });
-      if (now.volumeId !== volumeId || now.epoch !== epoch)
-        throw new MountWait(`volume ${volumeText(record)} has just changed`);
-      const set = { volumeId, setId, epoch, isReadOnly: mount.readOnly === true };
-      await this.#requireFree(starting, record, set);
+    for (const use of uses) {
+      const set = this.#currentSet(use);
+      await this.#requireFree(starting, use.record, set);
       prepared.sets.push(set);
     }
+
     const homed = uses.filter(({ record }) => record.driver === undefined);
     for (const use of uses) if (!homed.includes(use)) await this.#addDriver(prepared, use);
+
     for (const record of new Set(homed.map((use) => use.record))) {
-      const isAgreed = starting.isRestart === true && this.#agreed.get(record.volumeId) === record.epoch;
-      await onDisk(() => undoFill(this.#options.cell(), record.data));
-      const cell = this.#options.cell();
       const isWritten = homed.some((use) => use.record === record && use.mount.readOnly !== true);
-      const writer = isWritten ? starting.writer : undefined;
-      const writes = writer && { ...writer, restoredAt: cell.restoredAt() };
-      await openVolume({ ...starting, cell, record, told: this.#told, isAgreed, writes });
-      this.#agreed.set(record.volumeId, record.epoch);
+      await this.#open(starting, record, isWritten);
     }
     for (const use of homed) await this.#addSet(prepared, starting, use);
     await this.#addImageFolders(prepared, starting, homed);
     return prepared;
+  }
+
+  /** The set to mount. Throws `MountWait` when the volume has changed while the container waited for its turn. */
+  #currentSet({ record, mount }: Use): MountedSet {
+    const { volumeId, data: setId, epoch } = record;
+    const latest = this.#recordOf({ ...record, mount });
+    if (latest.volumeId !== volumeId || latest.epoch !== epoch)
+      throw new MountWait(`volume ${volumeText(record)} has just changed`);
+    return { volumeId, setId, epoch, isReadOnly: mount.readOnly === true };
+  }
+
+  /** Opens a volume of which this cell is the home, and remembers that the servers have agreed to its epoch. */
+  async #open(starting: Starting, record: AssignedVolume, isWritten: boolean): Promise<void> {
+    const isAgreed = starting.isRestart === true && this.#agreed.get(record.volumeId) === record.epoch;
+    await onDisk(() => undoFill(this.#options.cell(), record.data));
+
+    const cell = this.#options.cell();
+    const writer = isWritten ? starting.writer : undefined;
+    const writes = writer && { ...writer, restoredAt: cell.restoredAt() };
+    await openVolume({ ...starting, cell, record, assigned: this.#assigned, isAgreed, writes });
+    this.#agreed.set(record.volumeId, record.epoch);
   }
 
   async #addImageFolders(prepared: Prepared, starting: Starting, uses: readonly Use[]): Promise<void> {
@@ -166,7 +184,9 @@ export class CellMounts {
       });
       return { source, isEmpty: await onDisk(() => this.#paths.isEmptyFolder(source)) };
     };
-    const [cell, assigned] = [this.#options.cell(), this.#options.assigned()];
+
+    const cell = this.#options.cell();
+    const assigned = this.#options.assigned();
     const filled: ImageMounting['filled'] = (mount, set) => this.#fill(mount, set, starting);
     await addImageMounts({ cell, assigned, files, starting, prepared, homed, folderIn, filled });
   }
@@ -182,6 +202,7 @@ export class CellMounts {
     return await fill(cell, mount, { image, set, root, signal });
   }
 
+  /** Throws `MountWait` while another container must end before this one may use the volume. */
   async #requireFree(starting: Starting, record: AssignedVolume, set: MountedSet): Promise<void> {
     const { user, instanceGuid, signal } = starting;
     const running = await this.#options.cell().volumes.mounting(set.volumeId, signal);
@@ -196,12 +217,13 @@ export class CellMounts {
       ...starting,
       cell: this.#options.cell(),
       record,
-      told: this.#told,
+      assigned: this.#assigned,
       isAgreed: false,
     });
     throw new MountWait(`volume ${volumeText(record)} is in use: ${why}`);
   }
 
+  /** Mounts the active copy, or a directory in it. An empty volume gets the files of the image first. */
   async #addSet(prepared: Prepared, starting: Starting, { record, mount }: Use): Promise<void> {
     const {
       volumes: { folders },
@@ -212,6 +234,7 @@ export class CellMounts {
     const label = await onDisk(() => folders.read(record.data));
     if (label === undefined) throw new MountWait(`${folders.pathOf(record.data)} is missing`);
     await adopted.requireAlone(label, signal);
+
     const place = {
       kind: 'folder',
       target: mount.path,
@@ -220,6 +243,7 @@ export class CellMounts {
     } as const;
     const { path: root } = await onDisk(() => this.#paths.resolve(folders.pathOf(record.data)));
     await requireOwners(this.#paths, { name: volumeText(record), path: root }, engine.status.remappedTo);
+
     if (mount.subpath === undefined) {
       const isTaken = prepared.mounts.some((one) => one.kind === 'folder' && one.source === root);
       const isFilled =
@@ -228,6 +252,7 @@ export class CellMounts {
       prepared.mounts.push(await this.#fill({ ...place, source: root, isFilled }, set, starting));
       return;
     }
+
     const source = await this.#resolve(prepared, `${root}/${mount.subpath}`, true, (path) => {
       if (isWithin(path, root)) return;
       throw new SkepError('InvalidRequest', `${mount.subpath} leads out of volume ${volumeText(record)}`);
@@ -269,7 +294,7 @@ export class CellMounts {
       );
     const allowed = await this.#paths.allowed();
     const isMade = mount.kind === 'host' && mount.create === true;
-    const grants = this.#told.directoryGrants?.find((one) => one.domain === domain);
+    const grants = this.#assigned.directoryGrants?.find((one) => one.domain === domain);
     const path = await this.#resolve(prepared, source, isMade, async (real, isMissing) => {
       await requireGranted(this.#paths, grants, { source, readOnly }, real);
       // To make a directory is to write.
@@ -309,7 +334,10 @@ export class CellMounts {
     return await this.#resolve(prepared, path, false, check);
   }
 
-  /** The engine follows the path once more when it starts the container. A part of it may have become a link by then. */
+  /**
+   * Starts the container, and kills it if a mounted path was replaced meanwhile. The engine follows each path once
+   * more, and a part of it may have become a link by then.
+   */
   async #startWatched(
     instanceGuid: string,
     { watched }: Prepared,
@@ -324,11 +352,13 @@ export class CellMounts {
       }
       return undefined;
     };
+
     const before = await swapped();
     if (before !== undefined) throw new MountWait(before);
     await start();
     const after = await swapped();
     if (after === undefined) return;
+
     const { signal } = cell;
     const only = (identity: { readonly instanceGuid: string }) => identity.instanceGuid === instanceGuid;
     for (const { id } of await cell.runtime.list({ ...cell.owner(), signal, only }))

@@ -81,7 +81,7 @@ async function readAhead({ copier, clock }: Copying, target: Target, signal: Abo
   await target.prover.read(target.listed.listing, { settledAt, isLive: true }, signal);
 }
 
-/** A set that differs stays incomplete. So the next try compares all of its content. */
+/** Throws unless the set equals the original. One that differs stays incomplete, so the next try compares all of it. */
 async function compare(
   { copier, clock, signal }: Copying,
   { name, path, prover, listed: before }: Target,
@@ -99,6 +99,7 @@ async function compare(
   );
 }
 
+/** Throws when this disk has seen a later epoch of a volume than the copy has. */
 async function refuseOldEpochs({ volumes }: Copying, sets: readonly Wanted[]): Promise<void> {
   for (const label of await volumes.folders.list()) {
     const known = Math.max(label.epoch, label.replacedIn ?? 0);
@@ -111,42 +112,72 @@ async function refuseOldEpochs({ volumes }: Copying, sets: readonly Wanted[]): P
   }
 }
 
+/** Begins each new set from a spare, from a copy of an older set, or empty. Throws when the disk lacks the room. */
 async function prepare(copying: Copying, sets: readonly Wanted[]): Promise<CopyMessageOf<'ready'>['sets']> {
-  const { volumes, copier, signal } = copying;
-  const { folders } = volumes;
-  const first = async (ids: readonly (string | undefined)[], { volumeId }: Wanted) => {
-    for (const id of ids) {
-      const label = id === undefined ? undefined : await folders.read(id);
-      if (label?.volumeId !== volumeId) continue;
-      const { listing } = await copier.list(folders.pathOf(label.id), {}, signal);
-      const { diskBytes: bytes, hasLinks, changedAt } = totalsOf(listing);
-      return { id: label.id, bytes, hasLinks, isAsProved: label.isComplete && changedAt <= label.at };
-    }
-    return undefined;
-  };
-  const plans = [];
-  let needed = 0;
-  for (const set of sets) {
-    const spare = await first(set.spares, set);
-    needed += Math.max(0, set.bytes - (spare?.bytes ?? 0));
-    plans.push({ set, spare });
+  const plans: Plan[] = [];
+  for (const set of sets) plans.push({ set, spare: await findOrigin(copying, set, set.spares) });
+
+  await requireRoom(copying, plans);
+
+  const ready = [];
+  for (const plan of plans) {
+    const { id, isAsProved = false, hasLinks = false } = (await beginSet(copying, plan)) ?? {};
+    ready.push({ origin: isAsProved ? id : undefined, hasLinks });
   }
-  const { freeBytes, totalBytes } = await folders.disk();
+  return ready;
+}
+
+/** A set on this disk from which a copy can begin. */
+interface Origin {
+  readonly id: string;
+  readonly bytes: number;
+  readonly hasLinks: boolean;
+  /** Nothing has changed it since it was compared with its original. */
+  readonly isAsProved: boolean;
+}
+
+interface Plan {
+  readonly set: Wanted;
+  readonly spare: Origin | undefined;
+}
+
+/** Finds the first of these sets that is on the disk and belongs to the volume. */
+async function findOrigin(
+  { volumes: { folders }, copier, signal }: Copying,
+  { volumeId }: Wanted,
+  ids: readonly (string | undefined)[],
+): Promise<Origin | undefined> {
+  for (const id of ids) {
+    const label = id === undefined ? undefined : await folders.read(id);
+    if (label?.volumeId !== volumeId) continue;
+    const { listing } = await copier.list(folders.pathOf(label.id), {}, signal);
+    const { diskBytes: bytes, hasLinks, changedAt } = totalsOf(listing);
+    return { id: label.id, bytes, hasLinks, isAsProved: label.isComplete && changedAt <= label.at };
+  }
+  return undefined;
+}
+
+async function requireRoom({ volumes }: Copying, plans: readonly Plan[]): Promise<void> {
+  const needed = plans.reduce((sum, { set, spare }) => sum + Math.max(0, set.bytes - (spare?.bytes ?? 0)), 0);
+  const { freeBytes, totalBytes } = await volumes.folders.disk();
   if (needed > 0 && needed + reserveOf(totalBytes) > freeBytes) {
     const message = `it has ${sizeText(freeBytes)} free, but the copy needs ${sizeText(needed)}, and ${sizeText(reserveOf(totalBytes))} must stay free`;
     throw new SkepError('InsufficientResources', message, {
       hint: 'make room there, or choose another cell',
     });
   }
-  const ready = [];
-  for (const { set, spare } of plans) {
-    if (spare !== undefined) await folders.rename(spare.id, set.id);
-    await folders.begin(set);
-    const seed = spare === undefined ? await first([set.seed], set) : undefined;
-    if (seed !== undefined)
-      await folders.copy(seed.id, set.id, { isSnapshot: await volumes.canSnapshot(seed.id), signal });
-    const { id, isAsProved = false, hasLinks = false } = spare ?? seed ?? {};
-    ready.push({ origin: isAsProved ? id : undefined, hasLinks });
-  }
-  return ready;
+}
+
+/** Begins one set, and returns what it was made from. A spare is used up, while an older set is copied and stays. */
+async function beginSet(copying: Copying, { set, spare }: Plan): Promise<Origin | undefined> {
+  const { volumes, signal } = copying;
+  const { folders } = volumes;
+  if (spare !== undefined) await folders.rename(spare.id, set.id);
+  await folders.begin(set);
+  if (spare !== undefined) return spare;
+
+  const seed = await findOrigin(copying, set, [set.seed]);
+  if (seed !== undefined)
+    await folders.copy(seed.id, set.id, { isSnapshot: await volumes.canSnapshot(seed.id), signal });
+  return seed;
 }

@@ -53,12 +53,14 @@ export interface ImageMounting {
   filled(mount: ContainerMount, set: Pick<MountedSet, 'volumeId' | 'setId'>): Promise<ContainerMount>;
 }
 
+/** Mounts at each `VOLUME` a directory of the volume above it, or else what the last container of the instance left. */
 export async function addImageMounts(mounting: ImageMounting): Promise<void> {
   const { cell, starting, prepared, homed } = mounting;
   const { work, image, signal } = starting;
   const left = await leftFor(mounting);
   const held = homed.length > 0 ? await cell.runtime.heldImage(image, { signal }) : undefined;
   const folders = new Set([...(held?.volumes ?? []).map(plainDirectory), ...left.keys()]);
+
   for (const target of unmounted([...folders].sort(), work)) {
     if (await joinVolume(mounting, target, left.get(target))) continue;
     const name = left.get(target)?.name;
@@ -67,7 +69,7 @@ export async function addImageMounts(mounting: ImageMounting): Promise<void> {
   }
 }
 
-/** By the directory in the container. */
+/** Finds the data that the last container of the instance left, by its directory in the container. */
 async function leftFor({
   cell,
   assigned,
@@ -79,6 +81,7 @@ async function leftFor({
   const { desired, actual } = assigned.lrps.get(instanceGuid) ?? {};
   if (user.kind !== 'lrp' || desired === undefined) return new Map();
   if (![...cell.imageVolumes.notes].some((note) => userText(note) === userText(user))) return new Map();
+
   await cell.imageVolumes.look(signal);
   const left = inheritance(cell.imageVolumes.notes, {
     ...user,
@@ -92,32 +95,35 @@ async function leftFor({
 /** Mounts the directory from the volume above it. False: it stays out of that volume. */
 async function joinVolume(mounting: ImageMounting, target: string, left: NotedVolume | undefined) {
   const { cell, assigned, files, starting, prepared, homed } = mounting;
-  const user = { index: 0, ...starting.user, sidecar: starting.sidecar };
   const use = homed.find(({ mount }) => mount === volumeAbove(starting.work, target));
   const above = prepared.mounts.find((one) => one.target === use?.mount.path);
   if (use === undefined || above?.kind !== 'folder') return false;
   const below = target.slice(above.target.length + 1);
-  const mark = await onDisk(() => files.markOf(above.source, below));
-  const isSole = isSoleUser(assigned, user, use, cell.config.cellId);
-  // The data of a rehearsal has the mark of the real instance.
-  const { of = user.guid } = assigned.lrps.get(starting.instanceGuid)?.desired.rehearsal ?? {};
+
   // What has joined stays with its instance when others come to share the volume. A task sees it too.
-  const isMarked =
-    mark !== undefined && (mark.owner === userText({ ...user, guid: of }) || user.kind === 'task');
-  if (!isSole && !isMarked && left?.joins === undefined) return false;
-  if (left?.sets.includes(use.setId) === true && (!isMarked || left.joins !== undefined)) {
+  const user = { index: 0, ...starting.user, sidecar: starting.sidecar };
+  const mark = await onDisk(() => files.markOf(above.source, below));
+  const owner = ownerName(mounting);
+  const hasJoined = mark !== undefined && (mark.owner === owner || user.kind === 'task');
+  const isJoining = left?.joins !== undefined;
+  if (!hasJoined && !isJoining && !isSoleUser(assigned, user, use, cell.config.cellId)) return false;
+
+  const hasDataToCopy = left !== undefined && left.sets.includes(use.setId) && (!hasJoined || isJoining);
+  if (hasDataToCopy) {
     starting.onWait(`its data in ${target} is being copied into the volume above it`);
     const joins = { volumeId: use.volumeId, setId: use.setId, subpath: use.mount.subpath, below };
     if (!(await cell.imageVolumes.tryJoin(left.name, joins))) return false;
-  } else {
-    if (!isMarked)
-      await onDisk(() =>
-        files.mark(above.source, below, { ...mark, owner: userText({ ...user, guid: of }) }),
-      );
-  }
+  } else if (!hasJoined) await onDisk(() => files.mark(above.source, below, { ...mark, owner }));
+
   const { source, isEmpty } = await mounting.folderIn(above.source, below);
   const mount = { kind: 'folder', source, target, isReadOnly: above.isReadOnly, isFilled: isEmpty } as const;
   prepared.mounts.push(await mounting.filled(mount, use));
   prepared.joined.push(target);
   return true;
+}
+
+/** The name by which a mark knows this container. The data of a rehearsal has the mark of the real instance. */
+function ownerName({ assigned, starting: { user, sidecar, instanceGuid } }: ImageMounting): string {
+  const guid = assigned.lrps.get(instanceGuid)?.desired.rehearsal?.of ?? user.guid;
+  return userText({ index: 0, ...user, sidecar, guid });
 }

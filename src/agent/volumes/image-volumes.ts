@@ -80,10 +80,12 @@ export class ImageVolumes {
     const cell = this.#options.cell();
     const before = new Map(this.#notes);
     const all = await cell.runtime.list({ ...cell.owner(), signal });
+
     // The list is too old for a volume whose container has started or ended meanwhile.
     const userOf = (note: NotedVolume | undefined) => note && `${note.instanceGuid} ${note.leftAt}`;
     const isSteady = (name: string) => userOf(this.#notes.get(name)) === userOf(before.get(name));
     for (const container of all.filter((one) => namesOf(one).every(isSteady))) this.saw(container);
+
     const used = new Set(all.flatMap((one) => (one.state === 'exited' ? [] : namesOf(one))));
     for (const note of this.notes)
       if (note.leftAt === undefined && !used.has(note.name) && isSteady(note.name))
@@ -91,7 +93,7 @@ export class ImageVolumes {
     return all;
   }
 
-  /** The assignments have changed. They say what may join a volume. */
+  /** Notes which data may join a volume, after the assignments have changed. */
   heard(): void {
     for (const note of this.notes)
       if (note.joins === undefined) this.#put({ ...note, joins: this.#joinOf(note) });
@@ -134,9 +136,11 @@ export class ImageVolumes {
     const container = this.#options.imageFiles && (await runtime.inspect(id, { signal }));
     if (container?.imageVolumes === undefined || container.identity.isCopy)
       return await runtime.remove(id, { signal });
+
     this.saw(container);
     await this.#save();
     await runtime.remove(id, { signal, keepsVolumes: true });
+
     for (const name of namesOf(container)) {
       const note = this.#notes.get(name);
       const isOwn = note?.instanceGuid === container.identity.instanceGuid;
@@ -158,7 +162,10 @@ export class ImageVolumes {
     }
   }
 
-  /** False: the data stays where it is, and a later end of its container tries again. The caller holds the turn. */
+  /**
+   * Copies the data into its volume. False: it stays where it is, and a later end of its container tries again. The
+   * caller holds the turn.
+   */
   async tryJoin(name: string, joins: Join | undefined): Promise<boolean> {
     try {
       return joins !== undefined && (await this.#join(name, joins));
@@ -178,14 +185,17 @@ export class ImageVolumes {
     return (await imageFiles.markOf(await rootOf(hostPaths, folders.pathOf(setId), subpath), below))?.owner;
   }
 
+  /** Lists the kept data, reserves one directory for a new volume, or deletes one. */
   async answer(ask: KeptAsk, signal: AbortSignal): Promise<KeptOnCell[]> {
     const { runtime, config, clock } = this.#options.cell();
-    const all = await this.look(signal);
-    for (const { id } of keptOf(this.notes))
-      if ((ask.action === 'list' || ask.id === id) && !(await runtime.volumes?.has(id, { signal })))
-        this.#forget(id);
+    const containers = await this.look(signal);
+    for (const { id } of keptOf(this.notes)) {
+      const isAskedFor = ask.action === 'list' || ask.id === id;
+      if (isAskedFor && !(await runtime.volumes?.has(id, { signal }))) this.#forget(id);
+    }
     await this.#forgetAdopted();
     if (ask.action === 'list') return keptOf(this.notes);
+
     const note = this.#notes.get(ask.id);
     const kept = keptOf(note ? [note] : []);
     if (note === undefined || kept.length === 0)
@@ -193,29 +203,45 @@ export class ImageVolumes {
         'ResourceNotFound',
         `cell ${config.cellId} keeps no such data, or it is in use again`,
       );
+
+    // From now on no container gets it.
     this.#put({ ...note, fate: 'taken', joins: undefined, leftAt: clock.now() });
-    if (ask.action === 'take') return await this.#save().then(() => kept);
-    // A container that has crashed stays for its log, and holds the volume.
-    for (const one of all)
-      if (one.state === 'exited' && namesOf(one).includes(note.name)) await this.removeContainer(one.id);
-    if (await this.#delete(note)) return kept;
-    throw new SkepError('ResourceConflict', `a container on ${config.cellId} still mounts it`);
+    if (ask.action === 'take') await this.#save();
+    else await this.#deleteNow(note, containers);
+    return kept;
   }
 
+  /** Deletes kept data for an operator, and first each crashed container that still holds it. */
+  async #deleteNow(note: NotedVolume, containers: readonly Container[]): Promise<void> {
+    for (const one of containers)
+      if (one.state === 'exited' && namesOf(one).includes(note.name)) await this.removeContainer(one.id);
+    if (await this.#delete(note)) return;
+    throw new SkepError(
+      'ResourceConflict',
+      `a container on ${this.#options.cell().config.cellId} still mounts it`,
+    );
+  }
+
+  /** Finds the place in the volume above where this data may go. Undefined: it stays out of every volume. */
   #joinOf(note: NotedVolume): Join | undefined {
     const assigned = this.#options.assigned();
     const { cellId } = this.#options.cell().config;
     const desired = assigned.lrps.get(note.instanceGuid)?.desired;
     const work = desired && lrpOfPart(desired, note.sidecar);
-    const mount = work && note.fate === undefined ? volumeAbove(work, note.target) : undefined;
-    const use = work && volumesOf(work, { ...note, cellId }).find((one) => one.mount === mount);
+    if (work === undefined || note.fate !== undefined) return undefined;
+
+    const mount = volumeAbove(work, note.target);
+    const use = volumesOf(work, { ...note, cellId }).find((one) => one.mount === mount);
     const record = use && assigned.volumes.records.find((one) => isSameVolume(one, use));
     if (use === undefined || record === undefined || record.driver !== undefined) return undefined;
-    if (!note.sets.includes(record.data) || !isSoleUser(assigned, note, use, cellId)) return undefined;
+
+    const ranOnActiveCopy = note.sets.includes(record.data);
+    if (!ranOnActiveCopy || !isSoleUser(assigned, note, use, cellId)) return undefined;
     const below = note.target.slice(use.mount.path.length + 1);
     return { volumeId: record.volumeId, setId: record.data, subpath: use.mount.subpath, below };
   }
 
+  /** Copies the data into its set, unless a container mounts that volume. Returns whether the set holds it now. */
   async #join(name: string, { volumeId, setId, subpath, below }: Join): Promise<boolean> {
     const { imageFiles, hostPaths, log } = this.#options;
     const { volumes, runtime, signal } = this.#options.cell();
@@ -223,14 +249,15 @@ export class ImageVolumes {
     if (note === undefined || note.fate !== undefined || !imageFiles || !hostPaths)
       return note?.fate === 'joined';
     if ((await volumes.mounting(volumeId, signal)).length > 0) return false;
+
+    // This throws when the disk is not mounted, where the set would seem to be gone.
     await volumes.folders.disk();
-    if (
-      (await volumes.folders.read(setId)) === undefined ||
-      !(await runtime.volumes?.has(name, { signal }))
-    ) {
+    const hasSet = (await volumes.folders.read(setId)) !== undefined;
+    if (!hasSet || !(await runtime.volumes?.has(name, { signal }))) {
       this.#put({ ...note, joins: undefined });
       return false;
     }
+
     const root = await rootOf(hostPaths, volumes.folders.pathOf(setId), subpath);
     // An agent that died before it changed its note must not copy again: the volume may have newer data by now.
     if ((await imageFiles.markOf(root, below))?.from !== name) {
@@ -238,6 +265,7 @@ export class ImageVolumes {
       await imageFiles.mark(root, below, { owner: userText(note), from: name });
       log.info('image_data.joined', { of: userText(note), path: note.target, aside });
     }
+
     this.#put({
       ...note,
       joins: undefined,
@@ -247,29 +275,46 @@ export class ImageVolumes {
     return true;
   }
 
+  /** Saves the notes, measures the data that containers have left, and deletes what is due. */
   async #pass(): Promise<void> {
     await this.#save();
     const left = () => [...this.notes].filter(({ leftAt }) => leftAt !== undefined);
     if (left().length === 0) return;
-    const { engine, runtime, volumes, signal, clock } = this.#options.cell();
+    const { engine, clock } = this.#options.cell();
     if (!engine.status.ok) return;
+
     await this.#forgetAdopted();
-    for (const note of left().filter(({ bytes, fate }) => bytes === undefined && fate !== 'joined')) {
-      if (!(await runtime.volumes?.has(note.name, { signal }))) this.#forget(note.name);
-      const isEmpty = await this.#options.hostPaths?.isEmptyFolder(note.source).catch(() => false);
-      const bytes = isEmpty
-        ? 0
-        : await volumes.folders.sizeAt(note.source, { signal }).then(
-            (size) => size || 1,
-            () => undefined,
-          );
-      if (this.#notes.get(note.name) === note) this.#put({ ...note, bytes });
-    }
+    const unmeasured = left().filter(({ bytes, fate }) => bytes === undefined && fate !== 'joined');
+    for (const note of unmeasured) await this.#measure(note);
+
     for (const note of dueForDeletion(this.notes, clock.now()))
-      if (this.#notes.get(note.name) === note) await this.#delete(note);
+      if (this.#isUnchanged(note)) await this.#delete(note);
   }
 
-  /** Throws while the disk of the volumes is away, because nobody knows then what is adopted. */
+  /** Notes the size of left data. Only an empty directory gets 0, because that size lets the cell delete it. */
+  async #measure(note: NotedVolume): Promise<void> {
+    const { runtime, volumes, signal } = this.#options.cell();
+    if (!(await runtime.volumes?.has(note.name, { signal }))) this.#forget(note.name);
+
+    const isEmpty = await this.#options.hostPaths?.isEmptyFolder(note.source).catch(() => false);
+    const bytes = isEmpty
+      ? 0
+      : await volumes.folders.sizeAt(note.source, { signal }).then(
+          (size) => size || 1,
+          () => undefined,
+        );
+    if (this.#isUnchanged(note)) this.#put({ ...note, bytes });
+  }
+
+  /** Whether this is still the note on its volume. A container may have taken the data meanwhile. */
+  #isUnchanged(note: NotedVolume): boolean {
+    return this.#notes.get(note.name) === note;
+  }
+
+  /**
+   * Drops the notes on data that has become a volume of Skep. Throws while the disk of the volumes is away, because
+   * nobody knows then what is adopted.
+   */
   async #forgetAdopted(): Promise<void> {
     const { folders } = this.#options.cell().volumes;
     await folders.disk();
@@ -277,7 +322,7 @@ export class ImageVolumes {
     for (const name of this.#adopted) this.#forget(name);
   }
 
-  /** False: a container still mounts it. */
+  /** Deletes the volume of the engine. False: a container still mounts it. */
   async #delete(note: NotedVolume): Promise<boolean> {
     const { runtime, signal, log } = this.#options.cell();
     if (!(await runtime.volumes?.remove(note.name, { signal }))) return false;
@@ -313,7 +358,7 @@ export class ImageVolumes {
     this.#options.onChange();
   }
 
-  /** A full disk must not keep a container from going. The next pass tries again. */
+  /** Writes the notes to the disk. It never throws, because a full disk must not keep a container from going. */
   async #save(): Promise<void> {
     if (this.#isSaved) return;
     this.#isSaved = true;

@@ -1,6 +1,6 @@
 /**
- * Keeps the disk of a cell in line with the records of its volumes. It stamps sets, stops containers whose data no longer
- * counts, deletes what an operator has removed, and says what it finds.
+ * Keeps the disk of a cell in line with the records of its volumes. It stamps sets, stops containers whose set is no
+ * longer the active copy, deletes what an operator has removed, and reports what it finds.
  */
 
 import { type AssignedVolume, type AssignedVolumes, hasDrifted } from '../../api/volumes/volume-protocol.ts';
@@ -51,7 +51,7 @@ export class VolumeKeeper {
   readonly #walks: KeyedQueue<string>;
   /** By set, by the monotonic clock. */
   #abandonedSince = new Map<string, number>();
-  #measured = new Map<string, { readonly dueAt: number; readonly gapMs: number }>();
+  readonly #measured = new Map<string, { readonly dueAt: number; readonly gapMs: number }>();
   /** The last measured size of each set. Records follow only larger changes. */
   readonly #bytes = new Map<string, number>();
   #said: Said = {};
@@ -80,7 +80,7 @@ export class VolumeKeeper {
   /** Of the volumes whose active copy is here, by name. */
   sizes(): Map<string, number> {
     const sizes = new Map<string, number>();
-    for (const record of this.#told?.records ?? []) {
+    for (const record of this.#assigned?.records ?? []) {
       const bytes = record.home === this.#cell.config.cellId ? this.#bytes.get(record.data) : undefined;
       if (bytes !== undefined) sizes.set(volumeText(record), bytes);
     }
@@ -93,13 +93,14 @@ export class VolumeKeeper {
     this.#loop.wake();
   }
 
-  /** It needs no disk, so a disk that hangs cannot delay it. */
+  /** Stops containers whose set is no longer the active copy. It reads no disk, so one that hangs cannot delay it. */
   lookAtContainers(): void {
-    const told = this.#told;
+    const assigned = this.#assigned;
     const { runtime, log, signal, mounts } = this.#cell;
     for (const { id, identity } of this.#options.running()) {
       mounts.sawRunning(identity);
-      if (told === undefined || identity.volumes?.some((set) => isCutOff(set, told)) !== true) continue;
+      if (assigned === undefined || identity.volumes?.some((set) => isCutOff(set, assigned)) !== true)
+        continue;
       this.#chores.push(id, async () => {
         log.warn('volume.cut_off', { of: identity.guid, container: id });
         await runtime.stop(id, { graceMs: identity.stopGraceMs ?? defaults.stopGraceMs, signal });
@@ -107,8 +108,8 @@ export class VolumeKeeper {
     }
   }
 
-  /** Undefined until a server has told the assignments. */
-  get #told(): AssignedVolumes | undefined {
+  /** Undefined until a server has sent the assignments. */
+  get #assigned(): AssignedVolumes | undefined {
     const { revision, volumes } = this.#options.assigned();
     return revision < 0 ? undefined : volumes;
   }
@@ -123,19 +124,21 @@ export class VolumeKeeper {
     this.#options.onChange();
   }
 
+  /** Begins the work that the sets need, and returns what the presence says about the disk. */
   async #lookAtDisk(folders: VolumeDirectories): Promise<VolumeDisk> {
     const folder = folders.root;
     try {
-      const told = this.#told;
+      const assigned = this.#assigned;
       const { freeBytes, totalBytes, canSnapshot } = await folders.disk();
       const known = this.#said.volumeDisk?.freeMb;
       const free = Math.floor(freeBytes / mb);
       const freeMb = hasDrifted(known, free) ? free : known;
       const disk = { folder, freeMb, totalMb: Math.floor(totalBytes / mb), canSnapshot };
-      if (told === undefined) return disk;
+      if (assigned === undefined) return disk;
+
       const labels = await folders.list();
-      this.#tend(labels, told);
-      const { missing, found, moreFound } = notesOn(labels, told, this.#cell.clock.now());
+      this.#tend(labels, assigned);
+      const { missing, found, moreFound } = notesOn(labels, assigned, this.#cell.clock.now());
       return {
         ...disk,
         ...(missing.length > 0 && { missing }),
@@ -147,49 +150,80 @@ export class VolumeKeeper {
     }
   }
 
-  #tend(labels: readonly SetLabel[], told: AssignedVolumes): void {
-    const { clock, config, volumes, signal } = this.#cell;
-    const now = clock.monotonic();
-    const records = new Map(told.records.map((record) => [record.volumeId, record]));
-    const [abandonedSince, measured] = [this.#abandonedSince, this.#measured];
-    [this.#abandonedSince, this.#measured] = [new Map<string, number>(), new Map(measured)];
-    for (const id of measured.keys()) if (!labels.some((label) => label.id === id)) this.#measured.delete(id);
-    for (const id of this.#bytes.keys()) if (!this.#measured.has(id)) this.#bytes.delete(id);
+  /** Queues the work that brings the sets in line with the records. */
+  #tend(labels: readonly SetLabel[], assigned: AssignedVolumes): void {
+    const now = this.#cell.clock.monotonic();
+    const records = new Map(assigned.records.map((record) => [record.volumeId, record]));
+    this.#forgetGoneSets(labels);
+
+    // A set that is no longer abandoned drops out of the new map.
+    const abandonedBefore = this.#abandonedSince;
+    this.#abandonedSince = new Map();
     for (const label of labels) {
-      const { id } = label;
       const record = records.get(label.volumeId);
-      if (record !== undefined && stampFor(label, record, config.cellId) !== undefined)
-        this.#chores.push(id, () => volumes.inTurn(label.volumeId, signal, () => this.#stamp(id)));
-      // Its task may never start again, and a copy or a backup would take the files for data.
-      if (label.filling !== undefined)
-        this.#chores.push(`fill ${id}`, () =>
-          volumes.inTurn(label.volumeId, signal, () => undoFill(this.#cell, id)),
-        );
-      if (record !== undefined && label.isComplete) this.#measureIfDue(id, record, now);
-      if (!isAbandoned(label, told) || volumes.isUsed(id)) continue;
-      // A job that continues with the set writes its label anew.
-      const key = `${id} ${label.at}`;
-      const since = abandonedSince.get(key) ?? now;
-      this.#abandonedSince.set(key, since);
-      if (now - since >= abandonedMs) this.#chores.push(id, () => volumes.folders.remove(id, { signal }));
+      if (record !== undefined) this.#stampIfOutdated(label, record);
+      this.#undoUnfinishedFill(label);
+      if (record !== undefined && label.isComplete) this.#measureIfDue(label.id, record, now);
+      if (isAbandoned(label, assigned)) this.#removeIfLongAbandoned(label, abandonedBefore, now);
     }
-    for (const { id, volumeId } of told.discards)
-      if (records.get(volumeId)?.data !== id) this.#chores.push(id, () => this.#discard(id, volumeId, told));
+
+    for (const { id, volumeId } of assigned.discards) {
+      const isActive = records.get(volumeId)?.data === id;
+      if (!isActive) this.#chores.push(id, () => this.#discard(id, volumeId, assigned));
+    }
   }
 
+  /** Forgets the sizes of sets that are no longer on the disk. */
+  #forgetGoneSets(labels: readonly SetLabel[]): void {
+    const onDisk = new Set(labels.map(({ id }) => id));
+    for (const id of this.#measured.keys()) if (!onDisk.has(id)) this.#measured.delete(id);
+    for (const id of this.#bytes.keys()) if (!this.#measured.has(id)) this.#bytes.delete(id);
+  }
+
+  #stampIfOutdated(label: SetLabel, record: AssignedVolume): void {
+    const { volumes, config, signal } = this.#cell;
+    if (stampFor(label, record, config.cellId) === undefined) return;
+    this.#chores.push(label.id, () => volumes.inTurn(label.volumeId, signal, () => this.#stamp(label.id)));
+  }
+
+  /** Undoes a fill that has not ended. Its task may never start again, and a copy or a backup would take it for data. */
+  #undoUnfinishedFill({ id, volumeId, filling }: SetLabel): void {
+    const { volumes, signal } = this.#cell;
+    if (filling === undefined) return;
+    this.#chores.push(`fill ${id}`, () => volumes.inTurn(volumeId, signal, () => undoFill(this.#cell, id)));
+  }
+
+  /** Notes since when nothing uses an abandoned set, and deletes it after `abandonedMs`. */
+  #removeIfLongAbandoned(
+    { id, at }: SetLabel,
+    abandonedBefore: ReadonlyMap<string, number>,
+    now: number,
+  ): void {
+    const { volumes, signal } = this.#cell;
+    if (volumes.isUsed(id)) return;
+
+    // A job that continues with the set writes its label anew, so the wait begins again.
+    const key = `${id} ${at}`;
+    const since = abandonedBefore.get(key) ?? now;
+    this.#abandonedSince.set(key, since);
+    if (now - since >= abandonedMs) this.#chores.push(id, () => volumes.folders.remove(id, { signal }));
+  }
+
+  /** Writes to a label what it must learn. It reads label and record again, because it has waited for its turn. */
   async #stamp(id: string): Promise<void> {
     const { volumes, config } = this.#cell;
     const label = await volumes.folders.read(id);
-    const record = this.#told?.records.find(({ volumeId }) => volumeId === label?.volumeId);
+    const record = this.#assigned?.records.find(({ volumeId }) => volumeId === label?.volumeId);
     const stamp = label && record && stampFor(label, record, config.cellId);
     if (stamp !== undefined) await volumes.folders.stamp(id, stamp);
   }
 
-  async #discard(id: string, volumeId: string, told: AssignedVolumes): Promise<void> {
+  /** Deletes a set as ordered, once nothing uses it. It keeps one whose label does not meet the terms of the order. */
+  async #discard(id: string, volumeId: string, assigned: AssignedVolumes): Promise<void> {
     const { volumes, links, clock, log, signal } = this.#cell;
     const report = () => links.request('reportVolumes', { sizes: [], deleted: [id] }, { signal });
     const label = await volumes.folders.read(id);
-    if (label !== undefined && !isDiscarded(told, label)) {
+    if (label !== undefined && !isDiscarded(assigned, label)) {
       log.warn('volume.set_kept', {
         set: id,
         reason: 'it may have been used since the state that the store knows',
@@ -197,25 +231,28 @@ export class VolumeKeeper {
       await report();
       return;
     }
+
     const running = await volumes.mounting(volumeId, signal);
     const isMounted = running.some(({ identity }) => identity.volumes?.some(({ setId }) => setId === id));
     if (isMounted || volumes.isUsed(id)) {
       if (await pause(clock, inUseMs, signal)) this.#loop.wake();
       return;
     }
+
     await this.#cell.adopted.release(id, signal);
     await volumes.folders.remove(id, { signal });
     log.info('volume.set_deleted', { set: id });
     await report();
   }
 
-  /** Only the active copy changes. The others are measured once. */
+  /** Measures a set and reports its size. Only the active copy changes, so the others are measured once. */
   #measureIfDue(id: string, record: AssignedVolume, now: number): void {
     const { volumes, clock, links, log, signal } = this.#cell;
     const set = record.sets.find((one) => one.id === id);
     if (set === undefined || (id !== record.data && set.bytes !== undefined)) return;
     const { dueAt = now, gapMs = measure.firstMs } = this.#measured.get(id) ?? {};
     if (now < dueAt) return;
+
     this.#measured.set(id, { dueAt: Infinity, gapMs });
     this.#walks.push(id, async () => {
       const startedAt = clock.monotonic();
@@ -226,6 +263,7 @@ export class VolumeKeeper {
       });
       this.#bytes.set(id, bytes);
       log.debug('volume.measured', { volume: volumeText(record), bytes });
+
       if (!hasDrifted(set.bytes, bytes)) return;
       const { domain, name, volumeId } = record;
       await links.request(

@@ -11,6 +11,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { CellParts } from '../cell-parts.ts';
 import { isDefinite } from '../links/links.ts';
+import type { SetLabel } from './core/set-label.ts';
 import { disagreement, stampFor, writersWith } from './core/set-state.ts';
 
 /** The container cannot have its mounts now. That is not its fault, so it waits. */
@@ -27,7 +28,7 @@ type Asked = CellRequestParams<'openVolume'>;
 export interface Opening {
   readonly cell: CellParts;
   readonly record: AssignedVolume;
-  readonly told: AssignedVolumes;
+  readonly assigned: AssignedVolumes;
   readonly user: VolumeOpener;
   /** Undefined: it is a task, or only reads. */
   readonly writes?: DiskWriter | undefined;
@@ -38,33 +39,50 @@ export interface Opening {
   onWait(reason: string): void;
 }
 
-/** Throws `MountWait` until record and disk agree. Any other error fails the start. */
+/**
+ * Checks the disk against the record, gets the consent of the servers, and stamps the active copy. Throws `MountWait`
+ * until record and disk agree. Any other error fails the start.
+ */
 export async function openVolume(opening: Opening): Promise<void> {
-  const { cell, record, told, writes } = opening;
-  const { folders } = cell.volumes;
-  const { cellId } = cell.config;
-  if (record.home !== cellId)
+  const { cell, record, writes } = opening;
+  if (record.home !== cell.config.cellId)
     throw new MountWait(`the home of volume ${volumeText(record)} is not this cell`);
-  const before = await onDisk(async () => {
-    await folders.disk();
-    const own = await folders.read(record.data);
-    const others = (await folders.list()).filter(({ id }) => id !== record.data);
-    const why = disagreement(record, told, [...others, ...(own ? [own] : [])], folders.pathOf(record.data));
-    if (why !== undefined) throw new MountWait(why);
-    return own;
-  });
-  const isNewWriter = before && writes && before.writtenBy && writersWith(before, writes);
-  if (!opening.isAgreed || isNewWriter) await askServers(opening, before?.writtenBy);
-  await onDisk(async () => {
-    const label = await folders.read(record.data);
-    if (label?.isComplete !== true) throw new MountWait(`${folders.pathOf(record.data)} is missing`);
-    const stamp = stampFor(label, { ...record, isNew: false }, cellId);
-    const writers = writes && writersWith(label, writes);
-    if (stamp ?? writers) await folders.stamp(label.id, { ...stamp, ...(writers && { writtenBy: writers }) });
-  });
+
+  const label = await onDisk(() => checkDisk(opening));
+
+  const isNewWriter = label && writes && label.writtenBy && writersWith(label, writes);
+  if (!opening.isAgreed || isNewWriter) await askServers(opening, label?.writtenBy);
+
+  await onDisk(() => stampActiveCopy(opening));
 }
 
-/** Another container holds the volume. After a restore, throws `MountWait` if this one must not follow it either. */
+/** Throws `MountWait` when the disk contradicts the record. Returns the label of the active copy, if that exists. */
+async function checkDisk({ cell, record, assigned }: Opening): Promise<SetLabel | undefined> {
+  const { folders } = cell.volumes;
+  await folders.disk();
+  const own = await folders.read(record.data);
+  const others = (await folders.list()).filter(({ id }) => id !== record.data);
+
+  const why = disagreement(record, assigned, [...others, ...(own ? [own] : [])], folders.pathOf(record.data));
+  if (why !== undefined) throw new MountWait(why);
+  return own;
+}
+
+/** Writes the epoch and the new writer to the label of the active copy. */
+async function stampActiveCopy({ cell, record, writes }: Opening): Promise<void> {
+  const { folders } = cell.volumes;
+  const label = await folders.read(record.data);
+  if (label?.isComplete !== true) throw new MountWait(`${folders.pathOf(record.data)} is missing`);
+
+  const stamp = stampFor(label, { ...record, isNew: false }, cell.config.cellId);
+  const writers = writes && writersWith(label, writes);
+  if (stamp ?? writers) await folders.stamp(label.id, { ...stamp, ...(writers && { writtenBy: writers }) });
+}
+
+/**
+ * After a restore of the store, shows the servers who wrote to a volume that another container still holds. Throws
+ * `MountWait` if this container must not follow that one.
+ */
 export async function compareWriters(opening: Opening): Promise<void> {
   const { cell, record, user } = opening;
   if (cell.restoredAt() === 0 || record.home !== cell.config.cellId) return;
@@ -74,12 +92,16 @@ export async function compareWriters(opening: Opening): Promise<void> {
   await ask(opening, { domain, name, volumeId, epoch, data, user, writers, isInUse: true });
 }
 
-/** Only the answer of a majority lets the cell begin an empty directory, because its own list may be old. */
+/**
+ * Asks the servers for the volume, and makes the directory or the snapshot that they want first. Only the answer of a
+ * majority lets the cell begin an empty directory, because its own list may be old.
+ */
 async function askServers(opening: Opening, writers: Asked['writers']): Promise<void> {
   const { cell, record, user, signal } = opening;
   const { domain, name, volumeId, epoch, data } = record;
   let asked: Asked = { domain, name, volumeId, epoch, data, user, writers };
   let answer = await ask(opening, asked);
+
   if (answer.first === 'make') {
     await onDisk(async () => {
       const { folders } = cell.volumes;
@@ -90,14 +112,19 @@ async function askServers(opening: Opening, writers: Asked['writers']): Promise<
     asked = { ...asked, isMade: true };
     answer = await ask(opening, asked);
   }
+
   if (answer.first === 'snapshot') {
     const snapshot = await takeSnapshot(opening, answer.isUpdate === true);
     answer = await ask(opening, { ...asked, snapshot }, reportTries);
   }
+
   if (answer.first !== undefined) throw new MountWait(`volume ${volumeText(record)} has just changed`);
 }
 
-/** @param tries a snapshot that no record names would stay on the disk, so its report is repeated */
+/**
+ * Sends one request to open the volume.
+ * @param tries a snapshot that no record names would stay on the disk, so its report is repeated
+ */
 async function ask(opening: Opening, asked: Asked, tries = 1) {
   const { cell, signal, record } = opening;
   for (let tried = 1; ; tried++) {
@@ -119,6 +146,7 @@ async function ask(opening: Opening, asked: Asked, tries = 1) {
   }
 }
 
+/** Makes the snapshot before a new definition writes. If that fails, an update fails, and other starts continue. */
 async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked['snapshot']> {
   const { cell, record, signal } = opening;
   const { volumes } = cell;
@@ -129,6 +157,7 @@ async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked[
     (await volumes.mounting(record.volumeId, signal)).length > 0
   )
     throw new MountWait(`the snapshot of volume ${text} waits until skep cp has ended`);
+
   opening.onWait(`the cell makes a snapshot of volume ${text} first`);
   try {
     return await cell.snapshots.take(record, signal);
@@ -141,7 +170,7 @@ async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked[
   }
 }
 
-/** A disk that is full, broken or away may come back. */
+/** Runs work on the disk, and turns each failure into a wait: a disk that is full, broken or away may come back. */
 export async function onDisk<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();

@@ -75,7 +75,7 @@ export function notesOf(
   });
 }
 
-/** What the same instance left earlier. It must not come back when the newer data is gone. */
+/** Finds what the same instance left earlier in this directory. That must not come back when the newer data is gone. */
 export const replacedBy = (note: NotedVolume, all: Iterable<NotedVolume>): NotedVolume[] =>
   [...all].filter(
     (one) =>
@@ -95,20 +95,23 @@ interface Heir extends User {
   readonly hasRunElsewhere: boolean;
 }
 
-/**
- * What the last container of the instance had, for each directory. An update begins empty, as its plan says, unless the
- * data is on its way into a volume.
- */
+/** Chooses the data that a new container gets: for each directory, what the last container of its instance left. */
 export function inheritance(all: Iterable<NotedVolume>, heir: Heir): NotedVolume[] {
-  const own = [...all].filter((one) => {
-    if (userText(one) !== userText(heir) || one.fate !== undefined) return false;
-    if (one.joins !== undefined) return heir.sets.includes(one.joins.setId);
-    const isCurrent = one.instanceGuid === heir.instanceGuid || !heir.hasRunElsewhere;
-    return isCurrent && (one.definition ?? heir.definition) === heir.definition;
-  });
-  const newestLast = own.sort((a, b) => (a.leftAt ?? Number.MAX_VALUE) - (b.leftAt ?? Number.MAX_VALUE));
-  const newest = new Map(newestLast.map((one) => [one.target, one]));
+  const leftAtOf = ({ leftAt }: NotedVolume) => leftAt ?? Number.MAX_VALUE;
+  const newestLast = [...all]
+    .filter((note) => mayInherit(heir, note))
+    .sort((a, b) => leftAtOf(a) - leftAtOf(b));
+  const newest = new Map(newestLast.map((note) => [note.target, note]));
   return [...newest.values()].filter(({ leftAt }) => leftAt !== undefined);
+}
+
+/** Whether the container may get this data. An update begins empty, as its plan says, unless the data joins a volume. */
+function mayInherit(heir: Heir, note: NotedVolume): boolean {
+  if (userText(note) !== userText(heir) || note.fate !== undefined) return false;
+  if (note.joins !== undefined) return heir.sets.includes(note.joins.setId);
+
+  const isCurrent = note.instanceGuid === heir.instanceGuid || !heir.hasRunElsewhere;
+  return isCurrent && (note.definition === undefined || note.definition === heir.definition);
 }
 
 /** Whether the instance or task writes to the volume, and no other instance mounts it. All of those run on its home. */
@@ -129,6 +132,7 @@ function heirOf(note: User & Pick<NotedVolume, 'definition' | 'joins'>): Pick<Ke
   return isInherited ? { heir: { guid, index, sidecar, definition } } : {};
 }
 
+/** Lists the data that ended containers have left, newest first, without what is empty or has joined a volume. */
 export const keptOf = (all: Iterable<NotedVolume>): KeptOnCell[] =>
   [...all]
     .flatMap(({ name: id, target: path, source: folder, bytes, leftAt, fate, ...user }) =>
@@ -147,14 +151,20 @@ export const keptOf = (all: Iterable<NotedVolume>): KeptOnCell[] =>
     )
     .sort((a, b) => b.leftAt - a.leftAt);
 
-/** Those that are empty or whose time is over, and those beyond the limit: first what tasks left, then the smallest. */
+/** Chooses the left data to delete: what has expired, and what is beyond the limit. */
 export function dueForDeletion(all: Iterable<NotedVolume>, now: number): NotedVolume[] {
   const left = [...all].filter(({ leftAt }) => leftAt !== undefined);
-  const isOver = ({ leftAt = now, fate, bytes }: NotedVolume) =>
-    fate === 'joined' || (bytes === 0 && fate !== 'taken') || now - leftAt >= keptMs;
+  const expired = left.filter((note) => hasExpired(note, now));
+  const others = left.filter((note) => !hasExpired(note, now));
+  return [...expired, ...others.sort(mostValuableFirst).slice(keptMax)];
+}
+
+/** Whether nobody needs the data: a volume holds it, it is empty, or its time is over. */
+const hasExpired = ({ leftAt, fate, bytes }: NotedVolume, now: number): boolean =>
+  fate === 'joined' || (bytes === 0 && fate !== 'taken') || now - (leftAt ?? now) >= keptMs;
+
+/** Sorts the data of instances before that of tasks, and then the largest first. An unknown size counts as large. */
+function mostValuableFirst(a: NotedVolume, b: NotedVolume): number {
   const size = ({ bytes }: NotedVolume) => bytes ?? Number.MAX_VALUE;
-  const worthiestFirst = left
-    .filter((one) => !isOver(one))
-    .sort((a, b) => Number(a.kind === 'task') - Number(b.kind === 'task') || size(b) - size(a));
-  return [...left.filter(isOver), ...worthiestFirst.slice(keptMax)];
+  return Number(a.kind === 'task') - Number(b.kind === 'task') || size(b) - size(a);
 }
