@@ -43,13 +43,14 @@ export function volumeDecision(
   // Most LRPs never had a mount.
   if (!hasMounts(desired) && !moment.state.definitions.has(desired.guid)) return undefined;
   for (const record of [suspect, evacuating, ordinary]) {
-    const verdict = record && verdictOf(moment, record, desired);
-    if (verdict !== undefined) return verdict;
+    const outcome = record && decideForInstance(moment, record, desired);
+    if (outcome !== undefined) return outcome;
   }
   return undefined;
 }
 
-function verdictOf(
+/** Decides whether an instance must go, because a volume has moved, is held, or lies on a forgotten cell. */
+function decideForInstance(
   moment: Moment,
   record: Versioned<ActualLrp>,
   desired: DesiredLrp,
@@ -59,21 +60,35 @@ function verdictOf(
   const cellId = claimant(record.value);
   const lrp = lrpAt(state, desired, definition);
   if (cellId === undefined || lrp === undefined || !hasMounts(lrp)) return undefined;
+
   const uses = volumesOf(lrp, record.value);
   const because = whyNotOn(state, uses, cellId);
   const hasMoved = because?.code === 'volume-moved';
   // It runs at most once, as a task does. So a hold waits for it, and only an operator repeats it after a loss.
   if (lrp.completes === 'must' && (!hasMoved || isLost(state, cellId))) return undefined;
+
   if (isLost(state, cellId)) {
+    if (hasMoved) return deleteFromLostCell(record, cellId, andLost(because, cellId));
     const isGivenUp = uses.length > 0 && presence !== 'ORDINARY' && isForgotten(state, cellId);
-    if (!hasMoved && !isGivenUp) return undefined;
-    // If the cell returns, it finds no claim and stops the container.
-    const why: MoveCause = hasMoved ? andLost(because, cellId) : { code: 'cell-forgotten', cellId };
-    return { decision: { kind: 'delete', record, because: why, lostCell: cellId } };
+    return isGivenUp ? deleteFromLostCell(record, cellId, { code: 'cell-forgotten', cellId }) : undefined;
   }
+
   if (presence === 'SUSPECT') return hasMoved ? { decision: { kind: 'delete', record, because } } : undefined;
   if (because === undefined || retire !== undefined) return undefined;
+
   // Clients can turn away only if other instances keep running.
-  const hasOthers = !hasMoved && desired.instances > 1 && uses.every(({ mount }) => mount.each === true);
-  return hasOthers ? stopGently(moment, record, because) : { decision: { kind: 'retire', record, because } };
+  const othersKeepRunning =
+    !hasMoved && desired.instances > 1 && uses.every(({ mount }) => mount.each === true);
+  return othersKeepRunning
+    ? stopGently(moment, record, because)
+    : { decision: { kind: 'retire', record, because } };
+}
+
+/** Deletes the record without a stop. If the cell returns, it finds no claim and stops the container. */
+function deleteFromLostCell(
+  record: Versioned<ActualLrp>,
+  lostCell: CellId,
+  because: MoveCause,
+): ReplacementHealth {
+  return { decision: { kind: 'delete', record, because, lostCell } };
 }

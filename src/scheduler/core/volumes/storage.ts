@@ -50,6 +50,9 @@ const distinct = (ids: readonly VolumeId[]): VolumeId[] => [
   ...new Map(ids.map(({ domain, name }) => [name, { domain, name }])).values(),
 ];
 
+/**
+ * What the mounts of an instance or a task ask of a cell: the home of its volumes, its drivers and host directories.
+ */
 function storageOf(state: ClusterState, work: Mounting, place: Place, wait: Storage['wait']): Storage {
   const ids = distinct(volumesOf(work, place));
   const records = ids.flatMap((id) => volumeOf(state, id) ?? []);
@@ -57,6 +60,7 @@ function storageOf(state: ClusterState, work: Mounting, place: Place, wait: Stor
   const fresh = volumes.filter((id) => !isHomed(volumeOf(state, id)));
   const kin = linkedVolumes(state, fresh);
   const first = records.find(isHomed) ?? kin.map((id) => volumeOf(state, id)).find(isHomed);
+
   const needs = {
     volumes,
     home: first && {
@@ -71,6 +75,7 @@ function storageOf(state: ClusterState, work: Mounting, place: Place, wait: Stor
     folders: hostDirectoriesOf(state, work),
     wait: wait ?? waitOf(state, ids, records),
   };
+
   const read = ids
     .map(volumeKey)
     .map((key) => ({ key, revision: state.volumes.all.get(key)?.revision ?? 0 }));
@@ -87,24 +92,34 @@ const remedyOf = (state: ClusterState, volume: Homed): string =>
     ),
   ).hint;
 
-function waitOf(state: ClusterState, ids: readonly VolumeId[], records: readonly Volume[]): Storage['wait'] {
+/** Why the work can start nowhere now, and what would change that. Undefined: its volumes let it start. */
+const waitOf = (state: ClusterState, ids: readonly VolumeId[], records: readonly Volume[]): Storage['wait'] =>
+  waitForRepair(state, ids) ?? waitForHold(records) ?? waitForOneHome(state, records);
+
+function waitForRepair(state: ClusterState, ids: readonly VolumeId[]): Storage['wait'] {
   const unread = ids.find((id) => state.corrupt.has(volumeKey(id)));
-  if (unread !== undefined) {
-    const cause = { code: 'volume-unreadable', wanted: [volumeText(unread)] } satisfies Cause;
-    return { cause, change: 'repair the record: `skep status` says what is wrong with it' };
-  }
+  if (unread === undefined) return undefined;
+  const cause = { code: 'volume-unreadable', wanted: [volumeText(unread)] } satisfies Cause;
+  return { cause, change: 'repair the record: `skep status` says what is wrong with it' };
+}
+
+function waitForHold(records: readonly Volume[]): Storage['wait'] {
   const held = records.find(({ hold }) => hold !== undefined);
-  if (held !== undefined) {
-    const cause = { code: 'volume-held', wanted: [volumeText(held)], said: held.hold?.text } satisfies Cause;
-    const look =
-      held.job === undefined && held.isNew === true
-        ? 'decide about its data. To see the ways'
-        : 'wait. To see how far it is';
-    return { cause, change: `${look}: skep volume show ${volumeText(held)}` };
-  }
+  if (held === undefined) return undefined;
+  const cause = { code: 'volume-held', wanted: [volumeText(held)], said: held.hold?.text } satisfies Cause;
+  const look =
+    held.job === undefined && held.isNew === true
+      ? 'decide about its data. To see the ways'
+      : 'wait. To see how far it is';
+  return { cause, change: `${look}: skep volume show ${volumeText(held)}` };
+}
+
+/** The wait of work whose volumes lie on different cells. */
+function waitForOneHome(state: ClusterState, records: readonly Volume[]): Storage['wait'] {
   const [first, ...others] = records.filter(isHomed);
   const apart = others.find(({ home }) => home !== first?.home);
   if (first === undefined || apart === undefined) return undefined;
+
   const said = [first, apart].map((one) => `${volumeText(one)} is on ${one.home}`).join(', and ');
   const [stays, goes] = isLost(state, first.home) ? [apart, first] : [first, apart];
   const change = isLost(state, goes.home)
@@ -148,21 +163,23 @@ export function besideOld(state: ClusterState, work: LrpWork): LrpWork {
   if (work.storage === undefined) return work;
   const { suspect, evacuating } = state.actual.get(work.guid)?.get(work.index) ?? {};
   const olds = [suspect?.value ?? [], evacuating?.value ?? []].flat();
-  return olds.reduce((next, old) => behind(state, next, old, isLost(state, old.cellId)), work);
+  return olds.reduce((next, old) => waitForOldWriter(state, next, old, isLost(state, old.cellId)), work);
 }
 
 /** The work of an instance that runs now, as it would be if its cell were lost. */
 export function afterLoss(state: ClusterState, work: LrpWork): LrpWork {
   const old = work.storage && state.actual.get(work.guid)?.get(work.index)?.ordinary?.value;
-  return old === undefined ? work : behind(state, work, old, true);
+  return old === undefined ? work : waitForOldWriter(state, work, old, true);
 }
 
-function behind(state: ClusterState, work: LrpWork, old: ActualLrp, isAway: boolean): LrpWork {
+/** Lets the work wait if the old instance writes to one of its volumes. */
+function waitForOldWriter(state: ClusterState, work: LrpWork, old: ActualLrp, isAway: boolean): LrpWork {
   const { storage } = work;
   if (storage === undefined || storage.wait !== undefined) return work;
   const written = isAway ? writtenAlone(state, old) : writtenBy(state, old);
   const use = written.find((one) => storage.read.some(({ key }) => key === volumeKey(one)));
   if (use === undefined) return work;
+
   const { cellId } = old;
   const said = isAway ? 'is lost' : undefined;
   const cause = {
