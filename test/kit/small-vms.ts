@@ -14,7 +14,9 @@ import { eventually, run } from './e2e-cluster.ts';
 
 export const vmNames = ['a', 'b'] as const;
 export type VmName = (typeof vmNames)[number];
-export type DataFileSystem = 'ext4' | 'xfs';
+
+/** Of /data. So a pair tries both. */
+const fileSystems = { a: 'xfs', b: 'ext4' } as const;
 export const otherVm = (name: VmName): VmName => (name === 'a' ? 'b' : 'a');
 
 export const smallVmPackages = [
@@ -47,15 +49,13 @@ async function must(program: string, ...words: string[]): Promise<void> {
 export const buildSmallVmImage = (): Promise<void> => must('bash', buildScript, image);
 
 export class SmallVms {
-  readonly #number: number;
+  readonly number: number;
   readonly #directory = mkdtempSync(join(tmpdir(), 'small-vms-'));
   readonly #running = new Map<VmName, { readonly qemu: ChildProcess; readonly power: AbortController }>();
-  readonly dataFileSystem: DataFileSystem;
 
   /** @param number tells the pairs of one network namespace apart, from 0 to 9 */
-  constructor(number: number, dataFileSystem: DataFileSystem) {
-    this.#number = number;
-    this.dataFileSystem = dataFileSystem;
+  constructor(number = 0) {
+    this.number = number;
   }
 
   /** Makes the networks, and an empty /data for each host. The hosts are still off. */
@@ -73,12 +73,12 @@ export class SmallVms {
       const disk = this.#file(name, 'disk');
       writeFileSync(disk, '');
       truncateSync(disk, 4 * 2 ** 30);
-      await must(`mkfs.${this.dataFileSystem}`, '-q', disk);
+      await must(`mkfs.${fileSystems[name]}`, '-q', disk);
     }
   }
 
   address(network: Network, who: VmName | 'test'): string {
-    return `10.79.${this.#number * 2 + networks.indexOf(network)}.${{ a: 1, b: 2, test: 9 }[who]}`;
+    return `10.79.${this.number * 2 + networks.indexOf(network)}.${{ a: 1, b: 2, test: 9 }[who]}`;
   }
 
   /** Returns when the host takes commands. */
@@ -147,7 +147,7 @@ export class SmallVms {
       ['-chardev', `file,id=console,path=${this.#file(name, 'console')},append=on`],
       ['-serial', 'chardev:console'],
       ['-kernel', join(image, `${name}.kernel`), '-initrd', join(image, `${name}.initrd`)],
-      ['-append', `${kernel} ${clock} name=${name} data_type=${this.dataFileSystem} ${addresses}`],
+      ['-append', `${kernel} ${clock} name=${name} data_type=${fileSystems[name]} ${addresses}`],
       ['-drive', `file=${join(image, 'root.img')},format=raw,if=virtio,readonly=on`],
       ['-drive', `file=${this.#file(name, 'disk')},format=raw,if=virtio,cache=unsafe`],
       ...cards,
@@ -160,7 +160,7 @@ export class SmallVms {
   }
 
   #device(network: Network, name: VmName | ''): string {
-    return `${network}${this.#number}${name}`;
+    return `${network}${this.number}${name}`;
   }
 
   #file(name: VmName, kind: 'disk' | 'console'): string {

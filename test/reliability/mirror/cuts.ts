@@ -1,13 +1,14 @@
 /** Random cuts of power and cables under PostgreSQL on DRBD, with the rules of rules.ts kept. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
-import { type DataFileSystem, otherVm, SmallVms, type VmName, vmNames } from '../../kit/small-vms.ts';
+import { otherVm, SmallVms, type VmName, vmNames } from '../../kit/small-vms.ts';
 import type { Playable } from '../definition.ts';
 import type { Notes } from '../notes.ts';
 import { Pair, type Volume } from './pair.ts';
 import { Pieces } from './pieces.ts';
 
-const cutsOnEachFileSystem = 50;
+/** Two pairs run side by side, because a pair often waits. */
+const cutsOfEachPair = 50;
 
 interface Scene {
   readonly pair: Pair;
@@ -112,26 +113,21 @@ async function thawBeforeKill({ pair, volume, home }: Scene): Promise<void> {
   await pair.setPlugged(home, true);
 }
 
-async function playOn(
-  notes: Notes,
-  seed: number,
-  name: DataFileSystem,
-  number: number,
-): Promise<Pieces<Piece>> {
-  const pieces = new Pieces<Piece>(`mirror-cuts-${name}`);
-  const pair = new Pair(new SmallVms(number, name), ['a'], 500);
+async function playOn(notes: Notes, seed: number, number: number): Promise<Pieces<Piece>> {
+  const pieces = new Pieces<Piece>(`mirror-cuts-${number}`);
+  const pair = new Pair(new SmallVms(number), ['a'], 500);
   await pair.start();
-  while (pieces.done.length < cutsOnEachFileSystem) {
+  while (pieces.done.length < cutsOfEachPair) {
     const rng = seededRng(seed * 1_000 + number * 100 + pieces.done.length);
     const [cut, play] = cuts[intBetween(rng, 0, cuts.length - 1)] as (typeof cuts)[number];
     const piece = { cut, ...(await playCut(pair, rng, play)) };
     pieces.add(piece);
-    notes.say(`${name}, cut ${pieces.done.length}: ${JSON.stringify(piece)}`);
+    notes.say(`pair ${number}, cut ${pieces.done.length}: ${JSON.stringify(piece)}`);
     if (piece.missingRows > 0)
       throw new Error(`${piece.missingRows} rows are lost:\n${await pair.describe()}`);
   }
   const { missingRows } = await playCut(pair, seededRng(seed), thawBeforeKill);
-  notes.count(`${name}: rows that a thaw before the kill loses`, missingRows, 1, true);
+  notes.count(`pair ${number}: rows that a thaw before the kill loses`, missingRows, 1, true);
   for (const host of vmNames) await pair.powerOff(host);
   return pieces;
 }
@@ -144,7 +140,7 @@ export const mirrorCuts: Playable = {
   outcome: 'every acknowledged row stays, and the hosts pair again',
   headline: /missing/,
   async play(notes, seed) {
-    const played = await Promise.all([playOn(notes, seed, 'ext4', 0), playOn(notes, seed, 'xfs', 1)]);
+    const played = await Promise.all([playOn(notes, seed, 0), playOn(notes, seed, 1)]);
     const sum = (count: (piece: Piece) => number): number =>
       played.reduce((total, pieces) => total + pieces.sum(count), 0);
     const rows = sum((piece) => piece.rows);

@@ -215,6 +215,6 @@ export class Pair {
   #note(event: string): void {
     this.events.push(`${new Date().toISOString().slice(11, 21)} ${event}`);
     if (process.env['MIRROR_EVENTS'] !== undefined)
-      process.stderr.write(`${this.vms.dataFileSystem} ${this.events.at(-1)}\n`);
+      process.stderr.write(`pair ${this.vms.number}: ${this.events.at(-1)}\n`);
   }
 }

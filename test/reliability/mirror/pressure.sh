@@ -28,15 +28,14 @@ repeat() {
   done
 }
 
-# Lets dirty pages pile up, then takes all but 10 to 50 MB at once. Every third time a program asks for more.
+# Lets dirty pages pile up. Then a process takes the available memory at once: up to 40 MB less, or up to 10 MB more.
+# The OOM killer must be able to free it. Memory in a tmpfs would end any kernel whose disk is frozen.
 take_memory() {
   while [ ! -e /run/stop ]; do
     sleep 15
-    available=$(awk '/MemAvailable/ { print int($2 / 1024) }' /proc/meminfo)
-    fallocate -l $((available - 10 - RANDOM % 40))M /tmp/ballast
-    sleep 20
-    if [ $((RANDOM % 3)) = 0 ]; then (echo 1000 >/proc/self/oom_score_adj && exec timeout 20 tail /dev/zero); fi
-    rm -f /tmp/ballast
+    megabytes=$(($(awk '/MemAvailable/ { print int($2 / 1024) }' /proc/meminfo) + 10 - RANDOM % 50))
+    # shellcheck disable=SC2216 # dd keeps its buffer until sleep ends
+    (echo 1000 >/proc/self/oom_score_adj && exec dd if=/dev/zero bs=${megabytes}M count=1) | sleep 25
   done
 }
 

@@ -1,6 +1,6 @@
 /** DRBD's manual warns that loop devices can deadlock. This row looks for that deadlock. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type DataFileSystem, SmallVms, type VmName, vmNames } from '../../kit/small-vms.ts';
+import { SmallVms, type VmName, vmNames } from '../../kit/small-vms.ts';
 import type { Playable } from '../definition.ts';
 import type { Notes } from '../notes.ts';
 import { Pair, type Volume } from './pair.ts';
@@ -94,11 +94,10 @@ async function playPiece(notes: Notes, pair: Pair): Promise<Piece> {
 async function stopWriters(notes: Notes, pair: Pair): Promise<void> {
   const stop = 'touch /run/stop; until [ -e /run/stopped ]; do sleep 1; done; wc -l /run/rounds/*';
   const rounds = [...(await onBoth(pair, () => stop)).matchAll(/(\d+) \/run/g)].map(([, count]) => count);
-  const name = pair.vms.dataFileSystem;
-  notes.say(`${name}: rounds of each writer: ${rounds.join(' ')}`);
-  notes.count(`${name}: rounds of the slowest writer`, Math.min(...rounds.map(Number)), 1, true);
+  notes.say(`rounds of each writer: ${rounds.join(' ')}`);
+  notes.count('rounds of the slowest writer', Math.min(...rounds.map(Number)), 1, true);
   const errors = await onBoth(pair, () => 'grep -v Killed /run/errors; true');
-  notes.holds(`${name}: no write fails`, errors === '', errors.slice(0, 500));
+  notes.holds('no write fails', errors === '', errors.slice(0, 500));
 }
 
 async function compareImages(notes: Notes, pair: Pair): Promise<void> {
@@ -107,53 +106,45 @@ async function compareImages(notes: Notes, pair: Pair): Promise<void> {
     while grep -q Verify /proc/drbd; do sleep 1; done; dmesg | grep 'Online verify' | tail -n 4`;
   const results = await onBoth(pair, verify);
   const areEqual = /verify +done/.test(results) && !results.includes('out of sync');
-  notes.holds(`${pair.vms.dataFileSystem}: DRBD finds both sides equal`, areEqual, results);
+  notes.holds('DRBD finds both sides equal', areEqual, results);
 }
 
-async function playOn(notes: Notes, name: DataFileSystem, number: number): Promise<Pieces<Piece>> {
-  const pieces = new Pieces<Piece>(`mirror-pressure-${name}`);
-  // The volume of each host is mirrored on the other.
-  const pair = new Pair(new SmallVms(number, name), vmNames, 5_000);
-  await pair.start();
-  await onBoth(pair, (host) => `sh /run/pressure.sh ${vmNames.indexOf(host)} >/dev/null 2>&1 &`);
-  do {
-    pieces.add(await playPiece(notes, pair));
-    notes.say(`${name}, piece ${pieces.done.length}: ${JSON.stringify(pieces.done.at(-1))}`);
-  } while (pieces.done.length < piecesWanted);
-
+function judge(notes: Notes, pieces: Pieces<Piece>): void {
   const longestStallMs = Math.max(...pieces.done.map((piece) => piece.longestStallMs));
   const megabytes = pieces.sum((piece) => piece.mirroredMegabytes);
+  const missingRows = pieces.sum((piece) => piece.missingRows);
+  const reclaims = pieces.sum((piece) => piece.reclaims);
   notes.time(
-    `${name}, ${megabytes} MB in an hour: the longest wait for a commit`,
+    `while ${megabytes} MB are written, the longest wait for a commit`,
     longestStallMs,
     stallLimitMs,
   );
-  notes.count(
-    `${name}: acknowledged rows that are missing`,
-    pieces.sum((piece) => piece.missingRows),
-    0,
-  );
-  notes.count(
-    `${name}: requests that had to free memory`,
-    pieces.sum((piece) => piece.reclaims),
-    1_000,
-    true,
-  );
-  await stopWriters(notes, pair);
-  await compareImages(notes, pair);
-  for (const host of vmNames) await pair.powerOff(host);
-  return pieces;
+  notes.count('acknowledged rows that are missing', missingRows, 0);
+  notes.count('requests that had to free memory', reclaims, 1_000, true);
 }
 
 export const mirrorPressure: Playable = {
   id: 160,
   name: 'mirror-pressure',
   fault:
-    'without Skep: two hosts mirror a file to each other with DRBD. For an hour they write more than their memory holds, on ext4 and on XFS',
+    'without Skep: a host with XFS and one with ext4 mirror a file to each other with DRBD. For an hour they write more than their memory holds, and their link breaks 24 times',
   outcome: 'no writer deadlocks, PostgreSQL keeps every row, and both sides are equal',
   headline: /the longest wait/,
   async play(notes) {
-    const played = await Promise.all([playOn(notes, 'ext4', 0), playOn(notes, 'xfs', 1)]);
-    for (const pieces of played) pieces.forget();
+    const pieces = new Pieces<Piece>('mirror-pressure');
+    // The volume of each host is mirrored on the other.
+    const pair = new Pair(new SmallVms(), vmNames, 5_000);
+    await pair.start();
+    await onBoth(pair, (host) => `sh /run/pressure.sh ${vmNames.indexOf(host)} >/dev/null 2>&1 &`);
+
+    do {
+      pieces.add(await playPiece(notes, pair));
+      notes.say(`piece ${pieces.done.length} of ${piecesWanted}: ${JSON.stringify(pieces.done.at(-1))}`);
+    } while (pieces.done.length < piecesWanted);
+
+    judge(notes, pieces);
+    await stopWriters(notes, pair);
+    await compareImages(notes, pair);
+    pieces.forget();
   },
 };
