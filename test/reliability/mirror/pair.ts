@@ -134,8 +134,8 @@ export class Pair {
   }
 
   async #boot(host: VmName): Promise<void> {
-    this.#starts[host] += 1;
     await this.vms.powerOn(host);
+    this.#starts[host] += 1;
     const resources = this.volumes.map(({ minor }) => resourceFile(this.vms, minor));
     const files = {
       'drbd.conf': ['global { usage-count no; cmd-timeout-short 120; }', ...resources].join('\n'),
