@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { holderOf, testCaSet } from '../../../../test/kit/tls-server.ts';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
 import type { Cli } from '../../cli.ts';
+import { type Line, shownText } from '../../core/escape.ts';
 import { parseFacts } from '../core/facts.ts';
 import type { Visited } from '../members.ts';
 import type { Remote } from '../ssh.ts';
@@ -35,7 +36,7 @@ async function begin(recoveredAt: number | undefined, later: readonly RecoveryVi
     return { code: 0, stdout: views.map((one) => `${JSON.stringify(one)}\n`).join(''), stderr: '' };
   };
   const said: string[] = [];
-  const say = (line: string) => said.push(line);
+  const say = (line: Line) => said.push(shownText(line));
   const host = { destination: 'root@a', remote: { run }, facts } as Visited;
   return { said, progress: () => progressOn({ note: say, warn: say } as unknown as Cli, [host]) };
 }
