@@ -50,13 +50,17 @@ export interface Restoration extends RestoredRecords {
   readonly trustNote: TrustNote | undefined;
 }
 
-/** @throws SkepError with the reason; nothing has changed then, unless it says so */
+/**
+ * Replaces the store of this host by that of a backup. It checks, asks, builds the new store aside, and then switches.
+ * @throws SkepError with the reason; nothing has changed then, unless it says so
+ */
 export async function restore(request: RestoreRequest): Promise<Restoration> {
   const { config, signal, say } = request;
   const backup = await verifyBackup(request.file, signal);
   checkBackup(backup, readClusterId(config.dataDir), request);
   const meshHosts = request.move === undefined ? await meshHostsIn(backup) : [];
   if (request.move === undefined) checkRestoredMesh(config, meshHosts);
+
   const lock = await holdServer(config, 'restore');
   try {
     const folder = etcdDirectoryOf(config);
@@ -64,20 +68,20 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
     const keys = secrets && (await keysFor(secrets, config.dataDir, request));
     const place = await restoredPlace(config, meshHosts, backup.header.clusterId);
     await request.confirm(backup, existsSync(folder));
+
     if (await endLeftEtcd(config, folder)) say('The etcd that the agent left running was ended.');
     const { at: asOf, revision } = backup.header;
     const restored = restoredRecord('backup', { asOf, revision }, systemClock.now());
-    const staging = `${folder}.restoring`;
-    await endLeftEtcd(config, staging);
-    await rm(staging, { recursive: true, force: true });
+    const staging = await clearStaging(config, folder);
     const placed = { ...request, config: { ...config, address: place?.address ?? config.address } };
-    const { certificates, ...built } = await build({ request: placed, backup, staging, restored });
+    const { certificates, ...built } = await buildStore({ request: placed, backup, staging, restored });
+
     try {
       keys?.held.save();
       // Before the certificates, by which a second try knows that the place is that of this cluster.
       await place?.enter();
       if (certificates !== undefined) new PkiDirectory(config.dataDir).writeHost(certificates);
-      const movedTo = await exchange(folder, staging, restored.at);
+      const movedTo = await switchStores(folder, staging, restored.at);
       writeClusterId(config.dataDir, certificates?.clusterId ?? backup.header.clusterId);
       return { ...built, backup, skipped: backup.corrupt, unreadable: keys?.closed ?? [], movedTo, restored };
     } catch (error) {
@@ -87,6 +91,14 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
   } finally {
     lock.close();
   }
+}
+
+/** Removes what an interrupted restore has left beside the store, and returns that directory. */
+async function clearStaging(config: AgentConfig, folder: string): Promise<string> {
+  const staging = `${folder}.restoring`;
+  await endLeftEtcd(config, staging);
+  await rm(staging, { recursive: true, force: true });
+  return staging;
 }
 
 async function meshHostsIn(backup: VerifiedBackup): Promise<MeshHost[]> {
@@ -108,11 +120,11 @@ interface Building {
 }
 
 /** Builds the new store in a directory of its own, and changes nothing else. If that fails, it removes the directory. */
-async function build({ request, backup, staging, restored }: Building) {
-  const { config, move, signal, say } = request;
+async function buildStore({ request, backup, staging, restored }: Building) {
+  const { config, move, signal } = request;
   const how = { dataDir: staging, initialClusterState: 'new', clusterToken: randomName(systemRng) } as const;
   const skip = new Set(backup.corrupt.map(({ key }) => key));
-  let toldAt = systemClock.monotonic();
+  const onProgress = reportProgress(request, backup);
   const {
     puts: aboutTrust,
     note: trustNote,
@@ -122,15 +134,11 @@ async function build({ request, backup, staging, restored }: Building) {
   } = await (move?.drillOf === undefined
     ? planAdoption(config, backup, move && restored.at)
     : planDrill(config, backup, restored.at));
+
   const pki = new PkiDirectory(staging);
   try {
     if (signed !== undefined) pki.writeHost(signed);
     return await withEtcd({ ...config, dataDir: staging }, how, signal, async (bbs) => {
-      const onProgress = (records: number): void => {
-        if (systemClock.monotonic() - toldAt < 2_000) return;
-        toldAt = systemClock.monotonic();
-        say(`${records} of about ${backup.trailer.records} records are written.`);
-      };
       const server = config.name;
       const built = await restoreRecords({
         bbs,
@@ -144,7 +152,7 @@ async function build({ request, backup, staging, restored }: Building) {
         onProgress,
       });
       if (aboutTrust.length > 0) await bbs.commit([{ compare: [], puts: aboutTrust }], { signal });
-      await note(bbs, server, { backup, restored, signal });
+      await recordEvent(bbs, server, { backup, restored, signal });
       return { ...built, trustNote, certificates: isNeeded ? signed : undefined };
     });
   } catch (error) {
@@ -155,7 +163,17 @@ async function build({ request, backup, staging, restored }: Building) {
   }
 }
 
-async function note(
+/** Returns a function that says every two seconds how many records are written. */
+function reportProgress(request: RestoreRequest, { trailer }: VerifiedBackup): (records: number) => void {
+  let reportedAt = systemClock.monotonic();
+  return (records) => {
+    if (systemClock.monotonic() - reportedAt < 2_000) return;
+    reportedAt = systemClock.monotonic();
+    request.say(`${records} of about ${trailer.records} records are written.`);
+  };
+}
+
+async function recordEvent(
   bbs: Bbs,
   server: string,
   { backup, restored, signal }: Pick<Building, 'backup' | 'restored'> & Pick<RestoreRequest, 'signal'>,
@@ -168,8 +186,11 @@ async function note(
   await bbs.commit([{ compare: [], puts: [{ key, value: encode('event', event) }] }], { signal });
 }
 
-/** Renames two directories. If it is interrupted in between, there is no store, and the command can be repeated. */
-async function exchange(folder: string, staging: string, at: number): Promise<string | undefined> {
+/**
+ * Moves the old store aside, puts the new one in its place, and returns where the old one is. If it is interrupted in
+ * between, there is no store, and the command can be repeated.
+ */
+async function switchStores(folder: string, staging: string, at: number): Promise<string | undefined> {
   let movedTo: string | undefined;
   if (existsSync(folder)) {
     movedTo = `${folder}.before-restore-${stampOf(at)}`;
