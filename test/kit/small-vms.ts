@@ -58,7 +58,7 @@ export class SmallVms {
     this.number = number;
   }
 
-  /** Makes the networks, and an empty /data for each host. The hosts are still off. */
+  /** Makes the networks, and an empty /data and /dev/vdc for each host. The hosts are still off. */
   async create(): Promise<void> {
     for (const network of networks) {
       const bridge = this.#device(network, '');
@@ -70,10 +70,11 @@ export class SmallVms {
       }
     }
     for (const name of vmNames) {
-      const disk = this.#file(name, 'disk');
-      writeFileSync(disk, '');
-      truncateSync(disk, 4 * 2 ** 30);
-      await must(`mkfs.${fileSystems[name]}`, '-q', disk);
+      for (const disk of [this.#file(name, 'disk'), this.#file(name, 'spare')]) {
+        writeFileSync(disk, '');
+        truncateSync(disk, 4 * 2 ** 30);
+      }
+      await must(`mkfs.${fileSystems[name]}`, '-q', this.#file(name, 'disk'));
     }
   }
 
@@ -150,6 +151,7 @@ export class SmallVms {
       ['-append', `${kernel} ${clock} name=${name} data_type=${fileSystems[name]} ${addresses}`],
       ['-drive', `file=${join(image, 'root.img')},format=raw,if=virtio,readonly=on`],
       ['-drive', `file=${this.#file(name, 'disk')},format=raw,if=virtio,cache=unsafe`],
+      ['-drive', `file=${this.#file(name, 'spare')},format=raw,if=virtio,cache=unsafe`],
       ...cards,
     ].flat();
   }
@@ -163,7 +165,7 @@ export class SmallVms {
     return `${network}${this.number}${name}`;
   }
 
-  #file(name: VmName, kind: 'disk' | 'console'): string {
+  #file(name: VmName, kind: 'disk' | 'spare' | 'console'): string {
     return join(this.#directory, `${name}.${kind}`);
   }
 }

@@ -1,6 +1,6 @@
 #!/bin/bash
 # small-vm.sh DIRECTORY: builds the image of a small QEMU host there, unless it exists. The host has Debian's kernel,
-# DRBD, XFS, PostgreSQL and BusyBox, but no systemd and no Docker. test/kit/small-vms.ts starts it.
+# DRBD, LVM, XFS, PostgreSQL and BusyBox, but no systemd and no Docker. test/kit/small-vms.ts starts it.
 #
 # The directory gets root.img, which all hosts share read-only, and a kernel and an initrd for each of the hosts a and b.
 set -euo pipefail
@@ -32,7 +32,7 @@ make_kernel() { # HOST METAPACKAGE
   cp /bin/busybox "$initrd/bin/sh"
   ln -s sh "$initrd/bin/mount"
   printf '%s\n' '#!/bin/sh' '/bin/mount -t proc - /proc' 'mount -t devtmpfs - /dev' >"$initrd/init"
-  for module in crc32c_generic virtio_pci virtio_blk virtio_net ext4 xfs loop drbd; do
+  for module in crc32c_generic virtio_pci virtio_blk virtio_net ext4 xfs loop dm_mod drbd; do
     add_module "$kernel" "$initrd" "$module"
   done
   printf '%s\n' 'mount -t ext4 -o ro /dev/vda /root' 'exec switch_root /root /init' >>"$initrd/init"
@@ -44,8 +44,8 @@ make_kernel() { # HOST METAPACKAGE
 
 # BusyBox's shell prefers its own programs to the PATH. So scripts name those of /real with their path.
 add_programs() {
-  local program
-  unpack drbd-utils "$root"
+  local package program
+  for package in drbd-utils lvm2 dmsetup libdevmapper1.02.1 libdevmapper-event1.02.1 libaio1; do unpack "$package" "$root"; done
   mkdir -p "$root"/{bin,real,proc,sys,dev,tmp,run,data,var/lib}
   cp /bin/busybox "$root/bin"
   for program in $(busybox --list | grep -vx busybox); do ln -s busybox "$root/bin/$program"; done
@@ -55,7 +55,7 @@ add_programs() {
   cp -r --parents "$postgres"/{postgres,initdb} "$postgres"/../lib/{plpgsql,dict_snowball}.so \
     /usr/share/{postgresql,zoneinfo} "$root"
   ln -s "$postgres/postgres" "$root/real/postgres"
-  find "$root" -name 'drbd*-84' -type f -print0 | xargs -0 ldd "$root"/real/* "$postgres/initdb" |
+  find "$root" -type f \( -name 'drbd*-84' -o -name lvm -o -name 'libdevmapper.so*' \) -print0 | xargs -0 ldd "$root"/real/* "$postgres/initdb" |
     grep -oP '\s\K/\S+' | sort -u | xargs cp -L --parents -t "$root"
   # The root is read-only, so what DRBD's programs write goes to /run.
   rm -rf "$root"/etc/drbd.conf "$root"/var/{run,lock,lib/drbd}

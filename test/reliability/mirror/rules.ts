@@ -37,7 +37,7 @@ export function readDevice(text: string, minor: number): Device | undefined {
   const line = new RegExp(`^ ${minor}: cs:(\\w+) ro:(\\w+)/\\w+ ds:(\\w+)/(\\w+)`, 'm').exec(text);
   if (line === null) return undefined;
   const [, connection = '', role, disk = '', peerDisk = ''] = line;
-  const isMounted = text.includes(`/dev/drbd${minor} `);
+  const isMounted = text.includes(` /run/v${minor} `);
   return { connection, isPrimary: role === 'Primary', disk, peerDisk, isMounted };
 }
 

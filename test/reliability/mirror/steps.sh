@@ -10,8 +10,10 @@ set_up_loops() {
     /real/losetup --direct-io=on "/dev/loop$((minor * 2 + 1))" "/data/$resource.meta"
 }
 
+# No flush reaches the files, so each write to them must be synchronous.
 create() {
-  fallocate -l 768M "/data/$resource.image" && fallocate -l 64M "/data/$resource.meta" && sync &&
+  fallocate -l 768M "/data/$resource.image" && fallocate -l 64M "/data/$resource.meta" &&
+    /real/chattr +S "/data/$resource.image" "/data/$resource.meta" && sync &&
     set_up_loops && drbdadm -- --force create-md "$resource" && drbdadm up "$resource"
 }
 
@@ -19,7 +21,7 @@ create() {
 format() {
   drbdadm -- --clear-bitmap new-current-uuid "$resource/0" && drbdadm primary "$resource" &&
     /real/mkfs.xfs -qK "/dev/drbd$minor" && mount_volume && /real/cp -a /empty-database "$mount_point/database" &&
-    sync && umount "$mount_point"
+    sync && unmount_volume
 }
 
 attach() {
@@ -27,9 +29,19 @@ attach() {
     drbdadm attach "$resource"
 }
 
+# DRBD loses an empty flush that is on its way when the disk freezes. A device above it that claims to have no cache
+# keeps all flushes away.
 mount_volume() {
-  echo 0 >"/sys/block/drbd$minor/queue/discard_max_bytes"
-  mkdir -p "$mount_point" && mount -t xfs "/dev/drbd$minor" "$mount_point"
+  echo "0 $(cat "/sys/block/drbd$minor/size") linear /dev/drbd$minor 0" | dmsetup create --noudevsync "$resource" || return 1
+  upper=$(ls "/sys/block/drbd$minor/holders")
+  echo 'write through' >"/sys/block/$upper/queue/write_cache" &&
+    mkdir -p "$mount_point" && mount -t xfs "/dev/$upper" "$mount_point"
+}
+
+unmount_volume() {
+  umount "$mount_point"
+  rmdir "$mount_point"
+  dmsetup remove --noudevsync "$resource"
 }
 
 serve() {
@@ -55,8 +67,7 @@ give_up() {
     if grep -q 'populated 0' "$cgroup/cgroup.events"; then break; fi
     sleep 0.1
   done
-  umount "$mount_point"
-  rmdir "$mount_point"
+  unmount_volume
   drbdadm secondary "$resource" && drbdadm outdate "$resource"
 }
 
