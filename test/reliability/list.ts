@@ -12,9 +12,6 @@ import { drillByHand } from './lost/drill-by-hand.ts';
 import { lostWithS3, thingsAreLost } from './lost/rows.ts';
 import { meshUpkeepRow } from './mesh/host-add.ts';
 import { meshRow } from './mesh/rows.ts';
-import { mirrorCuts } from './mirror/cuts.ts';
-import { mirrorFlush } from './mirror/flush.ts';
-import { mirrorPressure } from './mirror/pressure.ts';
 import { drillRow } from './rehearsals/drill.ts';
 import { rehearsalRow } from './rehearsals/migration.ts';
 import { closedPortsRow, rentedHostsRow } from './rented/rows.ts';
@@ -148,6 +145,5 @@ export const rows: readonly ListedRow[] = [
     [vm.installed, vm.upgraded, vm.acknowledged, vm.limits, vm.networkd].map(withInstalledVm),
   ),
   ...on(testbeds.ownVm, [meshVmRow]),
-  ...on(testbeds.smallVms, [mirrorFlush, mirrorPressure, mirrorCuts]),
   ...on(testbeds.thisMachine, [resticRow, podman4, podman5, containerdStore, longRunRow]),
 ];

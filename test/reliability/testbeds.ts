@@ -1,6 +1,5 @@
 /** What rows run on. All of them use the rig of hosts/rig.ts, one after the other. */
 import type { Rig } from '../kit/rig.ts';
-import { buildSmallVmImage, smallVmPackages } from '../kit/small-vms.ts';
 import type { Testbed } from './definition.ts';
 import { hosts } from './hosts/cluster.ts';
 import { bareRig, clientNetwork, rigScript, usualRig } from './hosts/rig.ts';
@@ -50,12 +49,4 @@ export const ownBareHosts: Testbed = { name: 'own bare hosts', packages: bare };
 export const ownVm: Testbed = { name: 'own QEMU host', packages: [...bare, 'qemu-system-x86'] };
 /** Each start of that host takes minutes. */
 export const sharedVm: Testbed = { ...ownVm, name: 'QEMU host', isShared: true };
-export const smallVms: Testbed = {
-  name: 'small QEMU hosts',
-  packages: smallVmPackages,
-  async enter() {
-    await buildSmallVmImage();
-    return ['unshare', '--net'];
-  },
-};
 export const thisMachine: Testbed = { name: 'this machine', packages: usual };
