@@ -120,7 +120,7 @@ remove_agent() {
 
 remove_containers() {
   step 'Removing containers' 12
-  retry="if it hangs, restart $ENGINE, then run this again"
+  retry="if $ENGINE does not answer, restart $ENGINE, then run this again"
   ids=$(our_containers) || fail "$ENGINE did not list the containers" "$retry"
   if [ -n "$ids" ] && change "remove the containers $(printf '%s' "$ids" | tr '\n' ' ')"; then
     # One at a time: Docker 20.10 can deadlock when several containers leave one network at once.

@@ -17,7 +17,7 @@ export type Stamp = Partial<
   Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name' | 'filling' | 'writtenBy'>
 >;
 
-/** Whether a stamp leaves the time in the label alone. People choose data by it, so a name, a fill or a writer must. */
+/** Whether a stamp leaves the time in the label alone. People choose data by that time. */
 export const keepsAge = (stamp: Stamp): boolean =>
   Object.keys(stamp).every((key) => ['domain', 'name', 'filling', 'writtenBy'].includes(key));
 
