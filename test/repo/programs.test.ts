@@ -9,8 +9,6 @@ const exceptions: Readonly<Record<string, string>> = {
   'src/agent/host/host-watchdog.ts': 'the watchdog outlives the agent',
   'src/agent/host/release-installer.ts': 'install.sh outlives the agent',
   'src/agent/host/rsync-copier.ts': 'streams',
-  'src/agent/host/volume-directories.ts':
-    'cp, rm and du take as long as a volume needs; an abort waits for their end',
   'src/cli/applications/build-docker.ts': 'streams the output of a build',
   'src/cli/hosts/ssh-connection.ts': 'holds a connection',
   'src/cli/hosts/ssh-gateway.ts': 'a login that may ask, and then stays',

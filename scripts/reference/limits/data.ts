@@ -1,5 +1,6 @@
 /** Timers and caps of volumes, their copies, and files that travel. */
 import { lingerMs } from '../../../src/agent/forward/relays.ts';
+import { treeDeadlineMs } from '../../../src/agent/host/volume-directories.ts';
 import { streamsMax } from '../../../src/agent/links/copy-forward.ts';
 import { deadlineMs as backupCommandMs } from '../../../src/agent/volumes/backups/command.ts';
 import { clonesMax } from '../../../src/agent/volumes/core/copy-runs.ts';
@@ -48,6 +49,7 @@ export const dataTopics: readonly Topic[] = [
       ['a copy goes through the leader when port 7404 does not answer within', time(dialDeadlineMs)],
       ['after a direct connection has broken, copies go that way for', time(avoidMs)],
       ['`--before` and `--after` of a backup may each take', time(backupCommandMs)],
+      ['a cell may take this long to measure, copy or delete the files of a volume', time(treeDeadlineMs)],
       [
         'a cell keeps what a container has left in a `VOLUME`',
         `${keptDays} days, and up to ${keptMax} directories`,

@@ -3,7 +3,6 @@
  * left to cp, du and rm, so the agent's thread stays free.
  */
 
-import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -11,6 +10,7 @@ import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { renameDurably, syncDirectory, writeDurably } from '../../base/durable.ts';
+import { runProgram } from '../../base/run-program.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { type SetLabel, type SetNames, setLabelSchema } from '../volumes/core/set-label.ts';
 import { keepsAge } from '../volumes/core/set-state.ts';
@@ -25,6 +25,8 @@ const pausePrefix = '.paused-';
 const adoptedMark = (path: string, id: string): string => join(dirname(path), `skep-set-${id}`);
 const xfs = 0x58465342;
 const btrfs = 0x9123683e;
+/** For one run of cp, du, rm or sync. They show no progress, and a slow disk copies a terabyte in that time. */
+export const treeDeadlineMs = 12 * 3_600_000;
 
 interface Call {
   readonly signal: AbortSignal;
@@ -111,7 +113,7 @@ class DiskFolders implements VolumeDirectories {
     // A link would let containers mount whatever it leads to.
     if (!(await onDisk(`read set ${id}`, () => fs.lstat(path))).isDirectory())
       throw new SkepError('InvalidStateTransition', `${path} is a link, and no directory`);
-    await run('sync', ['--file-system', path], signal);
+    await this.#run('sync', ['--file-system', path], signal);
     await onDisk(`complete set ${id}`, () => this.#write({ ...label, isComplete: true }));
   }
 
@@ -124,7 +126,7 @@ class DiskFolders implements VolumeDirectories {
   async copy(from: string, to: string, call: Call & { readonly isSnapshot: boolean }): Promise<void> {
     await this.#requireCopyable(from, to);
     const reflink = `--reflink=${call.isSnapshot ? 'always' : 'never'}`;
-    await run('cp', ['-a', reflink, '-T', `${this.pathOf(from)}/`, this.pathOf(to)], call.signal);
+    await this.#run('cp', ['-a', reflink, '-T', `${this.pathOf(from)}/`, this.pathOf(to)], call.signal);
   }
 
   async copyInPasses(from: string, to: string, isSnapshot: boolean): Promise<LocalCopy> {
@@ -136,7 +138,7 @@ class DiskFolders implements VolumeDirectories {
     return onDisk(`empty a directory of set ${id}`, async () => {
       const path = join(await fs.realpath(this.pathOf(id)), below);
       const aside = join(this.#folderOf(id), 'unfinished-fill');
-      await run('rm', ['-rf', '--one-file-system', '--', aside], signal);
+      await this.#run('rm', ['-rf', '--one-file-system', '--', aside], signal);
       // A link may lead to any directory of the host.
       if ((await orMissing(fs.realpath(path))) !== path) return aside;
       await fs.mkdir(aside);
@@ -149,7 +151,7 @@ class DiskFolders implements VolumeDirectories {
   async remove(id: string, { signal }: Call): Promise<void> {
     const folder = this.#folderOf(id);
     const [data, removed] = [join(folder, 'data'), join(folder, 'removed')];
-    const rm = (path: string) => run('rm', ['-rf', '--one-file-system', '--', path], signal);
+    const rm = (path: string) => this.#run('rm', ['-rf', '--one-file-system', '--', path], signal);
     await rm(removed);
     // On a full disk even a rename may fail, and then removing matters most.
     await fs.rename(data, removed).catch(() => rm(data));
@@ -168,7 +170,7 @@ class DiskFolders implements VolumeDirectories {
   async sizeAt(path: string, { signal }: Call): Promise<number> {
     // du fails when a file vanishes meanwhile, but still prints the sum. With -x it would skip all files on overlayfs.
     const hasSum = (output: string) => /^\d+\s/.test(output);
-    return Number.parseInt(await run('du', ['-sB1', `${path}/`], signal, hasSum), 10);
+    return Number.parseInt(await this.#run('du', ['-sB1', `${path}/`], signal, hasSum), 10);
   }
 
   disk(): Promise<VolumeDisk> {
@@ -195,6 +197,32 @@ class DiskFolders implements VolumeDirectories {
   async notedPauses(): Promise<string[]> {
     const notes = (await this.#names()).filter((name) => name.startsWith(pausePrefix));
     return notes.map((name) => name.slice(pausePrefix.length));
+  }
+
+  /** Returns the output of a program. Settles only when the program has ended, so it writes nothing afterwards. */
+  async #run(
+    program: string,
+    args: readonly string[],
+    signal: AbortSignal,
+    isEnough = (_output: string) => false,
+  ): Promise<string> {
+    const { clock } = this.#options;
+    const late = new AbortController();
+    const timer = clock.after(treeDeadlineMs, () =>
+      late.abort(
+        new SkepError('Unavailable', `${program} has not ended after ${treeDeadlineMs / 3_600_000} hours`),
+      ),
+    );
+    let output = '';
+    const onOutput = (chunk: Buffer): void => {
+      output += chunk.toString();
+    };
+    const options = { clock, signal: AbortSignal.any([signal, late.signal]), onOutput };
+    const { status, stderr } = await runProgram(program, args, options).finally(() => timer.cancel());
+    if (status === 0 || isEnough(output)) return output;
+
+    const reason = stderr.trim().split('\n').at(-1) || `${program} ended with status ${status}`;
+    throw new SkepError(faultOf(stderr), reason.slice(0, 500));
   }
 
   #folderOf(id: string): string {
@@ -292,26 +320,4 @@ async function onDisk<T>(what: string, work: () => Promise<T>): Promise<T> {
     if (cause instanceof SkepError) throw cause;
     throw new SkepError(faultOf(messageOf(cause)), `cannot ${what}: ${messageOf(cause)}`, { cause });
   }
-}
-
-/** Settles only when the program has ended, so it writes nothing afterwards. */
-function run(
-  program: string,
-  args: readonly string[],
-  signal: AbortSignal,
-  isEnough = (_output: string) => false,
-): Promise<string> {
-  signal.throwIfAborted();
-  return new Promise((resolve, reject) => {
-    const env = { PATH: process.env['PATH'], LC_ALL: 'C' };
-    const child = execFile(program, [...args], { env }, (error, output, complaint) => {
-      signal.removeEventListener('abort', stop);
-      if (signal.aborted) return reject(signal.reason as Error);
-      if (error === null || isEnough(output)) return resolve(output);
-      const said = complaint.split('\n')[0] || `${program}: ${error.message}`;
-      reject(new SkepError(faultOf(said), said.slice(0, 500)));
-    });
-    const stop = (): void => void child.kill('SIGKILL');
-    signal.addEventListener('abort', stop, { once: true });
-  });
 }
