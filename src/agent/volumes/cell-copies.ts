@@ -6,8 +6,9 @@ import type { Log } from '../../base/log.ts';
 import type { DirectSockets, Socket } from '../../base/socket.ts';
 import type { Copier } from './copier.ts';
 import { receiveVolumes } from './copy-receiver.ts';
-import { type Copying, inAll, sendVolumes } from './copy-sender.ts';
+import { type Copying, sendVolumes } from './copy-sender.ts';
 import { DirectLines } from './direct-line.ts';
+import { inAll } from './nesting.ts';
 
 type Cell = Pick<Copying, 'volumes' | 'images' | 'clock' | 'rng'> & { readonly log: Log };
 

@@ -4,9 +4,10 @@ import { sizeText } from '../../api/volumes/volume-text.ts';
 import type { CopyMessageOf } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Listed, Prover } from './copier.ts';
-import { beside, type Copying } from './copy-sender.ts';
+import type { Copying } from './copy-sender.ts';
 import { tickMs, totalsOf } from './core/listing.ts';
 import type { ReceivingLine } from './direct-line.ts';
+import { beside } from './nesting.ts';
 
 type Wanted = ReceiveAsk['sets'][number];
 type Target = Wanted & { readonly path: string; readonly prover: Prover; listed?: Listed };

@@ -11,6 +11,7 @@ import { afterPasses, type CopyRun, isWorthAnotherPass, type LivePass } from './
 import { totalsOf } from './core/listing.ts';
 import type { DirectLines, SendingLine } from './direct-line.ts';
 import type { ImageFiles } from './image-files.ts';
+import { beside, inAll } from './nesting.ts';
 import { PauseTooLong, pidsOf } from './pauses.ts';
 
 export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> {
@@ -24,29 +25,6 @@ export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> 
 }
 
 type Moment = Pick<CopyMessageOf<'sent'>, 'at' | 'pausedMs'>;
-
-/** Runs the work inside all the wrappers. */
-export function inAll<T, R>(
-  all: readonly T[],
-  wrap: (one: T, work: () => Promise<R>) => Promise<R>,
-  work: () => Promise<R>,
-): Promise<R> {
-  return all.reduce((inner, one) => () => wrap(one, inner), work)();
-}
-
-/** Reads beside a run, which mostly waits. When one of the two fails, the other is ended first. */
-export async function beside<T>(
-  signal: AbortSignal,
-  run: (signal: AbortSignal) => Promise<unknown>,
-  read: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const failed = new AbortController();
-  const either = AbortSignal.any([signal, failed.signal]);
-  const [running, reading] = [run(either), read(either)];
-  await Promise.all([running, reading].map((one) => one.catch((error: unknown) => failed.abort(error))));
-  failed.signal.throwIfAborted();
-  return await reading;
-}
 
 export function sendVolumes(copying: Copying, ask: SendAsk): Promise<void> {
   return inAll(
@@ -76,7 +54,7 @@ class Sender {
     const { wire, signal } = this.#copying;
     const direct = await this.#offer();
     this.#direct = direct && (await this.#copying.direct?.dial(direct, wire, signal));
-    await this.#obey().finally(() => this.#direct?.close());
+    await this.#runPasses().finally(() => this.#direct?.close());
   }
 
   /** Tells the sizes, and learns what the receiver has. Returns where that listens. */
@@ -90,11 +68,13 @@ class Sender {
     }
     const canSnapshot = await Promise.all(offered.map(({ data }) => volumes.canSnapshot(data)));
     this.#byClones = this.#ask.maySnapshot && canSnapshot.every(Boolean);
+
     await wire.send({
       kind: 'offer',
       bytes: offered.map(({ listed }) => totalsOf(listed.listing).diskBytes),
     });
     const { sets, direct } = await wire.receive('targets');
+
     for (const [set, { data, path, listed }] of offered.entries()) {
       const { since = 0, hasLinks = true } = sets[set] ?? {};
       const prover = await copier.prover(path, `${volumes.folders.root}/${data}`, since === 0);
@@ -104,26 +84,42 @@ class Sender {
     return direct;
   }
 
-  async #obey(): Promise<void> {
+  /** Runs live passes while the receiver asks for them, and then the last one. */
+  async #runPasses(): Promise<void> {
     const { wire } = this.#copying;
     let order = await wire.receive('live', 'last');
     for (; order.kind === 'live'; order = await wire.receive('live', 'last')) {
       for (this.#passes = []; isWorthAnotherPass(this.#passes); ) await this.#livePass();
       await wire.send({ kind: 'passed', since: this.#sources.map(({ since }) => since) });
     }
+
     const limitMs = order.pauseLimitMs;
-    await wire.send(
-      limitMs === undefined ? await this.#lastWhileStopped() : await this.#lastInPause(limitMs),
-    );
+    const last = limitMs === undefined ? this.#lastWhileStopped() : this.#lastInPause(limitMs);
+    await wire.send(await last);
   }
 
+  /** Sends what has changed while the containers run, and records how long that took. */
   async #livePass(): Promise<void> {
-    const { wire, clock, signal } = this.#copying;
-    const [begunAt, bytesBefore] = [clock.monotonic(), this.#sentBytes];
+    const { wire, clock } = this.#copying;
+    const begunAt = clock.monotonic();
+    const bytesBefore = this.#sentBytes;
     const heldSince = Math.min(...this.#sources.map(({ since }) => since));
+
     await wire.send({ kind: 'pass' });
     const since = await this.#flush();
     const flushedAt = clock.monotonic();
+    await this.#sendLiveChanges(since);
+    const copiedMs = clock.monotonic() - flushedAt;
+    await this.#flushReceiver();
+    for (const source of this.#sources) source.endPass(since);
+
+    const periodMs = heldSince === 0 ? undefined : since - heldSince;
+    const sentBytes = this.#sentBytes - bytesBefore;
+    this.#passes.push({ tookMs: clock.monotonic() - begunAt, copiedMs, sentBytes, periodMs });
+  }
+
+  async #sendLiveChanges(since: number): Promise<void> {
+    const { signal } = this.#copying;
     await this.#each((source) => source.findChanges({ isLive: true }, signal));
     if (this.#byClones) await this.#each((source) => source.leaveLargeFiles(signal));
     await beside(
@@ -131,17 +127,15 @@ class Sender {
       (inner) => this.#each((source) => source.sendChanges(true, inner)),
       (inner) => this.#each((source) => source.readAhead(since, inner)),
     );
-    const copiedMs = clock.monotonic() - flushedAt;
-    // Otherwise the last pass would wait for the disk of the receiver.
-    await wire.send({ kind: 'flush' });
-    await wire.receive('flushed');
-    for (const source of this.#sources) source.endPass(since);
-    const periodMs = heldSince === 0 ? undefined : since - heldSince;
-    const sentBytes = this.#sentBytes - bytesBefore;
-    this.#passes.push({ tookMs: clock.monotonic() - begunAt, copiedMs, sentBytes, periodMs });
   }
 
-  /** After a move, this data is the source of no other copy. So its provers remember nothing. */
+  /** Waits for the disk of the receiver, so that the last pass need not. */
+  async #flushReceiver(): Promise<void> {
+    await this.#copying.wire.send({ kind: 'flush' });
+    await this.#copying.wire.receive('flushed');
+  }
+
+  /** Sends the rest of a move. This data is then the source of no other copy, so its provers remember nothing. */
   #lastWhileStopped(): Promise<CopyMessageOf<'sent'>> {
     const { volumes, clock, signal } = this.#copying;
     const work = async () => {
@@ -153,9 +147,11 @@ class Sender {
     return inAll(this.#volumeIds, (id, inner) => volumes.whileStopped(id, signal, inner), work);
   }
 
+  /** Sends the rest of a standby copy, or answers `late` if the pause is too short for that. */
   async #lastInPause(limitMs: number): Promise<CopyMessageOf<'sent' | 'late'>> {
     const expectedMs = this.#byClones ? undefined : await this.#passUntilItFits(limitMs);
     if (expectedMs !== undefined) return { kind: 'late', pausedMs: 0, expectedMs };
+
     let moment: Moment;
     try {
       if (this.#byClones) moment = await this.#cloneAndSendRest(limitMs);
@@ -164,6 +160,7 @@ class Sender {
       if (!(error instanceof PauseTooLong)) throw error;
       return { kind: 'late', pausedMs: error.pausedMs };
     }
+
     const sent = await this.#prove(moment);
     await this.#each((source) => source.remember());
     return sent;
@@ -187,7 +184,10 @@ class Sender {
     );
   }
 
-  /** The sets with the clones stay incomplete, so the cell removes those that a crash leaves behind. */
+  /**
+   * Clones the changed files in the pause, and sends the clones after it. Their sets stay incomplete, so the cell removes
+   * those that a crash leaves behind.
+   */
   async #cloneAndSendRest(limitMs: number): Promise<Moment> {
     const { volumes, rng, signal } = this.#copying;
     const { folders } = volumes;
@@ -224,7 +224,10 @@ class Sender {
     return { kind: 'sent', at, pausedMs, sets };
   }
 
-  /** An older cell would start empty on such a directory. It may join only as its container stops, so this comes late. */
+  /**
+   * Refuses a volume that a `VOLUME` of its image has joined, because an older cell would start empty on it. A `VOLUME`
+   * may join as its container stops, so this check comes late.
+   */
   async #refuseJoined(): Promise<void> {
     const marked = await this.#each(async ({ path }) => await this.#copying.imageFiles?.hasMarks(path));
     if (!marked.includes(true)) return;
@@ -234,7 +237,7 @@ class Sender {
     );
   }
 
-  /** One pause for all volumes, because a program may need them as they were at one moment. */
+  /** Pauses all volumes at once, because a program may need them as they were at one moment. */
   #whilePaused(
     limitMs: number,
     work: (pids: number[], signal: AbortSignal) => Promise<void>,

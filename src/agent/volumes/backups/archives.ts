@@ -13,7 +13,7 @@ import { fillSet, type Work } from './work.ts';
 /** The other end may be a slow pipe. */
 const clientDeadlineMs = 10 * 60_000;
 
-/** The tar is made of a copy, so a slow client never lengthens the pause. */
+/** Sends a tar of a copy of the volume, so a slow client never lengthens the pause. */
 export async function exportVolume(work: Work, socket: Socket, { volume, pauseLimitMs }: AskOf<'export'>) {
   const { cell, files, signal } = work;
   const { folders } = cell.volumes;
@@ -22,7 +22,7 @@ export async function exportVolume(work: Work, socket: Socket, { volume, pauseLi
   const write = (chunk: Uint8Array) =>
     within(cell.clock, clientDeadlineMs, late, socket.send(packFrame('stdout', chunk)));
   const pack = async ([folder = '']: readonly string[]): Promise<true> => {
-    work.tell('sends the archive');
+    work.report('sends the archive');
     await files.pack(folder, write, signal);
     return true;
   };
@@ -39,7 +39,7 @@ export function importVolume(work: Work, socket: Socket, { set }: AskOf<'import'
   const { cell, files, signal } = work;
   const archive = dataOf(incoming(socket, 'the client', cell.clock, clientDeadlineMs));
   return fillSet(work, set, async (folder) => {
-    work.tell('unpacks the archive');
+    work.report('unpacks the archive');
     await whileThereIsRoom(work, 'the archive', (inner) => files.unpack(folder, archive, inner));
     const { remappedTo } = cell.engine.status;
     if (remappedTo !== undefined) await files.shiftOwners(folder, remappedTo, signal);

@@ -9,7 +9,7 @@ import type { Work } from './work.ts';
 export async function backUpImage(work: Work, { repository, image, id, names }: AskOf<'backUpImage'>) {
   const { images, signal } = work;
   if (images === undefined) throw new SkepError('InvalidConfig', 'this cell backs no images up');
-  work.tell('writes the image');
+  work.report('writes the image');
   await images.engine.pack(
     image,
     names,

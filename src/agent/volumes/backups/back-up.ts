@@ -1,19 +1,18 @@
 /** Makes one backup of each of some volumes whose home this cell is. All of them hold the same moment. */
 
 import type { BackupPart as Ask, Made } from '../../../api/volumes/backup-asks.ts';
-import { messageOf, SkepError } from '../../../base/core/errors.ts';
-import { commandHider } from '../../core/hide-options.ts';
+import { SkepError } from '../../../base/core/errors.ts';
 import { limit } from '../../limit.ts';
-import { inAll } from '../copy-sender.ts';
 import { isWorthACopy } from '../core/copy-runs.ts';
 import type { Listing } from '../core/listing.ts';
 import type { Snapshot } from '../core/restic-text.ts';
+import { inAll } from '../nesting.ts';
 import type { Paused } from '../pauses.ts';
-import { runBackupCommand } from './command.ts';
+import { betweenCommands } from './between-commands.ts';
 import { inPasses, withCopies } from './one-pause.ts';
 import type { OpenRepository } from './ports.ts';
 import { VolumeReader } from './volume-reader.ts';
-import type { BackupCell, HomeVolume, Work } from './work.ts';
+import type { HomeVolume, Work } from './work.ts';
 
 /** Undefined: there is no repository. */
 export const snapshotsIfAny = (repository: OpenRepository): Promise<Snapshot[] | undefined> =>
@@ -28,17 +27,11 @@ export interface OpenPart {
   readonly repository: OpenRepository;
 }
 
-/** Either all volumes get a backup, or this throws. The answers have the order of the parts. */
+/** Backs up all parts, or throws. The answers have the order of the parts. */
 export async function backUp(work: Work, parts: readonly OpenPart[], pauseLimitMs: number): Promise<Made[]> {
-  const { cell } = work;
   const readers: VolumeReader[] = [];
-  for (const { ask, repository } of parts) {
-    await cell.volumes.dataPath(ask.volume);
-    work.tell('opens the repository');
-    const known = await (ask.mayCreate ? snapshotsIfAny(repository) : repository.snapshots());
-    if (known === undefined) await repository.create();
-    readers.push(new VolumeReader(work, repository, ask, known ?? []));
-  }
+  for (const part of parts) readers.push(await openReader(work, part));
+
   const afterFailures = new Map<Ask, string | undefined>();
   const pausedMs = await inAll(
     parts,
@@ -46,55 +39,36 @@ export async function backUp(work: Work, parts: readonly OpenPart[], pauseLimitM
       betweenCommands(
         work,
         ask,
-        () => cell.volumes.using(ask.volume.data, next),
+        () => work.cell.volumes.using(ask.volume.data, next),
         (failure) => afterFailures.set(ask, failure),
       ),
     () => readTogether(work, readers, pauseLimitMs),
   );
-  work.tell('finishes the backup');
+
+  work.report('finishes the backup');
   const pauseMs = Math.round(Math.max(pausedMs, ...work.failedPausesMs));
   const made: Made[] = [];
   for (const reader of readers) {
-    const [backup, isLocal] = [await reader.finish(), await reader.repository.isLocal()];
+    const backup = await reader.finish();
+    const isLocal = await reader.repository.isLocal();
     made.push({ backup: { ...backup, pauseMs }, isLocal, afterFailure: afterFailures.get(reader.ask) });
   }
   return made;
 }
 
-/** @param onAfter learns why the command after a good backup has failed */
-async function betweenCommands<T>(
-  work: Work,
-  ask: Ask,
-  read: () => Promise<T>,
-  onAfter: (failure: string | undefined) => void,
-): Promise<T> {
-  const { cell, signal } = work;
-  const run = (when: 'before' | 'after', until: AbortSignal): Promise<string | undefined> =>
-    runCommand(work, ask, when, until).then(
-      () => undefined,
-      (error: unknown) => `the command ${when} the backup failed: ${messageOf(error)}`,
-    );
-  const disarm = await armAfter(work, ask);
-  // An agent that stops leaves the command to the watchdog.
-  const runAfter = () => run('after', cell.signal).finally(() => cell.signal.aborted || disarm?.());
-  let result: T;
-  try {
-    const failure = await run('before', signal);
-    if (failure !== undefined) throw new SkepError('Unavailable', failure);
-    result = await read();
-  } catch (error) {
-    // It runs also when nobody waits any more, because it may have to undo what the first one did.
-    const failure = await runAfter();
-    throw failure === undefined ? error : new SkepError('Unavailable', `${messageOf(error)}; ${failure}`);
-  }
-  onAfter(await runAfter());
-  return result;
+/** Checks that the data is here, and reads the repository. It creates one only if the server allows that. */
+async function openReader(work: Work, { ask, repository }: OpenPart): Promise<VolumeReader> {
+  await work.cell.volumes.dataPath(ask.volume);
+  work.report('opens the repository');
+  const known = await (ask.mayCreate ? snapshotsIfAny(repository) : repository.snapshots());
+  if (known === undefined) await repository.create();
+  return new VolumeReader(work, repository, ask, known ?? []);
 }
 
 /** Each restic needs 60 MB and more. */
 const readersAtOnce = 4;
 
-/** Returns how long the pause took. */
+/** Reads all volumes as they were at one moment: from copies, or else in place. Returns how long the pause took. */
 async function readTogether(work: Work, readers: readonly VolumeReader[], limitMs: number): Promise<number> {
   const volumes = readers.map(({ ask }) => ask.volume);
   const turns = limit(readersAtOnce);
@@ -109,12 +83,14 @@ async function readTogether(work: Work, readers: readonly VolumeReader[], limitM
     await each((one, place) => one.readCopy(folders[place] ?? '', result[place] ?? new Map(), at));
     return pausedMs;
   };
+
   const way = await chooseWay(work, volumes);
   if (way !== 'in place') {
     const how = { limitMs, isSnapshot: way === 'snapshot' };
     const ofCopies = await withCopies(work, volumes, how, readCopies).catch(unlessHostLacks);
     if (ofCopies !== undefined) return ofCopies;
   }
+
   const { pausedMs } = await inPasses(work, volumes, limitMs, {
     prepare: () => each((one) => one.prepare()),
     live: () => each((one) => one.readLive()),
@@ -123,7 +99,7 @@ async function readTogether(work: Work, readers: readonly VolumeReader[], limitM
   return pausedMs;
 }
 
-/** A backup in place needs neither room nor rsync. */
+/** Ignores a lack of room or of rsync, because a backup in place needs neither. */
 function unlessHostLacks(error: unknown): undefined {
   if (error instanceof SkepError && ['InsufficientResources', 'InvalidConfig'].includes(error.code))
     return undefined;
@@ -137,39 +113,4 @@ async function chooseWay({ cell, files, signal }: Work, volumes: readonly HomeVo
   const counts = [];
   for (const { data } of volumes) counts.push(await files.count(folders.pathOf(data), signal));
   return isWorthACopy(counts, await folders.disk()) ? 'copy' : 'in place';
-}
-
-async function runCommand(work: Work, ask: Ask, when: 'before' | 'after', signal: AbortSignal) {
-  const { cell } = work;
-  const { volume, commands } = ask;
-  const command = commands?.[when];
-  if (commands === undefined || !command) return;
-  work.tell(`runs the command ${when} the backup`);
-  const id = await containerOf(cell, ask, signal);
-  if (id === undefined) throw new SkepError('NotRunning', 'its instance no longer runs');
-  const { status, output } = await runBackupCommand(cell, id, { command, volumeId: volume.id }, signal);
-  const words = commandHider(command)(cell.secrets.hider(commands.instanceGuid)(output))
-    .trim()
-    .split('\n')
-    .slice(-2)
-    .join(' ')
-    .slice(-300);
-  if (status !== 0)
-    throw new SkepError('Unavailable', `status ${status ?? 'unknown'}${words && `: ${words}`}`);
-}
-
-async function armAfter({ cell, signal }: Work, ask: Ask): Promise<(() => void) | undefined> {
-  const command = ask.commands?.after;
-  const id = command && (await containerOf(cell, ask, signal));
-  if (!command || !id) return undefined;
-  const duty = { kind: 'after', containerIds: [id], volumeId: ask.volume.id, command } as const;
-  return await cell.volumes.watchdog?.arm(duty, signal);
-}
-
-async function containerOf({ volumes }: BackupCell, { volume, commands }: Ask, signal: AbortSignal) {
-  const containers = await volumes.mounting(volume.id, signal);
-  return containers.find(
-    ({ identity }) =>
-      identity.instanceGuid === commands?.instanceGuid && identity.sidecar === commands.sidecar,
-  )?.id;
 }

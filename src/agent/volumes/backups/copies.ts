@@ -2,7 +2,7 @@
 
 import type { AskOf, Copied, Measured } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
-import { inAll } from '../copy-sender.ts';
+import { inAll } from '../nesting.ts';
 import { copyInOnePause, pauseTooShort } from './one-pause.ts';
 import { requireRoom } from './room.ts';
 import { fillSet, type Work } from './work.ts';
@@ -22,14 +22,15 @@ export async function measure({ cell, signal }: Work, { volumes }: AskOf<'measur
   return { sets, freeBytes, totalBytes };
 }
 
-/** Leaves the new sets incomplete, so the cell deletes them by itself if nobody asks for them again. */
+/** Copies the volumes into new sets. Those stay incomplete, so the cell deletes them by itself if nobody asks for them again. */
 export async function copyVolumes(work: Work, ask: Ask): Promise<Copied> {
   const { volumes } = work.cell;
-  const fast: Copy[] = [];
+  const clonable: Copy[] = [];
   for (const one of ask.copies) {
     await volumes.dataPath(one.volume);
-    if (await volumes.canSnapshot(one.volume.data)) fast.push(one);
+    if (await volumes.canSnapshot(one.volume.data)) clonable.push(one);
   }
+
   const attempt = (snapshots: readonly Copy[]): Promise<Copied> =>
     inAll(
       ask.copies,
@@ -39,14 +40,14 @@ export async function copyVolumes(work: Work, ask: Ask): Promise<Copied> {
         snapshots: snapshots.map(({ set }) => set.id),
       }),
     );
-  return await attempt(fast).catch((error: unknown) => {
+  return await attempt(clonable).catch((error: unknown) => {
     // To clone a file with very many fragments takes longer than the last pass of a copy.
-    if (fast.length > 0 && error instanceof SkepError && error.code === 'Timeout') return attempt([]);
+    if (clonable.length > 0 && error instanceof SkepError && error.code === 'Timeout') return attempt([]);
     throw error;
   });
 }
 
-/** Returns how long the pause took. */
+/** Checks the room, and copies. Returns how long the pause took. */
 async function copyInPasses(work: Work, ask: Ask, snapshots: readonly Copy[]): Promise<number> {
   const { cell, signal } = work;
   const copies = ask.copies.map((one) => ({
@@ -58,6 +59,7 @@ async function copyInPasses(work: Work, ask: Ask, snapshots: readonly Copy[]): P
   for (const { volume, isSnapshot } of copies)
     if (!isSnapshot) bytes += await cell.volumes.folders.size(volume.data, { signal });
   await requireRoom(work, bytes);
+
   const paused = await copyInOnePause(work, copies, ask.pauseLimitMs);
   if (paused === undefined) throw pauseTooShort(ask.pauseLimitMs);
   return paused.pausedMs;

@@ -3,10 +3,10 @@
 import { secondsText } from '../../../api/volumes/standby.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Container } from '../../runtime.ts';
-import { inAll } from '../copy-sender.ts';
 import { cannotFit } from '../core/copy-runs.ts';
 import type { Listing } from '../core/listing.ts';
 import type { LocalCopy } from '../directories.ts';
+import { inAll } from '../nesting.ts';
 import { type Paused, PauseTooLong, pidsOf } from '../pauses.ts';
 import { whileThereIsRoom } from './room.ts';
 import { type HomeVolume, type Work, withScratch } from './work.ts';
@@ -19,7 +19,7 @@ export interface SetCopy {
   readonly isSnapshot: boolean;
 }
 
-/** The result says what each volume held in the pause. Undefined: the pause has reached its limit. */
+/** Copies the volumes, and returns what each one held in the pause. Undefined: the pause has reached its limit. */
 export async function copyInOnePause(
   work: Work,
   copies: readonly SetCopy[],
@@ -32,13 +32,15 @@ export async function copyInOnePause(
   const catchUp = async (signal: AbortSignal): Promise<void> => {
     for (const copy of running) await copy.catchUp(signal);
   };
+
   if (copies.every(({ isSnapshot }) => isSnapshot)) {
-    work.tell('makes a snapshot');
+    work.report('makes a snapshot');
     await catchUp(work.signal);
   } else {
-    work.tell('copies the data on its disk');
+    work.report('copies the data on its disk');
     await whileThereIsRoom(work, 'the copy', catchUp);
   }
+
   const volumes = copies.map(({ volume }) => volume);
   return await inPause(work, volumes, limitMs, async (within, containers) => {
     const listings: Listing[] = [];
@@ -70,7 +72,7 @@ export function withCopies<T>(
   });
 }
 
-/** Undefined: the pause has reached its limit. */
+/** Runs `use` while the containers are paused. Undefined: the pause has reached its limit. */
 async function inPause<T>(
   { cell, signal, failedPausesMs }: Work,
   volumes: readonly HomeVolume[],
@@ -98,7 +100,7 @@ export interface Passes<T> {
   paused(signal: AbortSignal): Promise<T>;
 }
 
-/** Live passes leave little for the paused one, and only that one is whole. */
+/** Runs live passes, and then one in a pause. Only that one is whole. It tries twice to fit into the limit. */
 export async function inPasses<T>(
   work: Work,
   volumes: readonly HomeVolume[],
@@ -112,6 +114,7 @@ export async function inPasses<T>(
     return clock.monotonic() - startedAt;
   };
   const ids = volumes.map(({ id }) => id);
+
   let passMs = 0;
   for (let tries = 0; tries < 2; tries++) {
     passMs = await timedPass();
@@ -119,10 +122,11 @@ export async function inPasses<T>(
     // A pause of nobody has no limit.
     if (cannotFit(passMs, limitMs) && (await work.cell.volumes.isInUse(ids, work.signal))) continue;
     await passes.prepare();
-    work.tell('pauses the containers and reads the rest');
+    work.report('pauses the containers and reads the rest');
     const paused = await inPause(work, volumes, limitMs, (signal) => passes.paused(signal));
     if (paused !== undefined) return paused;
   }
+
   const needs = `to read what has changed takes about ${secondsText(Math.max(passMs, limitMs))}`;
   throw new SkepError('Timeout', `a pause of ${limitMs / 1_000} s is too short: ${needs}`, {
     hint: 'allow a longer one with --pause-limit, choose a quieter time, or move the volume to a cell with XFS or btrfs',

@@ -6,7 +6,7 @@ import type { Work } from './work.ts';
 /** An import leaves this much to the services that write to the same disk. */
 const reserveMaxBytes = 512 * 2 ** 20;
 
-/** A full disk would stop the services that write to it. */
+/** Throws unless the bytes fit. A full disk would stop the services that write to it. */
 export async function requireRoom({ cell }: Work, bytes: number): Promise<void> {
   const { freeBytes } = await cell.volumes.folders.disk();
   const mb = (count: number): number => Math.ceil(count / 2 ** 20);
@@ -17,7 +17,7 @@ export async function requireRoom({ cell }: Work, bytes: number): Promise<void> 
   });
 }
 
-/** Nobody knows how large an archive is, and tar would continue after it has filled the disk. */
+/** Ends `fill` when the disk is nearly full. Nobody knows how large an archive is, and tar would go on. */
 export async function whileThereIsRoom(
   { cell, signal }: Work,
   what: 'the archive' | 'the copy',

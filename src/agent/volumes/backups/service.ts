@@ -18,9 +18,9 @@ import { volumeText } from '../../../model/volume-use.ts';
 import { type Limit, limit } from '../../limit.ts';
 import { drain, sendControl, sendData } from '../../links/send.ts';
 import type { StreamService } from '../../links/streams.ts';
-import { inAll } from '../copy-sender.ts';
 import { backupsAmong } from '../core/restic-text.ts';
 import type { ImageFiles } from '../image-files.ts';
+import { inAll } from '../nesting.ts';
 import { exportVolume, importVolume } from './archives.ts';
 import { backUp, type OpenPart, snapshotsIfAny } from './back-up.ts';
 import { backUpImage } from './back-up-image.ts';
@@ -55,20 +55,11 @@ export class BackupService implements StreamService<BackupAsk> {
 
   async serve(socket: Socket, ask: BackupAsk, signal: AbortSignal): Promise<void> {
     if (this.#tools === undefined) throw new SkepError('InvalidConfig', 'this cell makes no backups');
-    let doing = 'is queued';
-    const say = () => socket.send(packFrame('stderr', Buffer.from(doing))).catch(() => undefined);
-    const tell = (text: string): void => {
-      if (text === doing) return;
-      doing = text;
-      void say();
-    };
     const over = new AbortController();
-    void (async () => {
-      while (await pause(this.#cell.clock, heartbeatMs, over.signal)) await say();
-    })();
+    const report = this.#reportProgress(socket, over.signal);
     if (ask.action !== 'import') void drain(socket);
     try {
-      const work = { ...this.#tools, cell: this.#cell, signal, tell, failedPausesMs: [] };
+      const work = { ...this.#tools, cell: this.#cell, signal, report, failedPausesMs: [] };
       const answer = await this.#answer(work, socket, ask);
       if (ask.action !== 'export') await sendData(socket, answer ?? {});
       await sendControl(socket, { kind: 'exit' });
@@ -78,6 +69,20 @@ export class BackupService implements StreamService<BackupAsk> {
     } finally {
       over.abort();
     }
+  }
+
+  /** Sends what the cell is doing, at each change and as a heartbeat. The result sets that text. */
+  #reportProgress(socket: Socket, until: AbortSignal): Work['report'] {
+    let doing = 'is queued';
+    const send = () => socket.send(packFrame('stderr', Buffer.from(doing))).catch(() => undefined);
+    void (async () => {
+      while (await pause(this.#cell.clock, heartbeatMs, until)) await send();
+    })();
+    return (text) => {
+      if (text === doing) return;
+      doing = text;
+      void send();
+    };
   }
 
   #answer(work: Work, socket: Socket, ask: BackupAsk): Promise<unknown> {
@@ -101,13 +106,7 @@ export class BackupService implements StreamService<BackupAsk> {
       case 'import':
         return importVolume(work, socket, ask);
       case 'completeSet':
-        return cell.volumes.whileStopped(ask.set.volumeId, signal, async () => {
-          const lacks = await this.#lackedBy(ask);
-          // The cell deletes an incomplete set by itself.
-          if (ask.mustBeWhole !== true || lacks.length === 0)
-            await cell.volumes.folders.complete(ask.set.id, { signal });
-          return { lacks, owners: await this.#doubtOwners?.(cell.volumes.folders.pathOf(ask.set.id)) };
-        });
+        return cell.volumes.whileStopped(ask.set.volumeId, signal, () => this.#completeSet(work, ask));
       case 'measure':
         return measure(work, ask);
       case 'copyVolumes':
@@ -127,7 +126,15 @@ export class BackupService implements StreamService<BackupAsk> {
     return inAll(asks, opening, () => backUp(work, parts, pauseLimitMs));
   }
 
-  /** Data from before a `VOLUME` of the image joined the volume lacks that directory. */
+  /** Completes a set, unless it must be whole and is not. The cell deletes an incomplete set by itself. */
+  async #completeSet({ cell, signal }: Work, ask: AskOf<'completeSet'>) {
+    const { folders } = cell.volumes;
+    const lacks = await this.#lackedBy(ask);
+    if (ask.mustBeWhole !== true || lacks.length === 0) await folders.complete(ask.set.id, { signal });
+    return { lacks, owners: await this.#doubtOwners?.(folders.pathOf(ask.set.id)) };
+  }
+
+  /** Names the `VOLUME`s of the image that a set lacks, because its data is from before they joined the volume. */
   async #lackedBy({
     set: { id, volumeId },
     joined = [],
@@ -140,6 +147,7 @@ export class BackupService implements StreamService<BackupAsk> {
     return (await this.#imageFiles?.lackedBy(folders.pathOf(id), root, joined)) ?? [];
   }
 
+  /** Opens a repository when no other job uses its target. */
   #inTurn<T>(
     { repositories, signal }: Work,
     repository: Repository,
@@ -162,7 +170,7 @@ async function list(repository: OpenRepository): Promise<Listing> {
 }
 
 async function tidy(work: Work, repository: OpenRepository, ask: AskOf<'tidyBackups'>): Promise<void> {
-  work.tell('removes old backups');
+  work.report('removes old backups');
   const text = volumeText(ask.volume);
   const unfinished = (await repository.snapshots()).filter(
     ({ isBackup, volume }) => !isBackup && volume === text,
@@ -174,12 +182,12 @@ async function tidy(work: Work, repository: OpenRepository, ask: AskOf<'tidyBack
     ask.spared ?? [],
   );
   if (ask.verifyPercent === undefined) return;
-  work.tell('verifies the repository');
+  work.report('verifies the repository');
   await repository.verify(ask.verifyPercent);
 }
 
 async function fetchBackup(work: Work, repository: OpenRepository, { set, backupId }: AskOf<'fetchBackup'>) {
-  work.tell('fetches the backup');
+  work.report('fetches the backup');
   const backup = backupsAmong(await repository.snapshots()).find(({ id }) => id === backupId);
   if (backup === undefined) throw new SkepError('ResourceNotFound', `backup ${backupId} is no longer there`);
   await requireRoom(work, backup.bytes);

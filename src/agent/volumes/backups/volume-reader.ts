@@ -38,7 +38,7 @@ export class VolumeReader {
   }
 
   /**
-   * Where sizes and mtimes may lie, it reads everything.
+   * Reads a copy of the volume. Where sizes and mtimes may lie, it reads every file.
    * @param original what the volume held at that time
    */
   async readCopy(folder: string, original: Listing, at: number): Promise<void> {
@@ -82,7 +82,7 @@ export class VolumeReader {
     const source = typeof options.of === 'string' ? volume.data : `${volume.data}:copy`;
     const notes = { volume: volumeText(volume), writers, source, syncedAt: this.#syncedAt };
     const onProgress = (percent: number): void => {
-      if (options.of !== 'paused') this.#work.tell(`has read ${percent} %`);
+      if (options.of !== 'paused') this.#work.report(`has read ${percent} %`);
     };
     const made = await this.repository.pass(folder, { ...options, notes, onProgress });
     this.#addedBytes += made.addedBytes;

@@ -18,7 +18,7 @@ export interface Work extends BackupTools {
   /** How long each pause took that reached its limit. */
   readonly failedPausesMs: number[];
   /** Says what the cell is doing now. */
-  tell(text: string): void;
+  report(text: string): void;
 }
 
 export interface HomeVolume extends Omit<SetNames, 'volumeId'> {
@@ -39,7 +39,7 @@ export function fillSet<T>({ cell }: Work, set: SetNames, fill: (folder: string)
   });
 }
 
-/** The cell later deletes an incomplete set that stays. */
+/** Tries to remove a set. The cell later deletes an incomplete one that stays. */
 const removeSet = ({ volumes, signal }: BackupCell, id: string): Promise<void> =>
   volumes.folders.remove(id, { signal }).catch(() => undefined);
 
