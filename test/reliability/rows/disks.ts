@@ -1,10 +1,11 @@
 /** Rows 31 and 44: the disk of the leader's host is full, or slow. */
 import { availableParallelism } from 'node:os';
-import type { Client } from '../../../src/client/client.ts';
+import { runShortProgram } from '../../../src/base/short-program.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { servers } from '../hosts/cluster.ts';
 import { must, rig } from '../hosts/rig.ts';
-import { call, type Row, type RowDefinition } from '../row.ts';
+import { storeOptions } from '../hosts/store-watch.ts';
+import type { Row, RowDefinition } from '../row.ts';
 
 const filler = '/var/filler';
 /** Whole blocks are reserved at once, the rest is written. */
@@ -12,15 +13,16 @@ const fill = `: >${filler}; for size in 4096 512 64 8 1; do
   while fallocate -o $(stat -c %s ${filler}) -l "$size"M ${filler} 2>/dev/null; do :; done
 done; dd if=/dev/zero bs=4k oflag=append conv=notrunc of=${filler} 2>/dev/null || true`;
 
-/** etcd has reserved some of its disk: large changes use that up, until it needs more. */
-async function writeMuch(row: Row, client: Client, isOver: () => boolean): Promise<void> {
-  const guid = await row.asks('noise', 0);
-  for (let turn = 0; !isOver(); turn++) {
-    const update = { params: { guid }, body: { annotation: `${'x'.repeat(8_000)}${turn}` } };
-    await Promise.all(
-      Array.from({ length: 8 }, () => client.call('updateLrp', update, call()).catch(() => undefined)),
-    );
-  }
+/**
+ * Uses up the room that etcd has reserved: over 100 MB, which is too much for the API in a busy cluster. The watches of
+ * the row see only the small key, and would take a revision without it for a gap.
+ */
+async function writeMuch(row: Row, server: string, isOver: () => boolean): Promise<void> {
+  const words = [...storeOptions(row.lab.cluster.store, [server]), 'txn'];
+  const input = `\nput /skep-reliability/noise x\nput /noise ${'x'.repeat(500_000)}\n\n\n`;
+  // The write that fills the leader's store fails.
+  while (!isOver())
+    await runShortProgram('etcdctl', words, { input, deadlineMs: 10_000 }).catch(() => undefined);
 }
 
 async function saysFull(row: Row, server: string, host: string): Promise<void> {
@@ -47,7 +49,7 @@ export const diskFull: RowDefinition = {
     await saysFull(row, other, leader);
     row.time('full → another server says so', Date.now() - from, 15_000);
     let hasMoved = false;
-    const writing = writeMuch(row, row.lab.cluster.client(other), () => hasMoved);
+    const writing = writeMuch(row, other, () => hasMoved);
     try {
       await row.newLeader(from, leader, 120_000);
     } finally {
