@@ -22,13 +22,16 @@ const name = 'long.test';
 const publishedPort = 8066;
 const versions = ['--http1.1', '--http2'];
 
-/** `/cgi-bin/work?SECONDS-ID` tells the row that it has arrived, and answers after that time. SIGTERM ends all at once. */
+/**
+ * `/cgi-bin/work?SECONDS-ID` tells the row that it has arrived, and answers after that time. SIGTERM ends all at once.
+ * httpd closes each connection, and must say so. Otherwise a GET may meet one that is closing, and get 502.
+ */
 const program = (ledgerPort: number): string => `mkdir /www/cgi-bin
 cat >/www/cgi-bin/work <<'END'
 #!/bin/sh
 wget -q -O /dev/null http://${clientAddress}:${ledgerPort}/$QUERY_STRING
 sleep \${QUERY_STRING%%-*}
-printf 'Content-Type: text/plain\\r\\nContent-Length: 4\\r\\n\\r\\ndone'
+printf 'Connection: close\\r\\nContent-Type: text/plain\\r\\nContent-Length: 4\\r\\n\\r\\ndone'
 END
 chmod +x /www/cgi-bin/work
 trap exit TERM
