@@ -57,7 +57,7 @@ export class Components {
 
   /** Undefined: the shape stays where it is. */
   #reference(body: Shape, constant: Constant | undefined, dialect: Dialect): Shape | undefined {
-    if (constant?.name === 'stepSchema' && constant.isExported) return this.#steps(dialect);
+    if (constant?.name === 'stepSchema' && constant.file === 'step.ts') return this.#steps(dialect);
     // The tree of steps is the only schema that holds itself.
     if (body.$ref === '#') return { $ref: `${this.#prefix}Step${dialect.suffix}` };
     if (constant === undefined || !(body.properties ?? body.oneOf ?? body.enum)) return undefined;

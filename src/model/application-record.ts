@@ -28,7 +28,7 @@ export const revisionSchema = z.object({
 });
 export type Revision = Readonly<z.infer<typeof revisionSchema>>;
 
-export const stepSchema = z.object({
+export const applyStepSchema = z.object({
   kind: z.enum(['service', 'route']),
   /** The name of the service in the file, or the name of the route. */
   name: z.string(),
@@ -45,7 +45,7 @@ export const stepSchema = z.object({
   /** Why it failed or was skipped. */
   text: z.string().optional(),
 });
-export type Step = Readonly<z.infer<typeof stepSchema>>;
+export type Step = Readonly<z.infer<typeof applyStepSchema>>;
 
 /** The last `up`, `rollback` or `down`. */
 export const applySchema = z.object({
@@ -55,7 +55,7 @@ export const applySchema = z.object({
   at: z.number(),
   by: z.string(),
   /** Services come in the order of their dependencies. */
-  steps: z.array(stepSchema),
+  steps: z.array(applyStepSchema),
   /** `true`: at the end of `down`, its history and its secrets are deleted. */
   forget: z.boolean().optional(),
   /** `true`: its updates keep no snapshots of the volumes. It is removed at the end. */

@@ -4,7 +4,7 @@
  */
 
 import { z } from 'zod';
-import { stepSchema } from './application-record.ts';
+import { applyStepSchema } from './application-record.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema } from './ids.ts';
 import { secretKindSchema, secretNameSchema } from './secret.ts';
 import { drawnIdSchema, volumeNameSchema } from './volume.ts';
@@ -46,17 +46,19 @@ const copiedVolumeSchema = z.object({
 });
 export type CopiedVolume = Readonly<z.infer<typeof copiedVolumeSchema>>;
 
-const rehearsedServiceSchema = stepSchema.pick({ name: true, state: true, since: true, text: true }).extend({
-  /** The LRP of the copy, and the real one. */
-  guid: processGuidSchema,
-  of: processGuidSchema,
-  image: z.string(),
-  /** What counts as success. `running`: it names no health check, but its image may have one. */
-  goal: z.enum(['completed', 'healthy', 'running']),
-  tookMs: z.number().optional(),
-  /** The last lines of a service that has failed. Secrets are hidden. */
-  log: z.array(z.string()).optional(),
-});
+const rehearsedServiceSchema = applyStepSchema
+  .pick({ name: true, state: true, since: true, text: true })
+  .extend({
+    /** The LRP of the copy, and the real one. */
+    guid: processGuidSchema,
+    of: processGuidSchema,
+    image: z.string(),
+    /** What counts as success. `running`: it names no health check, but its image may have one. */
+    goal: z.enum(['completed', 'healthy', 'running']),
+    tookMs: z.number().optional(),
+    /** The last lines of a service that has failed. Secrets are hidden. */
+    log: z.array(z.string()).optional(),
+  });
 export type RehearsedService = Readonly<z.infer<typeof rehearsedServiceSchema>>;
 
 export const rehearsalSchema = z.object({

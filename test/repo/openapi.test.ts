@@ -42,6 +42,31 @@ test('the document has each field of each request', () => {
   expect(found).toEqual(names.map((name) => ({ name, ...requestFields(name) })));
 });
 
+/** The objects that a value may be, or that it holds as a list or a map. */
+function objectsIn(shape: Shape): Shape[] {
+  const { oneOf = [], anyOf = [], allOf = [], items, additionalProperties } = resolve(shape);
+  const inner = [...oneOf, ...anyOf, ...allOf, items, additionalProperties];
+  return [resolve(shape), ...inner.flatMap((one) => (typeof one === 'object' ? objectsIn(one) : []))];
+}
+
+/** The paths of the fields that zod knows, and none of the documented shapes has. */
+function missingFields(known: Shape, documented: readonly Shape[], path: string): string[] {
+  const fields = objectsIn(known).flatMap(({ properties = {} }) => Object.entries(properties));
+  return fields.flatMap(([field, shape]) => {
+    const found = documented.flatMap(objectsIn).flatMap(({ properties }) => properties?.[field] ?? []);
+    return found.length === 0 ? `${path}.${field}` : missingFields(shape, found, `${path}.${field}`);
+  });
+}
+
+test('the document has each field of each answer, at every depth', () => {
+  const missing = names.flatMap((name) => {
+    const known = z.toJSONSchema(routes[name].response, { unrepresentable: 'any' }) as Shape;
+    const documented = operationOf(name).responses[200].content['application/json']?.schema ?? {};
+    return missingFields(known, [documented], name);
+  });
+  expect(missing).toEqual([]);
+});
+
 test('the page has each field of each request', () => {
   const sections = currentPage('docs/reference/http.md').split('\n### ');
   const missing = names.flatMap((name) => {

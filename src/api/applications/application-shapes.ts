@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { actualLrpSchema } from '../../model/actual-lrp.ts';
-import { applySchema, revisionFactsSchema, stepSchema } from '../../model/application-record.ts';
+import { applySchema, applyStepSchema, revisionFactsSchema } from '../../model/application-record.ts';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 import { secretKindSchema } from '../../model/secret.ts';
 import { followViewSchema } from '../follow/follow-shapes.ts';
@@ -106,7 +106,7 @@ export type ApplicationView = z.infer<typeof applicationViewSchema>;
 const servicePlanSchema = z.object({
   name: z.string(),
   guid: processGuidSchema,
-  ...stepSchema.pick({ action: true, isFirst: true }).shape,
+  ...applyStepSchema.pick({ action: true, isFirst: true }).shape,
   /** For a new service: its image and number of instances. */
   differences: z.array(differenceSchema),
   /** Where its instances would go, which would stop, and which would find no place. */
