@@ -112,6 +112,12 @@ async function clean({ lab, prefix }: Row): Promise<void> {
     }
     if (left.length > 0) throw new Error(`${left.length} are left`);
   });
+  // They would be problems of the next rows, and a new channel would get them as alerts.
+  await eventually('its failed tasks are gone', 60_000, async () => {
+    const { rows } = await client.call('listTasks', { query: {} }, call());
+    for (const { guid, failed } of rows)
+      if (failed && guid.startsWith(prefix)) await client.call('deleteTask', { params: { guid } }, call());
+  });
   await eventually('its containers are gone', 60_000, async () => {
     const left = (await lab.engines.running()).filter(({ guid }) => guid.startsWith(prefix));
     if (left.length > 0) throw new Error(`${left.length} are left`);

@@ -69,7 +69,7 @@ export const diskFull: RowDefinition = {
     await row.timeWhole('space again → whole', freedAt, 90_000, 30_000);
     await eventually('nothing is wrong any more', 30_000, async () => {
       const { problemList = [] } = await row.lab.cluster.status(leader);
-      // Crashes and failed tasks of earlier rows stay in the list for a while.
+      // Crashes, and tasks that the full disk has failed, stay in the list for a while.
       const left = problemList.filter(({ code }) => code !== 'task.failed' && code !== 'lrp.unhealthy');
       if (left.length > 0) throw new Error(left.map(({ text }) => text).join('; '));
     });
