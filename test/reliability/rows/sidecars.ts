@@ -33,6 +33,7 @@ const proxied = (version: number): string => `services:
     network_mode: "service:app"
     restart: unless-stopped
     volumes: [./proxy.conf:/etc/nginx/conf.d/default.conf:ro]
+    healthcheck: {test: nc 127.0.0.1 80 </dev/null, interval: 1s}
     depends_on: {app: {condition: service_healthy}}
 `;
 
