@@ -6,7 +6,7 @@ import { hosts, startAgent, stopAgent } from '../hosts/cluster.ts';
 import { imageOf, loadImage } from '../hosts/images.ts';
 import { types } from '../hosts/operator.ts';
 import { addressOf, must, rootOf, shell, spots } from '../hosts/rig.ts';
-import type { Row, RowDefinition } from '../row.ts';
+import { call, type Row, type RowDefinition } from '../row.ts';
 import { playSteps } from './services.ts';
 
 const port = 8092;
@@ -80,6 +80,22 @@ function writer(row: Row, application: string, services: readonly string[]) {
 const answerAt = async (at: number): Promise<string> =>
   (await shell('client', `curl -si -m 10 http://${addressOf('h2')}:${at}/`)).stdout;
 
+/** Waits for the new agent. The presence of the old one lasts some seconds, so the cluster seems whole at once. */
+async function restartAgent(row: Row, host: string, meanwhile = 'true'): Promise<void> {
+  const bootId = async (): Promise<string> => {
+    const cell = await row.lab.cluster.client('h1').call('getCell', { params: { id: host } }, call());
+    return cell.presence.bootId;
+  };
+  const old = await bootId();
+  await stopAgent(host);
+  await must(host, meanwhile);
+  await startAgent(host);
+  await eventually(`h1 knows the new agent of ${host}`, 60_000, async () => {
+    if ((await bootId()) === old) throw new Error('not yet');
+  });
+  await row.lab.cluster.whole();
+}
+
 async function proxy(row: Row): Promise<void> {
   const application = `${row.prefix}-web`;
   const up = writer(row, application, ['app']);
@@ -94,13 +110,7 @@ async function proxy(row: Row): Promise<void> {
     'update of the proxy': () => up({ 'proxy.conf': proxyConf('second') }),
     'restart of the agents of the instances': async () => {
       const before = await row.instances(`${application}_app`);
-      for (const { cellId = '' } of before) {
-        await stopAgent(cellId);
-        await startAgent(cellId);
-        // Its old presence lasts some seconds, so only an answer shows that the new agent is there.
-        await eventually(`${vpnHost} answers`, 60_000, () => must('h1', 'skep top'));
-        await row.lab.cluster.whole();
-      }
+      for (const { cellId = '' } of before) await restartAgent(row, cellId);
     },
     restart: async () => void (await types(row, `skep restart ${application}_app`)),
   };
@@ -116,12 +126,7 @@ async function proxy(row: Row): Promise<void> {
 async function vpn(row: Row): Promise<void> {
   const application = `${row.prefix}-vpn`;
   const file = '/etc/skep/agent.yaml';
-  const restartWith = async (script: string): Promise<void> => {
-    await stopAgent(vpnHost);
-    await must(vpnHost, script);
-    await startAgent(vpnHost);
-    await row.lab.cluster.whole();
-  };
+  const restartWith = (script: string) => restartAgent(row, vpnHost, script);
   const settings = 'cell: {allowCapabilities: [NET_ADMIN], devices: [{name: tun, path: /dev/net/tun}]}';
   await restartWith(
     `mkdir -p /dev/net; [ -e /dev/net/tun ] || mknod /dev/net/tun c 10 200; cp ${file} ${file}.old; echo '${settings}' >> ${file}`,
