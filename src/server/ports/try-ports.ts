@@ -23,7 +23,22 @@ const deadlineMs = 6_000;
 /** The kernel counts ages in ticks. */
 const tickMs = 20;
 
-async function tryAll(asking: Asking, needed: readonly NeededPort[], signal: AbortSignal): Promise<Tries> {
+/** A port counts as closed only when it fails twice. A busy host may lose packets, or its notes when it reloads its rules. */
+export async function tryTwice(
+  asking: Asking,
+  needed: readonly NeededPort[],
+  signal: AbortSignal,
+): Promise<Tries> {
+  const first = await tryOnce(asking, needed, signal);
+  const open = first.tried.filter(({ problem }) => problem === '');
+  const failed = first.tried.filter(({ problem }) => problem !== '');
+  const second = await tryOnce(asking, failed, signal);
+
+  const silent = new Map([...first.silent, ...second.silent].map((one) => [one.cellId, one]));
+  return { tried: [...open, ...second.tried], silent: [...silent.values()] };
+}
+
+async function tryOnce(asking: Asking, needed: readonly NeededPort[], signal: AbortSignal): Promise<Tries> {
   const startedAt = asking.clock.monotonic();
   const questions = [...Map.groupBy(needed, ({ from }) => from.cellId)].map(([cellId, ports]) => ({
     cellId,
@@ -64,7 +79,7 @@ export async function tryRoute(
   signal: AbortSignal,
 ): Promise<TraceStep[]> {
   const { state } = context.replica;
-  return portSteps(await tryAll(context, routePorts(state, tryingCells(state), [route]), signal));
+  return portSteps(await tryTwice(context, routePorts(state, tryingCells(state), [route]), signal));
 }
 
 const tryPorts: Handler<'tryPorts'> = async (context, _input, { signal }) => {
@@ -78,7 +93,7 @@ const tryPorts: Handler<'tryPorts'> = async (context, _input, { signal }) => {
     ...routePorts(state, cells, routes),
   ];
   const port = splitPort(state.servers.get(context.server)?.value.apiAddress ?? '')?.port ?? 7_400;
-  const checks = portChecks(await tryAll(context, needed, signal), { name: context.server, port });
+  const checks = portChecks(await tryTwice(context, needed, signal), { name: context.server, port });
   if (cells.length === hostsMax && state.cells.size > hostsMax)
     checks.push(check('ports.more', 'unknown', `only ${hostsMax} of ${state.cells.size} hosts were tried`));
   return { checks };
