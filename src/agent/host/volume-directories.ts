@@ -221,7 +221,7 @@ class DiskFolders implements VolumeDirectories {
     const { status, stderr } = await runProgram(program, args, options).finally(() => timer.cancel());
     if (status === 0 || isEnough(output)) return output;
 
-    const reason = stderr.trim().split('\n').at(-1) || `${program} ended with status ${status}`;
+    const reason = stderr.trim().split('\n').at(-1) || `${program} exited with status ${status}`;
     throw new SkepError(faultOf(stderr), reason.slice(0, 500));
   }
 
