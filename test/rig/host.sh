@@ -231,6 +231,8 @@ power_off() {
   local pid supervisor
   touch "$(dir_of "$1")/stop"
   supervisor=$(supervisor_of "$1")
+  # For rows that time a loss. On a busy machine this script needs a second to get here.
+  echo "$EPOCHREALTIME" >"$(dir_of "$1")/cut-at"
   [ -z "$supervisor" ] || on_switch link set "$(port_of "$1")" down 2>/dev/null
   thaw_host "$1"
   if pid=$(pid_of "$1"); then

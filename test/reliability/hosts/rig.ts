@@ -1,4 +1,5 @@
 /** The hosts of a run. Used by everything in this folder. */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkout } from '../../kit/install/install.ts';
 import { rigOf } from '../../kit/rig.ts';
@@ -32,3 +33,10 @@ export const spots = spotsOf(usualRig);
 /** Where the run itself is. */
 export const clientAddress = addressOf('client');
 export const clientNetwork = usualRig.networkOf('client');
+
+/** When the rig began to cut the power of a host, in ms since 1970. */
+export function powerCutAt(host: string): number {
+  const seconds = readFileSync(join(rigDirectory, 'hosts', host, 'cut-at'), 'utf8');
+  // Some locales write a comma.
+  return Math.floor(Number(seconds.replace(',', '.')) * 1_000);
+}

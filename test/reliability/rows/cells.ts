@@ -1,7 +1,7 @@
 /** Rows 10 to 13, 22 and 28: hosts that run containers are lost, cut off, or come back. */
 
 import { signalAgent, startAgent } from '../hosts/cluster.ts';
-import { rig, shell } from '../hosts/rig.ts';
+import { powerCutAt, rig, shell } from '../hosts/rig.ts';
 import type { Row, RowDefinition } from '../row.ts';
 
 interface Claim {
@@ -71,9 +71,8 @@ export const cellLost: RowDefinition = {
   async play(row) {
     const steady = await row.runs('steady', 20);
     const had = await countOn(row, steady, 'h5');
-    const from = Date.now();
     const start = await row.cutPower('h5');
-    await measuresLoss(row, steady, 'h5', from, had);
+    await measuresLoss(row, steady, 'h5', powerCutAt('h5'), had);
     await start();
     await row.lab.cluster.whole();
   },
