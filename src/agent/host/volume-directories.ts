@@ -25,7 +25,7 @@ const pausePrefix = '.paused-';
 const adoptedMark = (path: string, id: string): string => join(dirname(path), `skep-set-${id}`);
 const xfs = 0x58465342;
 const btrfs = 0x9123683e;
-/** For one run of cp, du, rm or sync. They show no progress, and a slow disk copies a terabyte in that time. */
+/** Limits one run of cp, du, rm or sync. They show no progress, so this must suffice for a terabyte on a slow disk. */
 export const treeDeadlineMs = 12 * 3_600_000;
 
 interface Call {

@@ -23,7 +23,10 @@ const deadlineMs = 6_000;
 /** The kernel counts ages in ticks. */
 const tickMs = 20;
 
-/** A port counts as closed only when it fails twice. A busy host may lose packets, or its notes when it reloads its rules. */
+/**
+ * Tries all ports, and then again those that have failed. A busy host may lose packets. It also forgets which packets
+ * have arrived when it reloads its rules.
+ */
 export async function tryTwice(
   asking: Asking,
   needed: readonly NeededPort[],

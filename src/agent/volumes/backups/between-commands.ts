@@ -58,7 +58,7 @@ async function runCommand(work: Work, ask: Ask, when: 'before' | 'after', signal
   throw new SkepError('Unavailable', `status ${status ?? 'unknown'}${lastLines && `: ${lastLines}`}`);
 }
 
-/** Asks the watchdog to run the command after the backup if the agent dies. The result takes that back. */
+/** Asks the watchdog to run the command after the backup if the agent dies. Returns the function that cancels this. */
 async function armAfter({ cell, signal }: Work, ask: Ask): Promise<(() => void) | undefined> {
   const command = ask.commands?.after;
   const id = command && (await findContainer(cell, ask, signal));

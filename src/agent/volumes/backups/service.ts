@@ -71,9 +71,10 @@ export class BackupService implements StreamService<BackupAsk> {
     }
   }
 
-  /** Sends what the cell is doing, at each change and as a heartbeat. The result sets that text. */
+  /** Sends what the cell is doing, at each change and as a heartbeat. Returns the function that sets it. */
   #reportProgress(socket: Socket, until: AbortSignal): Work['report'] {
     let doing = 'is queued';
+    // A socket that has closed also aborts the work, so a failed report needs no answer.
     const send = () => socket.send(packFrame('stderr', Buffer.from(doing))).catch(() => undefined);
     void (async () => {
       while (await pause(this.#cell.clock, heartbeatMs, until)) await send();
