@@ -6,6 +6,7 @@ import type { AlertMessage } from '../../src/api/alerts/alert-message.ts';
 import { routes } from '../../src/api/endpoints.ts';
 import { intBetween, type Rng } from '../../src/base/core/rng.ts';
 import type { AlertSender } from '../../src/server/alerts/channels/sender.ts';
+import { roomBeside } from '../../src/server/alerts/core/decide.ts';
 import { type Incident, incidentsOf } from '../../src/server/alerts/incidents/incidents.ts';
 import { alertStateIn, alertStateKey, channelKey } from '../../src/server/alerts/records.ts';
 import { operations } from '../../src/server/http/operations.ts';
@@ -165,10 +166,14 @@ export class SimAlerts {
       this.#lasted.add(key);
       world.log.add('alert', `is owed: ${key}`);
     };
-    this.#readStore();
-    for (const { key, severity, afterMs, covers } of this.#incidents() ?? []) {
+    const alerts = this.#readStore();
+    const takeRoom = roomBeside(alerts);
+    for (const incident of this.#incidents() ?? []) {
+      const { key, severity, afterMs, covers } = incident;
       for (const effect of covers) this.#coveredAt.set(effect, now);
       if (now - (this.#coveredAt.get(key) ?? 0) < coverMs) continue;
+      const isStored = alerts.some((alert) => alert.key === key);
+      if (!isStored && !takeRoom(incident)) continue;
       lasts(key, `${severity} ${store.get(leaderKey)?.revision}`, afterMs + slackMs);
     }
     for (const { name, running, alertCopy } of servers) {

@@ -15,7 +15,7 @@ import { channelsMax } from '../../../src/model/alert.ts';
 import { defaults } from '../../../src/model/defaults.ts';
 import { sinksMax } from '../../../src/model/sink.ts';
 import { sendDeadlineMs } from '../../../src/server/alerts/channels/sender.ts';
-import { calmGrowth, keptMs } from '../../../src/server/alerts/core/decide.ts';
+import { calmGrowth, firingMax, keptMs } from '../../../src/server/alerts/core/decide.ts';
 import { calmMaxMs, calmMinMs } from '../../../src/server/alerts/core/history.ts';
 import { burstMax, refillMs, reservedForErrors } from '../../../src/server/alerts/core/messages.ts';
 import { defaultAfterMs, patienceMs } from '../../../src/server/alerts/incidents/policy.ts';
@@ -52,6 +52,7 @@ export const watchingTopics: readonly Topic[] = [
         `${calmGrowth} times as long as before, up to ${time(calmMaxMs)}`,
       ],
       ['a new leader counts again, and ends nothing for', time(warmUpMs)],
+      ['errors, warnings or events at one time. More wait, except the first of each code', count(firingMax)],
       ['messages that a channel gets', `${burstMax} at once, then one in ${time(refillMs)}`],
       ['of the first ones, those kept for new errors', count(reservedForErrors)],
       ['one send may take', time(sendDeadlineMs)],

@@ -261,3 +261,13 @@ test('notices that stay for weeks crowd out no event', () => {
   const play = new Play().for(30, ...notices).for(30, ...notices, incident('job', { isEvent: true }));
   expect(play.got['all']?.at(-1)).toBe('error job');
 });
+
+test('many warnings of one code crowd out no warning of another', () => {
+  const callbacks = Array.from({ length: firingMax + 5 }, (_, n) =>
+    incident(`t${n}`, { code: 'task.callback', severity: 'warning' }),
+  );
+  const web = incident('web', { severity: 'warning' });
+  const play = new Play().for(30, ...callbacks).for(60, ...callbacks, web);
+  expect(play.got['all']?.at(-1)).toBe('warning web');
+  expect(play.state.alerts).toHaveLength(firingMax + 1);
+});

@@ -174,6 +174,23 @@ function isKept({ key, isOver, channels }: Alert, history: History): boolean {
 const groupOf = ({ code, isEvent, severity }: Alert | Observed) =>
   kindOfCode(code)?.isNotice ? 'notice' : isEvent ? 'event' : severity;
 
+/**
+ * Returns a function that takes room for one more alert, and says whether there was any. The first of a code always
+ * fits: a hundred failed callbacks last for a day, and must not hide a full disk.
+ */
+export function roomBeside(alerts: readonly Alert[]): (one: Alert | Observed) => boolean {
+  const room = { error: firingMax, warning: firingMax, event: firingMax, notice: firingMax };
+  const codes = new Set<string>();
+  const take = (one: Alert | Observed): boolean => {
+    const code = `${groupOf(one)} ${one.code}`;
+    const isFirst = !codes.has(code);
+    codes.add(code);
+    return room[groupOf(one)]-- > 0 || isFirst;
+  };
+  for (const alert of alerts) if (!alert.isOver) take(alert);
+  return take;
+}
+
 /** An alert of a backup may have ended since. If it still counted as sent, it would swallow the next outage. */
 function trusted(alerts: readonly Alert[], history: History): readonly Alert[] {
   const isJustRestored = [...history].some(
@@ -192,11 +209,10 @@ export function decide(state: AlertState, situation: Situation, rng: Rng): Alert
     return track === undefined ? alert : (followed(alert, track, situation, others, rng) ?? []);
   });
   const known = new Set(alerts.map(({ key }) => key));
-  const room = { error: firingMax, warning: firingMax, event: firingMax, notice: firingMax };
-  for (const alert of alerts) if (!alert.isOver) room[groupOf(alert)] -= 1;
+  const takeRoom = roomBeside(alerts);
   for (const [key, track] of history) {
     const incident = known.has(key) || covered.has(key) ? undefined : lasting(track);
-    if (incident !== undefined && room[groupOf(incident)]-- > 0) alerts.push(raised(incident, track, rng));
+    if (incident !== undefined && takeRoom(incident)) alerts.push(raised(incident, track, rng));
   }
   const kept = alerts.map((alert) => addressed(alert, situation)).filter((alert) => isKept(alert, history));
   const dropped = new Set(kept.filter(({ isOver }) => isOver).slice(0, -overMax));
