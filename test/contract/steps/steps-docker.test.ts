@@ -183,9 +183,7 @@ longTest('a missing program, directory or user fails its step with the reason', 
     'its URL has ${NOPE}, but no secret has that reference: add --secret NAME,ref=NOPE',
   );
   expect(await reasonOf('folder', { kind: 'upload', from: '/tmp', to })).toMatch('/tmp is a directory');
-  expect(await reasonOf('file', { kind: 'upload', from: '/no', to })).toMatch(
-    /payload: there is no file \/no/,
-  );
+  expect(await reasonOf('file', { kind: 'upload', from: '/no', to })).toMatch('there is no file /no;');
 });
 
 longTest(

@@ -26,9 +26,8 @@ import { type InstallerSpy, shellReleases, spyOnInstaller } from '../../kit/inst
 import { longTest } from '../../kit/long-run.ts';
 import { because, noRoot } from '../../kit/skips.ts';
 
-const onBare = [1, 2, 4, 5, 6, 7, 8];
-/** The command is the same in both releases. */
-const onOld = [1, 2, 4, 5, 7, 8];
+/** The steps that do anything, on a bare host and in an upgrade. */
+const steps = [1, 2, 4, 5, 6, 7, 8];
 const isWhole = process.env['SKEP_FAULTS'] === 'all';
 
 let folder: string;
@@ -104,10 +103,9 @@ function tree(): string[] {
 
 /**
  * Where a run is killed: deeds of the run before, counted from 1.
- * @param steps those in which that run did anything
- * @param share which of them are this test's, unless all are
+ * @param share the steps that are this test's, unless all are
  */
-function points(steps: readonly number[], share: readonly number[]): number[] {
+function points(share: readonly number[]): number[] {
   const done = watched.done();
   // 0 is before the first step. Step 2 asks for Docker only, and 3 has nothing to do: the release brings an etcd.
   expect([...new Set(done.map(({ step }) => step))]).toEqual([0, ...steps]);
@@ -170,7 +168,7 @@ describe.skipIf(because(noRoot))('install.sh killed with kill -9', { timeout: de
 
   it('on a bare host: the next run sets up the same as one that nobody disturbed', async () => {
     await installed(files.old);
-    const [whole, kills] = [tree(), points(onBare, [1, 5, 8])];
+    const [whole, kills] = [tree(), points([1, 5, 8])];
     await removed();
     for (const at of kills) {
       expect((await install(files.old, at)).code, `killed at ${at}`).toBe(null);
@@ -184,7 +182,7 @@ describe.skipIf(because(noRoot))('install.sh killed with kill -9', { timeout: de
 
   longTest('on a bare host, and the next run fails: nothing is left, or what answers already', async () => {
     await installed(files.old);
-    const [kills, { link }] = [points(onBare, [4, 6, 7]), inUse()];
+    const [kills, { link }] = [points([4, 6, 7]), inUse()];
     await removed();
     for (const at of kills) {
       await install(files.old, at);
@@ -204,7 +202,7 @@ describe.skipIf(because(noRoot))('install.sh killed with kill -9', { timeout: de
   longTest('on a host with a release: that one runs on, and the next run upgrades it', async () => {
     await installed(files.old);
     await installed(files.next);
-    const [whole, kills] = [tree(), points(onOld, [2, 4, 7])];
+    const [whole, kills] = [tree(), points([2, 4, 6, 7])];
     for (const at of kills) {
       await removed();
       await installed(files.old);
@@ -227,7 +225,7 @@ describe.skipIf(because(noRoot))('install.sh killed with kill -9', { timeout: de
       await installed(files.old);
       const [before, whole] = [inUse(), tree()];
       await installed(files.next);
-      const [kills, after] = [points(onOld, [5, 8]), inUse()];
+      const [kills, after] = [points([5, 8]), inUse()];
       await removed();
       await installed(files.old);
       for (const at of kills) {
