@@ -46,7 +46,9 @@ export class Components {
   #shareOne(shape: Shape, dialect: Dialect): Shape {
     const { constant, description, default: byDefault, shortForm } = shape;
     const body = dialect.adapt(without(shape, 'constant', 'description', 'default', 'shortForm'));
-    const shared = this.#reference(body, constant, dialect) ?? body;
+    // The description of a field replaces that of its type.
+    const own = description === undefined ? body : without(body, 'description');
+    const shared = this.#reference(own, constant, dialect) ?? own;
     const isRepeated = shared.$ref !== undefined && description === constant?.comment;
     return {
       ...(description !== undefined && !isRepeated && { description }),

@@ -37,7 +37,7 @@ JSON over TLS on port 7400, and without TLS on \`/run/skep/skep.sock\`. This pag
 
 ## Call it with curl
 
-On a server, as root or in the group \`skep\`, prove your user with a file. The ticket then lasts 12 hours, or until the agent restarts.
+On a server, as root or in the group \`skep\`, prove your user with a file. The ticket then lasts 12 hours, or until the agent restarts. The example needs the packages \`curl\` and \`jq\`.
 
 \`\`\`sh
 api() { curl -sS --unix-socket /run/skep/skep.sock -H "${ticketHeader}: $ticket" "$@"; }
@@ -78,7 +78,7 @@ ${table(['kind', 'right'], streams)}
 
 ## Errors
 
-An error is \`{"error": {"code", "message", "field"?, "hint"?, "violations"?}}\`. Each violation is a \`field\` and a \`message\`.
+An error is \`{"error": {"code", "message", "field"?, "hint"?, "violations"?}}\`. Each violation is a \`field\` and a \`message\`. A method that a path does not have gets \`InvalidRequest\` with the status 405.
 
 ${table(['code', 'status', 'may work when tried again'], errors)}
 

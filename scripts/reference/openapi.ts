@@ -100,11 +100,31 @@ function withNumberFormat(shape: Shape): Shape {
   return shape.type === 'number' ? { ...shape, format: 'double' } : shape;
 }
 
+/** Generated clients try the first constant of a union, and then give up. So such a union becomes one type. */
+function withoutConstants(shape: Shape): Shape {
+  const { anyOf = [], ...rest } = shape;
+  const values = anyOf.flatMap((one) => one.const ?? []);
+  const [other, ...more] = anyOf.filter((one) => one.const === undefined);
+  if (values.length === 0) return shape;
+  if (other === undefined && values.every(Number.isInteger))
+    return { ...rest, type: 'integer', enum: values };
+  if (other?.type !== 'string' || more.length > 0) return shape;
+  const exact = values.map((value) => `^${String(value).replace(/[$()*+.?[\\\]^{|}]/g, '\\$&')}$`);
+  return {
+    ...other,
+    ...rest,
+    ...(other.description && { description: `${other.description} Or \`${values.join('`, `')}\`.` }),
+    ...(other.pattern && { pattern: [...exact, other.pattern].join('|') }),
+  };
+}
+
+const forGenerators = (shape: Shape): Shape => withNumberFormat(withoutConstants(shape));
+
 /** The server refuses a field that it does not know, also where the schema would only drop it. */
 const requests: Dialect = {
   io: 'input',
   suffix: 'Input',
-  adapt: (shape) => withNumberFormat(shape.properties ? { additionalProperties: false, ...shape } : shape),
+  adapt: (shape) => forGenerators(shape.properties ? { additionalProperties: false, ...shape } : shape),
 };
 
 const limits = 'minimum exclusiveMinimum maximum minLength maxLength pattern maxItems propertyNames format';
@@ -116,7 +136,7 @@ const answers: Dialect = {
   adapt(shape) {
     const loose = without(shape, ...(limits.split(' ') as (keyof Shape)[]));
     const open = shape.additionalProperties === false ? without(loose, 'additionalProperties') : loose;
-    return withNumberFormat(withHiddenValues(open));
+    return forGenerators(withHiddenValues(open));
   },
 };
 

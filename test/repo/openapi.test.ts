@@ -119,6 +119,11 @@ test('it has nothing that only JavaScript or the generator understands', () => {
   expect(text.match(/\\\\[pP]\{|\\\\0|"prefixItems"|"constant"|"shortForm"|"\$defs"/g)).toBeNull();
 });
 
+test('no union has a constant beside another text or number, because generated clients fail on that', () => {
+  const unions = text.match(/"anyOf":\[[^\]]*"type":"(string|number|integer)","const"[^\]]*\]/g) ?? [];
+  expect(unions.filter((union) => !union.endsWith('{"type":"null"}]'))).toEqual([]);
+});
+
 describe('a validator agrees with the server', () => {
   const ajv = new Ajv2020({ strict: false, validateFormats: false });
   const validate = ajv.compile({ ...bodyOf('desireLrp'), components: { schemas } });
@@ -130,6 +135,9 @@ describe('a validator agrees with the server', () => {
     [true, { setup: { kind: 'serial', actions: [{ kind: 'try', action: download }] } }],
     [true, { setup: { ...download, checksum: `MD5:${'A'.repeat(32)}` } }],
     [true, { secrets: [{ name: 'key', path: '/run/clé' }] }],
+    [true, { mounts: [{ kind: 'host', source: '/', path: '/host', readOnly: true }] }],
+    [true, { mounts: [{ kind: 'host', source: '/srv', path: '/data' }] }],
+    [false, { mounts: [{ kind: 'host', source: 'srv', path: '/data' }] }],
     [false, { secrets: [{ name: 'key', path: '/run/a\nb' }] }],
     [false, { setup: { kind: 'serial', actions: [{ kind: 'try', action: { kind: 'walk' } }] } }],
     [false, { instances: -1 }],

@@ -18,7 +18,7 @@ export const openApiRow: Playable = {
   fault:
     'openapi-python-client makes a client from [the OpenAPI document](reference/http.md#generate-a-client), and schemathesis sends generated requests to every route',
   outcome:
-    'the client runs, scales and removes an LRP. No answer has the status 500, or is outside the document',
+    'the client runs, scales and removes an LRP, and reads every route. No answer has the status 500, or is outside the document',
   packages: ['python3-venv'],
   play: playOpenApi,
 };
@@ -84,7 +84,16 @@ function useGeneratedClient(notes: Notes, runTool: RunTool, url: string): void {
     notes.holds(`the client ${step} an LRP`, output.split('\n').includes(step), output);
 }
 
-/** The things that hooks.py names. */
+function readEveryRoute(notes: Notes, runTool: RunTool, url: string): void {
+  const { output } = runTool('python', [join(here, 'read_all.py'), url]);
+  notes.holds(
+    'the client reads the answer of every GET route',
+    /^\d\d+ answers read\n$/.test(output),
+    output,
+  );
+}
+
+/** The things that hooks.py and read_all.py name. */
 async function fill(cluster: NetworkHosts): Promise<void> {
   const root = cluster.rig.rootOf('h1') ?? '';
   const service = { image: testImage, command: ['sleep', '100000'], restart: 'always', mem_limit: '16m' };
@@ -116,6 +125,7 @@ async function playOpenApi(notes: Notes, seed: number): Promise<void> {
     if (fetched.status !== 0) throw new Error(`the server sends no document: ${fetched.output}`);
     useGeneratedClient(notes, runTool, url);
     await fill(cluster);
+    readEveryRoute(notes, runTool, url);
     const document = readFileSync(join(directory, 'openapi.json'), 'utf8');
     sendGeneratedRequests(notes, { url, directory, document, runTool }, seed);
   } finally {
