@@ -6,11 +6,11 @@
 import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { routes } from '../../api/endpoints.ts';
-import { socketPaths } from '../../api/paths.ts';
+import { requestIdHeader, socketPaths } from '../../api/paths.ts';
 import { messageOf, SkepError, stackOf } from '../../base/core/errors.ts';
 import type { ApiOptions } from './options.ts';
 import type { RefusalLog } from './refusal-log.ts';
-import { requestIdOf } from './request-id.ts';
+import { idForRefusal, requestIdOf } from './request-id.ts';
 
 /** Every body is read as JSON in UTF-8, whatever its content type says. */
 export function parseBodies(app: FastifyInstance): void {
@@ -58,15 +58,9 @@ export function errorAnswers(
   const refuse: ErrorAnswers['refuse'] = ({ raw }, reply, error, status = error.status) => {
     const { actor, address } = identify(raw);
     const what = `${raw.method} ${raw.url}`;
-    refusals.note({
-      code: error.code,
-      from: address,
-      actor,
-      what,
-      reason: error.message,
-      requestId: requestIdOf(raw),
-    });
-    return reply.code(status).send({ error: error.toBody() });
+    const requestId = idForRefusal(raw);
+    refusals.note({ code: error.code, from: address, actor, what, reason: error.message, requestId });
+    return reply.code(status).header(requestIdHeader, requestId).send({ error: error.toBody() });
   };
   return {
     refuse,

@@ -36,6 +36,11 @@ test('every answer has an id: that of the client, or a new one', async () => {
   const idOf = async (headers = {}) => (await get(headers)).headers.get('skep-request-id');
   expect(await idOf({ 'skep-request-id': 'ci:7.a_b' })).toBe('ci:7.a_b');
   expect(new Set([await idOf(), await idOf(), null]).size).toBe(3);
+  expect(await idOf({ 'skep-request-id': 'a b' })).toMatch(/^\w{16}$/);
+  const broken = await fetch(`http://${fixture.api.listening.address}/v1/lrps/%ff`, {
+    headers: { 'skep-request-id': 'ci-8' },
+  });
+  expect([broken.status, broken.headers.get('skep-request-id')]).toEqual([400, 'ci-8']);
 });
 
 test.each(['a b', '-a', 'a"b', 'ä', 'x'.repeat(65)])(

@@ -8,15 +8,23 @@ import type { ApiOptions } from './options.ts';
 
 const ids = new WeakMap<IncomingMessage, string>();
 
+const newId = (): string => randomBytes(8).toString('hex');
+
 /** Takes the id of the client, or makes one. Throws `InvalidRequest` for one that may not go into a log. */
 export function assignRequestId(request: IncomingMessage): string {
   const given = request.headers[requestIdHeader];
-  const id =
-    given === undefined
-      ? randomBytes(8).toString('hex')
-      : checkedRequestId(String(given), `the header ${requestIdHeader}`);
+  const id = given === undefined ? newId() : checkedRequestId(String(given), `the header ${requestIdHeader}`);
   ids.set(request, id);
   return id;
+}
+
+/** A request with a broken path or a wrong id is refused before it has one. */
+export function idForRefusal(request: IncomingMessage): string {
+  try {
+    return ids.get(request) ?? assignRequestId(request);
+  } catch {
+    return newId();
+  }
 }
 
 /** Undefined when it was refused before it had one. */
