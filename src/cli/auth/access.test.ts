@@ -1,5 +1,5 @@
 /** The verbs about access, against a server with TLS: users, contexts, tokens, certificates, audit. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type AccessCluster, accessCluster, contextsIn } from '../../../test/kit/access-cluster.ts';
 import { because, noRoot } from '../../../test/kit/skips.ts';
 import { addressOf } from '../cli.ts';
@@ -26,6 +26,17 @@ test.skipIf(because(noRoot))('a user is added, takes the file, and is who the ce
     code: 8,
     err: expect.stringContaining('alice (viewer) may not'),
   });
+});
+
+test.skipIf(because(noRoot))('a user whose file cannot be written does not stay', async () => {
+  const { skep, written } = await accessCluster();
+  const add = () => skep(['user', 'add', 'carl', '--role', 'admin', '--file', '/nope/carl.json'], true);
+  vi.spyOn(written as Map<string, string>, 'set').mockImplementationOnce(() => {
+    throw new Error('ENOSPC: no space left on device');
+  });
+  expect(await add()).toMatchObject({ code: 2, err: expect.stringMatching(/no space left.*revoked carl/s) });
+  expect((await skep(['user', 'ls', '-o', 'name'], true)).out).toBe('');
+  expect(await add()).toMatchObject({ code: 0 });
 });
 
 test.skipIf(because(noRoot))('the flag wins over the variable, and that over what was chosen', async () => {

@@ -1,6 +1,6 @@
 /** `skep user`: adds, lists and revokes people, each with a certificate of their own. */
 import { Command } from 'commander';
-import { SkepError } from '../../base/core/errors.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type UserRole, userRoles } from '../../model/identity.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
@@ -121,9 +121,24 @@ async function add(cli: Cli, name: string, flags: AddFlags): Promise<undefined> 
     );
     return undefined;
   }
-  io.writeSecret(file, contextText({ ...context, learned: answer.servers }));
+  await saveOrRevoke(cli, file, { ...context, learned: answer.servers });
   cli.note(`${file} gives ${name} access ${until(ttlMs)}. The user types: skep ctx add ${file}`);
   return undefined;
+}
+
+/** The file has the only copy of the key. Without it the user would only block the name. */
+async function saveOrRevoke({ client, io, signal }: Cli, file: string, context: Context): Promise<void> {
+  const name = context.user;
+  try {
+    io.writeSecret(file, contextText(context));
+  } catch (cause) {
+    const hint = await client.call('revokeUser', { params: { name } }, { signal }).then(
+      () => `Skep has revoked ${name} again. Repeat the command with another --file`,
+      () => `type skep user revoke ${name}, and repeat the command with another --file`,
+    );
+    const message = `cannot write ${file}: ${messageOf(cause)}`;
+    throw new SkepError('InvalidRequest', message, { field: '--file', hint, cause });
+  }
 }
 
 const until = (ttlMs: number | undefined): string =>
