@@ -215,9 +215,16 @@ export function refuseIssue(spot: Spot, issue: z.core.$ZodIssue): void {
     for (const inner of meant) refuseIssue(spot.at(...(inner.path as Path)), inner);
     return;
   }
-  if (issue.code !== 'unrecognized_keys') return spot.refuse(`It ${issue.message}.`);
+  if (issue.code !== 'unrecognized_keys') return spot.refuse(`It ${rulesOf(issue).join(', or it ')}.`);
   for (const key of issue.keys)
     spot.at(key).refuse('Skep does not know this key here. docs/compose.md lists the keys of x-skep.');
+}
+
+/** A value that fits none of several forms breaks one rule of each. */
+function rulesOf(issue: z.core.$ZodIssue): string[] {
+  const broken = issue.code === 'invalid_union' ? issue.errors.flat() : [];
+  const isOfValue = broken.length > 0 && broken.every(({ path }) => path.length === 0);
+  return [...new Set((isOfValue ? broken : [issue]).map(({ message }) => message))];
 }
 
 /** A variable always gives text, also in `port: ${PORT}`. */

@@ -2,6 +2,7 @@
  * What happens to each key of the Compose specification. A test compares this table with the schema. `*` stands for a
  * name, lists have no step of their own, and a row counts for everything below its key too.
  */
+import { nearest } from '../../base/core/words.ts';
 import type { Finding } from '../read/finding.ts';
 import { type Earlier } from './directory-names.ts';
 import type { Job } from './job.ts';
@@ -273,6 +274,8 @@ export const keyTable: ReadonlyMap<string, 'read' | 'translated' | Row> = new Ma
 ]);
 
 const hasExtension = /^((services|volumes|secrets|configs)\.\*\.)?x-skep$/;
+const isMistyped = (key: string): boolean =>
+  key !== 'x-skep' && nearest(key.slice(2), ['skep']) !== undefined;
 const holdsNames = /^(services|networks|volumes|secrets|configs|services\.\*\.(depends_on|networks))$/;
 
 /** Says what happens instead of each key that Skep does not honour. */
@@ -290,6 +293,8 @@ export function reportKeys({ project, top }: Job, { mesh }: Earlier): void {
         top
           .at(...path)
           .refuse('Skep reads x-skep only at the top, and in a service, a volume, a secret or a config.');
+      else if (isMistyped(String(path.at(-1))))
+        top.at(...path).warn('Skep ignores this key. Did you mean "x-skep"?');
       return false;
     }
     const verdict = keyTable.get(key);

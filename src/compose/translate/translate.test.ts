@@ -188,6 +188,12 @@ test.each([
     '',
     '2 refused services.a.x-skep.autoscale: It must not have min above max',
   ],
+  ['x-skpe: {priority: 1}', '', '2 warning services.a.x-skpe: Skep ignores this key. Did you mean "x-skep"?'],
+  [
+    'volumes: [d:/d]',
+    'volumes: {d: {x-skep: {standby: true}}}',
+    'standby: It must be an object, or it must be false.',
+  ],
   ['x-skep: {rotes: []}', '', '2 refused services.a.x-skep.rotes: Skep does not know this key'],
   ['x-skep: {lrp: {memoryMb: x}}', '', '2 refused services.a.x-skep.lrp.memoryMb'],
   [
