@@ -190,6 +190,11 @@ test.each([
   expect(open(line).screen()).toContain(text);
 });
 
+test.each(['S', 'a', 'F'])('a viewer learns at once that the key %s needs the role console', (key) => {
+  const ui = open(`|enter j ${key}`, { start: { roles: ['viewer'] } });
+  expect(ui.screen()).toContain('your user (viewer) may not do this');
+});
+
 test('a viewer reads why the server refuses', () => {
   const ui = open('|e', {}, {});
   ui.reply({ error: { code: 'Unauthorized', message: 'vera may only look', hint: 'ask an operator' } });

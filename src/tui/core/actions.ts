@@ -266,6 +266,7 @@ const table = {
     help: 'Watch its main process, or a console of somebody',
     keys: ['a'],
     pages: ofRows,
+    right: 'console',
   },
   scale: {
     hint: 'scale',

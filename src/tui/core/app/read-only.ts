@@ -31,9 +31,9 @@ export function lockOf({ readOnly, at }: Settings): Refusal | undefined {
 
 /** The server checks the roles too. Here the user learns of it before filling in a plan. */
 export function refusalOf({ settings, roles }: AppModel, action: ActionId): Refusal | undefined {
-  const { changes, right = 'change' } = actions[action];
-  if (!changes) return undefined;
-  if (roles === undefined || mayDo(roles, right)) return lockOf(settings);
+  const { changes, right = changes && 'change' } = actions[action];
+  if (right === undefined) return undefined;
+  if (roles === undefined || mayDo(roles, right)) return changes && lockOf(settings);
   const hint = `it needs the role ${right === 'console' ? 'console' : 'operator'}`;
   return { message: `your user (${roles.join('+')}) may not do this`, hint, brief: hint };
 }

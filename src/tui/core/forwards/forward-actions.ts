@@ -4,7 +4,13 @@ import type { Action } from '../action.ts';
 import { ofRows } from '../page-groups.ts';
 
 export const forwardActions = {
-  forward: { hint: 'forward', help: 'Forward a port of this machine to it', keys: ['F'], pages: ofRows },
+  forward: {
+    hint: 'forward',
+    help: 'Forward a port of this machine to it',
+    keys: ['F'],
+    pages: ofRows,
+    right: 'console',
+  },
   forwards: { hint: 'forwards', help: 'List the forwards of this UI', keys: ['f'], pages: ofRows },
   endForward: {
     hint: 'stop',
