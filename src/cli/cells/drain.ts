@@ -113,7 +113,11 @@ async function awaitUpdates(cli: Cli, cells: readonly CellId[]): Promise<void> {
 }
 
 /** Throws `InvalidRequest` when no cell is named, `ResourceNotFound` for a zone without cells. */
-async function cellsMeant(cli: Cli, names: readonly string[], flags: Flags): Promise<CellId[]> {
+export async function cellsMeant(
+  cli: Cli,
+  names: readonly string[],
+  flags: Pick<Flags, 'zone' | 'monitor'>,
+): Promise<CellId[]> {
   const { zone } = flags;
   const isEveryDrain = names.length === 0 && zone === undefined && flags.monitor === true;
   if (names.length > 0 && zone === undefined) return [...new Set(names)] as CellId[];

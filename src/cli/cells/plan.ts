@@ -15,6 +15,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp } from '../lookup.ts';
 import { askPlan, printPlan } from '../prompt.ts';
+import { cellsMeant } from './drain.ts';
 
 const manual = `
 Tries the change on a copy of the cluster's state, with the same code that places real
@@ -60,10 +61,12 @@ function drainCommand(host: Host): Command {
   const command = new Command('drain')
     .summary('move everything off some cells')
     .description('Shows where instances would go if you drained these cells together.')
-    .argument('<cell...>', 'CELL to drain')
+    .argument('[cell...]', 'CELL to drain')
+    .option('--zone <zone>', 'every cell of this zone')
     .addHelpText('after', '\nExample:\n  $ skep plan drain host-3 host-4')
-    .action((names: string[]) =>
+    .action((typed: string[], flags: { zone?: string }) =>
       ask(host, command, async (cli) => {
+        const names = await cellsMeant(cli, typed, flags);
         const known = (await presentCells(cli)).map(({ presence }) => presence.cellId);
         return {
           kind: 'drain',

@@ -41,6 +41,7 @@ const commands: Readonly<Record<string, string>> = {
   port: 'skep services lists the ports, and skep forward NAME PORT brings one to this machine',
   pull: 'skep up --pull asks the registries for newer images, and updates to them',
   push: 'skep up sends what it builds to the cells; for another image: skep image push IMAGE',
+  stack: 'skep up -f FILE runs a stack file, skep apps lists what runs, and skep down NAME removes it',
   stats: 'skep top NAME shows CPU and memory',
   unpause: 'Skep freezes no container. skep start NAME starts what skep stop has stopped',
   watch: 'Skep watches no directory. Type skep up after a change: it builds and replaces only what differs',

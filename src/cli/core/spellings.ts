@@ -77,6 +77,12 @@ export const planCommands: ReadonlyMap<string, string> = new Map([
   ['host drain', 'plan drain'],
 ]);
 
+/** Flags of those commands that say how a change runs. They do not change where instances go, so the plan drops them. */
+export const flagsBesidePlans: readonly string[] =
+  '--detach --timeout --deadline --no-deadline --max-parallel --reason --force --anyway --move-volumes'.split(
+    ' ',
+  );
+
 const verbsOf = (noun: string, verbs: string): string[] => verbs.split(' ').map((verb) => `${noun} ${verb}`);
 
 /**

@@ -77,6 +77,9 @@ test.each([
   ['shell db', 'console shop_db', 2],
   ['scale web 3 --plan', 'plan scale shop_web 3', 0],
   ['host drain c-1 --plan', 'plan drain c-1', 5],
+  ['host drain c-1 --plan --deadline 5m --max-parallel 2 --reason disk --anyway', 'plan drain c-1', 5],
+  ['host drain c-1 --plan --no-deadline --move-volumes --force', 'plan drain c-1', 5],
+  ['host drain --zone default --plan', 'plan drain c-1', 5],
 ])('skep %s answers as skep %s', async (line, same, code) => {
   const before = state().revision;
   const expected = await skep(same);

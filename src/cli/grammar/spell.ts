@@ -1,6 +1,13 @@
 /** Gives a loaded command the spellings of core/spellings.ts. */
 import { type Command, Option } from 'commander';
-import { guardedChanges, isList, otherVerbs, planCommands, respelledFlags } from '../core/spellings.ts';
+import {
+  flagsBesidePlans,
+  guardedChanges,
+  isList,
+  otherVerbs,
+  planCommands,
+  respelledFlags,
+} from '../core/spellings.ts';
 import { planOption } from '../flags.ts';
 import { wordsOf } from '../usage.ts';
 import { Instead } from './instead.ts';
@@ -27,8 +34,7 @@ export function spell(command: Command): void {
     command.addOption(new Option('--json').hideHelp().implies({ output: 'json' }));
   const plan = planCommands.get(path);
   if (plan !== undefined) {
-    // The plan knows none of the other flags. These two change nothing in it.
-    const without = ['--plan', '--detach', '--timeout'];
+    const without = ['--plan', ...flagsBesidePlans];
     handOver(command, planOption(), () => new Instead([...plan.split(' '), ...command.args], { without }));
   }
   if (guardedChanges.has(path) && !find('--plan')) command.addOption(planOption().helpGroup('Options:'));
