@@ -10,6 +10,10 @@ export const volumeArgument = ['<volume>', 'NAME, or APPLICATION/NAME'] as const
 
 /** The `params` of a route about one volume. */
 export function parseVolume(text: string): VolumeId {
+  if (text.startsWith('/'))
+    throw new SkepError('InvalidRequest', `${JSON.stringify(text)} is a directory of a host, and no volume`, {
+      hint: 'Skep does not move or back up a host directory. skep volumes lists the volumes',
+    });
   const id = volumeIdOf(text);
   const issue = (domainNameSchema.safeParse(id.domain).error ?? volumeNameSchema.safeParse(id.name).error)
     ?.issues[0];

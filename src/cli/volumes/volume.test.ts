@@ -132,9 +132,9 @@ describe('mounts', () => {
 
 test('ls and show tell home, room, copy and users, and status what is wrong', async () => {
   await seedDb();
-  const sets = [set('old', 'aside', 'b'), set('copy', 'standby', 'b', 2)];
+  const sets = () => [set('old', 'aside', 'b'), set('copy', 'standby', 'b', 2)];
   await seedVolumes(
-    buildVolume('data', 'a', { bytes: 3 * 2 ** 29, epoch: 2, sets }),
+    buildVolume('data', 'a', { bytes: 3 * 2 ** 29, epoch: 2, sets: sets() }),
     buildVolume('shop/data', 'gone'),
   );
   const { out, err } = await skep('volumes');
@@ -211,10 +211,10 @@ describe('create', () => {
 });
 
 describe('rm', () => {
-  const sets = [set('old', 'aside', 'b'), set('copy', 'standby', 'b', 2)];
+  const sets = () => [set('old', 'aside', 'b'), set('copy', 'standby', 'b', 2)];
 
   test('of an LRP keeps its volume; of the volume asks, and deletes every set', async () => {
-    await seedVolumes(buildVolume('data', 'a', { epoch: 2, sets, bytes: 2 ** 30 }));
+    await seedVolumes(buildVolume('data', 'a', { epoch: 2, sets: sets(), bytes: 2 ** 30 }));
     await seedDb();
     await refused('volume rm data -y', 'volume data is used by db', 'skep update db --volume-rm /data');
     await refused('volume rm data -y --lost', 'is not lost: it is on a');
@@ -230,7 +230,7 @@ describe('rm', () => {
   });
 
   test('of older data leaves the rest, also while the volume is used', async () => {
-    await seedVolumes(buildVolume('data', 'a', { epoch: 2, sets }));
+    await seedVolumes(buildVolume('data', 'a', { epoch: 2, sets: sets() }));
     await seedDb();
     await refused('volume rm data@2 -y', 'no older data data@2', 'it has data@1');
     await refused('volume rm data@ -y', 'no older data');
@@ -238,7 +238,7 @@ describe('rm', () => {
     await refused('volume rm data@copy -y', 'standby copy');
     await skep('volume rm data@1 -y');
     expect(discards()).toEqual(['b old']);
-    expect([...state().volumes.all.values()][0]?.value.sets).toEqual([sets[1]]);
+    expect([...state().volumes.all.values()][0]?.value.sets).toMatchObject([{ id: 'copy' }]);
   });
 
   test('of data that only a cell knows', async () => {
@@ -252,7 +252,7 @@ describe('rm', () => {
   });
 
   test('gives up a volume whose home never returns, and says that its users begin empty', async () => {
-    await seedVolumes(buildVolume('data', 'gone', { sets: sets.slice(1) }));
+    await seedVolumes(buildVolume('data', 'gone', { sets: sets().slice(1) }));
     await seedDb('gone');
     await refused('volume rm data -y', 'skep volume rm --lost data');
     await refused(
@@ -279,6 +279,24 @@ test('a drain lists the volumes, and is refused while their instances would stay
   expect((await skep('plan drain a')).out).toMatch(/\n.*--move-volumes moves 1 of these with its volume/);
   await refused('cell drain a -d', 'VOLUME TO MOVE', '--move-volumes moves their volumes first');
   expect(state().cellSpecs.size).toBe(0);
+});
+
+test('a drain and a removal say how to move a host directory, which no room elsewhere helps', async () => {
+  const hostMounts = { writable: ['/srv'], readOnly: [], sockets: [], own: [], allowDockerSocket: false };
+  await seedVolumes(buildVolume('data', 'a'));
+  await seedDb();
+  await fixture.seed({ cells: ['a', 'b'].map((id) => volumeCell(id, { ...disk(9_000), hostMounts })) });
+  await skep('run files img:1 -d -v /srv/files:/data --sticky --constraint node.id==a');
+  await fixture.seed({
+    actual: [buildActual({ guid: 'files', cellId: 'a', state: 'RUNNING', routable: true })],
+  });
+  const advice = 'stop files, copy the directory to another host, and name that host in a constraint';
+  await refused('cell drain a -d', `${advice}; for the others, --move-volumes moves their volumes first`);
+  expect((await skep('plan drain a')).out).not.toMatch(/add a cell with|its volume, which/);
+  const removal = await skep('host rm a --no-uninstall --plan');
+  expect(removal.out + removal.err).toContain(advice);
+  expect(removal.out + removal.err).not.toContain('make room');
+  await refused('volume move /srv/files b', 'is a directory of a host');
 });
 
 test('cancel says that a volume without its data begins empty, and speaks of no restore', async () => {

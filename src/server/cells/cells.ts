@@ -7,7 +7,7 @@ import { andMore, plural } from '../../base/core/text.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import type { EventType } from '../../model/event.ts';
-import { type CellId, instanceName } from '../../model/ids.ts';
+import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
 import { clipReason } from '../../model/workload.ts';
 import { movableWork } from '../../store/core/every-cell.ts';
 import { cellSpecKey, rosterKey } from '../../store/core/keys.ts';
@@ -21,6 +21,7 @@ import { usageField } from '../live-metrics.ts';
 import { noSuchCell } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { cellView } from '../rows.ts';
+import { directoryAdvice, hasDirectoryOn } from '../volumes/data-places.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 
 // Removes a lost cell from the list. If it comes back before its certificate expires, it joins again.
@@ -238,16 +239,18 @@ async function mustFit(
   const rest = unplaced.length > namedMax ? `;${andMore(unplaced.length - namedMax)}` : '';
   const count = plural(unplaced.length, 'instance');
   const message = `${count} of ${asked.join(', ')} would find no place elsewhere: ${named.join('; ')}${rest}`;
-  const others = unplaced.filter((one) => !isHelped(one)).length;
-  const remedy =
-    others === 0
-      ? '--move-volumes moves their volumes first'
-      : others === unplaced.length
-        ? 'make room or add a cell'
-        : `--move-volumes helps all but the first ${others}`;
+  const stuck = unplaced.filter((one) => !isHelped(one));
+  const remedies = new Set(stuck.slice(0, namedMax).map(({ guid }) => remedyFor(state, guid, asked)));
+  if (stuck.length < unplaced.length)
+    remedies.add(`${stuck.length > 0 ? 'for the others, ' : ''}--move-volumes moves their volumes first`);
   throw new SkepError('InsufficientResources', message, {
-    hint: `${remedy}; --anyway moves the others and lets these run until the deadline, --force stops everything`,
+    hint: `${[...remedies].join('; ')}; --anyway moves the others and lets these run until the deadline, --force stops everything`,
   });
+}
+
+function remedyFor(state: ClusterState, guid: ProcessGuid, drained: readonly CellId[]): string {
+  const cellId = drained.find((id) => hasDirectoryOn(state, guid, id));
+  return cellId === undefined ? 'make room or add a cell' : directoryAdvice(state, guid, cellId);
 }
 
 /** Instances with the same reason are named together, because the reason is long. */

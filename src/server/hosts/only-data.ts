@@ -9,7 +9,7 @@ import { hasMounts, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { readRevision } from '../applications/records.ts';
 import type { ApiContext } from '../context.ts';
-import { placesOnCells, possibleCells } from '../volumes/data-places.ts';
+import { directoryAdvice, placesOnCells, possibleCells } from '../volumes/data-places.ts';
 import { withImageData } from '../volumes/image-data.ts';
 
 export async function dataOnlyOn(
@@ -55,7 +55,7 @@ function dataOfLrp(state: ClusterState, host: CellId, lrp: DesiredLrpSpec): Obst
       text: `it ${isHere ? 'has' : 'may have'} the data of ${lrp.guid} in ${placeText(place)}`,
       hint:
         place.kind === 'host'
-          ? `stop ${lrp.guid}, copy the directory to another host, and name that host in a constraint`
+          ? directoryAdvice(state, lrp.guid, host)
           : `to make a volume of it: skep stop ${lrp.guid}, then skep volume kept`,
     };
   });

@@ -15,6 +15,7 @@ import { isKnown } from '../cells/cells.ts';
 import type { ApiContext, Call, Handler } from '../context.ts';
 import { removableServer } from '../quorum/servers.ts';
 import { refuseLastHolder } from '../secrets/keyring.ts';
+import { directoryAdvice, hasDirectoryOn } from '../volumes/data-places.ts';
 import { everyCellUser } from '../volumes/targets.ts';
 import { edgeRisks } from './core/survival.ts';
 import { clientWaits, edgeFactsOf, heldOn, upkeepState, workWaits } from './on-host.ts';
@@ -55,7 +56,9 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
       ...(query.force ? [] : bound.map(({ obstacle }) => obstacle)),
       ...stuck.map(({ record, staysFor }) => ({
         text: `${instanceName(record.guid, record.index)} finds no other place (${staysFor})`,
-        hint: `make room on another host, or stop it: skep stop ${record.guid}`,
+        hint: hasDirectoryOn(state, record.guid, id)
+          ? directoryAdvice(state, record.guid, id)
+          : `make room on another host, or stop it: skep stop ${record.guid}`,
       })),
       ...(cell === 'present' ? await imageObstacles(context, id, held, call) : []),
       ...edge.obstacles,

@@ -108,6 +108,21 @@ export function placesOnCells(state: ClusterState, lrp: DesiredLrpSpec): Instanc
   return records.length === 0 ? placesOf() : records.flatMap((record) => placesOf(record));
 }
 
+/** Whether it writes to a host directory of that cell. Skep never moves one. */
+export const hasDirectoryOn = (state: ClusterState, guid: ProcessGuid, cellId: string): boolean => {
+  const lrp = state.desired.get(guid)?.value;
+  return (
+    (lrp && placesOnCells(state, lrp))?.some((one) => one.kind === 'host' && one.cellId === cellId) === true
+  );
+};
+
+/** How a person moves the host directory of an LRP away from that cell. */
+export function directoryAdvice({ cells, actual }: ClusterState, guid: ProcessGuid, cellId: CellId): string {
+  const stop = actual.has(guid) ? `stop ${guid}, ` : '';
+  const copy = cells.has(cellId) ? 'copy the directory to' : 'put your own copy of the directory on';
+  return `${stop}${copy} another host, and name that host in a constraint`;
+}
+
 /** Whether the next instance of that index is sure to start on the cell of the place. */
 function returnsTo(state: ClusterState, next: DesiredLrpSpec, { cellId, index }: InstancePlace): boolean {
   if (next.everyCell === true) return true;

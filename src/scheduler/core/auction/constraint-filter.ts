@@ -15,7 +15,12 @@ function factOf(cell: AuctionCell, { attribute }: Constraint): string {
   return value === undefined ? 'it has no such label' : `it has ${value}`;
 }
 
-function changeOf({ cellId }: AuctionCell, one: Constraint): string {
+function changeOf({ cellId }: AuctionCell, one: Constraint, { rules }: Work): string {
+  // Nobody can add a second cell of that name.
+  if (one.isEqual && ['node.id', 'node.hostname'].includes(one.attribute)) {
+    const copy = rules.sticky ? `stop it, copy its data from ${one.value} to ${cellId}, and ` : '';
+    return `${copy}name ${cellId} in the constraint ${textOf(one)}`;
+  }
   const label = labelOf(one.attribute);
   if (label === undefined) return `add a cell with ${textOf(one)}`;
   const how = one.isEqual ? `${label}=${one.value}` : `--rm ${label}`;
@@ -32,7 +37,7 @@ export const constraints: Filter = {
       .map((one) => `${textOf(one)} (${factOf(cell, one)})`)
       .join(', '),
     change: unmetOn(cell, work)
-      .map((one) => changeOf(cell, one))
+      .map((one) => changeOf(cell, one, work))
       .join('; and '),
   }),
 };

@@ -130,7 +130,7 @@ const home: Filter = {
   lack: (_seat, work) => ({
     lacks: {
       'own-cell': `the place that it belongs to, ${homeOf(work)}`,
-      home: `its volume, which is on ${homeOf(work)}`,
+      home: `its data, which is on ${homeOf(work)}`,
       target: `the place that it is being moved to, ${homeOf(work)}`,
     }[homeCode(work)],
     change: `bring cell ${homeOf(work)} back`,
