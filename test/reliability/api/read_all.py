@@ -1,4 +1,5 @@
 """read_all.py URL: calls every GET route with the generated client. It prints each answer that the client cannot read."""
+import enum
 import importlib
 import inspect
 import pathlib
@@ -15,15 +16,20 @@ client = Client(base_url=sys.argv[1], verify_ssl=tls, timeout=30)
 NAMES = {'tasks': 'job', 'cells': 'h1', 'hosts': 'h2', 'applications': 'shop', 'volumes': 'data', 'schedules': 'nightly',
          'secrets': 'password'}
 
+
+def value_of(parameter, tag):
+    if isinstance(parameter.annotation, enum.EnumMeta):
+        return next(iter(parameter.annotation))
+    return {'client': client, 'domain': 'default'}.get(parameter.name, NAMES.get(tag, 'web'))
+
+
 read = 0
 for file in sorted(pathlib.Path('skep_client/api').glob('*/[a-z]*.py')):
     if '"method": "get"' not in file.read_text():
         continue
     call = importlib.import_module('.'.join(file.with_suffix('').parts)).sync_detailed
-    needed = [name for name, one in inspect.signature(call).parameters.items() if one.default is one.empty]
-    arguments = {name: NAMES.get(file.parent.name, 'web') for name in needed} | {'client': client}
-    if 'domain' in arguments:
-        arguments['domain'] = 'default'
+    needed = [one for one in inspect.signature(call).parameters.values() if one.default is one.empty]
+    arguments = {one.name: value_of(one, file.parent.name) for one in needed}
     try:
         read += call(**arguments).status_code == 200
     except Exception as error:
