@@ -15,8 +15,9 @@ export interface Target {
   readonly runTool: RunTool;
 }
 
-/** They could end the access of the user who sends the requests. */
-const lastOnes = ['startRotation', 'finishRotation', 'abortRotation', 'revokeUser', 'revokeCertificates'];
+/** They could end the access of the user who sends the requests. `finishRotation` would, if a rotation had begun. */
+const ofAccess = ['finishRotation', 'revokeUser', 'revokeCertificates'];
+const ofRotation = ['startRotation', 'abortRotation'];
 
 const checks = ['status_code', 'content_type', 'response_headers', 'response_schema'].map(
   (part) => `${part}_conformance`,
@@ -32,7 +33,8 @@ const strictCopy = (document: string): string =>
 /** Reads come again after the changes, so that they show what those have stored. Removals come late. */
 function roundsOf(document: string): Record<string, Operation[]> {
   const all = Object.values((JSON.parse(document) as OpenApi).paths).flatMap((path) => Object.entries(path));
-  const isLast = ({ operationId }: Operation): boolean => lastOnes.includes(operationId);
+  const named = (ids: string[]) => all.flatMap(([, one]) => (ids.includes(one.operationId) ? one : []));
+  const isLast = ({ operationId }: Operation): boolean => [...ofAccess, ...ofRotation].includes(operationId);
   const withMethod = (...methods: string[]): Operation[] =>
     all.flatMap(([method, one]) => (methods.includes(method) && !isLast(one) ? one : []));
   return {
@@ -40,7 +42,8 @@ function roundsOf(document: string): Record<string, Operation[]> {
     changes: withMethod('post', 'put', 'patch'),
     'reads after the changes': withMethod('get'),
     removals: withMethod('delete'),
-    'changes of access': all.map(([, one]) => one).filter(isLast),
+    'changes of access': named(ofAccess),
+    'a rotation of the CAs': named(ofRotation),
   };
 }
 
