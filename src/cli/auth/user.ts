@@ -126,7 +126,7 @@ async function add(cli: Cli, name: string, flags: AddFlags): Promise<undefined> 
   return undefined;
 }
 
-/** The file has the only copy of the key. Without it the user would only block the name. */
+/** The file has the only copy of the key. Skep revokes a user who has no file, so that the name is free again. */
 async function saveOrRevoke({ client, io, signal }: Cli, file: string, context: Context): Promise<void> {
   const name = context.user;
   try {

@@ -220,7 +220,7 @@ export function refuseIssue(spot: Spot, issue: z.core.$ZodIssue): void {
     spot.at(key).refuse('Skep does not know this key here. docs/compose.md lists the keys of x-skep.');
 }
 
-/** A value that fits none of several forms breaks one rule of each. */
+/** Lists the rules that a value breaks. A key with several forms has one rule for each form. */
 function rulesOf(issue: z.core.$ZodIssue): string[] {
   const broken = issue.code === 'invalid_union' ? issue.errors.flat() : [];
   const isOfValue = broken.length > 0 && broken.every(({ path }) => path.length === 0);

@@ -18,7 +18,7 @@ export function assignRequestId(request: IncomingMessage): string {
   return id;
 }
 
-/** A request with a broken path or a wrong id is refused before it has one. */
+/** Returns an id for every refusal. The server refuses a broken path or a wrong id before it assigns one. */
 export function idForRefusal(request: IncomingMessage): string {
   try {
     return ids.get(request) ?? assignRequestId(request);
