@@ -45,6 +45,8 @@ const shared = { isolate: false };
 
 /** What takes half a minute and more, longest first: begun last, one of them would run on alone. */
 const longest = [
+  // In the long run, it plays two simulations of an hour.
+  'sim/schedules',
   'sim/seeds-odd',
   'sim/seeds-even',
   'attack/fuzz',
