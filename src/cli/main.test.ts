@@ -17,6 +17,7 @@ describe('usage', () => {
     [['pss'], /did you mean "ps"/],
     [['nodes'], /hint: .*skep hosts/],
     [['get', 'pods'], /hint: a plural lists/],
+    [['stack', 'deploy'], /hint: skep up -f FILE runs a stack file/],
     [['env', 'web'], /hint: .*skep update NAME --env KEY=VALUE/],
     [['ps', '--frob'], /--frob/],
     [['run', 'web'], /^skep: IMAGE is missing.*\n {2}hint: usage: skep run \[OPTIONS\] NAME IMAGE /],
