@@ -62,13 +62,18 @@ test.each(releasedBackups)('the file of $commit comes back on a new host', async
   expect(word).toBe(lrps.includes('db') ? 'sesame' : undefined);
 });
 
-test('a drill has the services and the secrets, with its own id and CA, and without the users', async () => {
-  const { below, word, clusterId, issuer } = await restored(releasedBackups.at(-1)?.file ?? '', 'living');
-  expect([isDrill(clusterId), issuer.includes(clusterId)]).toEqual([true, true]);
-  expect([below('desired/'), word, below('auth/user/'), below('cluster')]).toEqual([
-    ['db', 'web'],
-    'sesame',
-    [],
-    [],
-  ]);
-});
+const withSecrets = releasedBackups.filter(({ lrps }) => lrps.includes('db'));
+
+test.each(withSecrets)(
+  'a drill of $commit has the secrets, a new id and CA, and no users',
+  async ({ file }) => {
+    const { below, word, clusterId, issuer } = await restored(file, 'living');
+    expect([isDrill(clusterId), issuer.includes(clusterId)]).toEqual([true, true]);
+    expect([below('desired/'), word, below('auth/user/'), below('cluster')]).toEqual([
+      ['db', 'web'],
+      'sesame',
+      [],
+      [],
+    ]);
+  },
+);

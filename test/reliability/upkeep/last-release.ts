@@ -11,7 +11,7 @@ import { fileOn, must } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
 import { checkShop, containers, hosts, installShop, makeHosts, sql, underLoad } from './world.ts';
 
-/** Change it after each release. */
+/** The release before the version in package.json. Change both together. */
 const releasedCommit = 'ebac42c1';
 const releasedCheckout = '/root/released';
 
