@@ -165,6 +165,15 @@ async function untilPhase(phase: string, next: string): Promise<void> {
   });
 }
 
+/** A step restarts etcd, so a server marks its answers as old until it watches again. A refusal returns at once. */
+async function freshListOf(person: string): Promise<CliResult> {
+  return eventually('the answer is no longer marked as old', 30_000, async () => {
+    const result = await asPerson(person, ['ps', 'web']);
+    if (result.code === 0 && result.stderr.includes('this answer may be old')) throw new Error(result.stderr);
+    return result;
+  });
+}
+
 test('the authorities are changed: nobody in order is refused, no container restarts, the old ones end', async () => {
   // The server that came back stops what was replaced meanwhile.
   const before = await eventually('three containers run', 30_000, async () => {
@@ -182,7 +191,7 @@ test('the authorities are changed: nobody in order is refused, no container rest
   expect(await answered(() => rotate('start'))).toMatchObject({ code: 4 });
   await untilPhase('reissue', 'finish');
   // Who was away all the time knows the old authority only: a context, and a host with a token from before.
-  expect(await asPerson('olga', ['ps', 'web'])).toMatchObject({ code: 0, stderr: '' });
+  expect(await freshListOf('olga')).toMatchObject({ code: 0, stderr: '' });
   start('e', '127.0.0.4', ['--join', `127.0.0.1:${ports.api}`, '--server=false', '--token-file', token]);
   await eventually('a host joined with the token of before', 60_000, async () => {
     const { stdout } = await skep(['status']);
@@ -195,7 +204,7 @@ test('the authorities are changed: nobody in order is refused, no container rest
     const { stdout } = await skep(['status']);
     if (!/b +follower|a +follower/.test(stdout) || !stdout.includes('4 present')) throw new Error(stdout);
   });
-  expect(await asPerson('olga', ['ps', 'web'])).toMatchObject({ code: 0, stderr: '' });
+  expect(await freshListOf('olga')).toMatchObject({ code: 0, stderr: '' });
   expect((await asPerson('vera', ['ps', 'web'])).code).not.toBe(0);
   const held = { cert: oldCell.cluster.certificate, key: oldCell.cluster.key };
   expect(await knock(ports.api, held, { path: '/v1/status' })).toContain(
