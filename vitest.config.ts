@@ -45,7 +45,7 @@ const shared = { isolate: false };
 
 /** What takes half a minute and more, longest first: begun last, one of them would run on alone. */
 const longest = [
-  // In the long run, it plays two simulations of an hour.
+  // Row 80 plays two long simulations in this file.
   'sim/schedules',
   'sim/seeds-odd',
   'sim/seeds-even',

@@ -165,7 +165,10 @@ async function untilPhase(phase: string, next: string): Promise<void> {
   });
 }
 
-/** A step restarts etcd, so a server marks its answers as old until it watches again. A refusal returns at once. */
+/**
+ * Each step of the change restarts etcd. The server then marks its answers as old for a moment.
+ * This waits only for that mark to go, so a refusal still fails the test.
+ */
 async function freshListOf(person: string): Promise<CliResult> {
   return eventually('the answer is no longer marked as old', 30_000, async () => {
     const result = await asPerson(person, ['ps', 'web']);
