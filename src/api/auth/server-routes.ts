@@ -1,7 +1,6 @@
 /** The routes about servers. */
 
 import { z } from 'zod';
-import { newestFormat } from '../../model/capabilities.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { quorumChangeSchema } from '../../model/quorum.ts';
 import { paths } from '../paths.ts';
@@ -53,11 +52,7 @@ export const serverRoutes = {
     ...paths.listRecordsAfter,
     query: z.object({
       /** The newest format that the release reads. */
-      format: z.coerce
-        .number()
-        .int()
-        .min(2)
-        .default(newestFormat - 1),
+      format: z.coerce.number().int().min(2).default(3),
     }),
     response: newerRecordsSchema,
   },

@@ -132,11 +132,14 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(forced).toMatchObject({ code: 0, stdout: expect.stringContaining('Routes: a.test/admin') });
   });
 
-  it('asks for the records that 0.2 cannot read', async () => {
-    for (const version of ['0.2.0', '0.3.0']) await install(releases.make(version), 0);
+  it.each([
+    ['0.2.0', '0.3.0'],
+    ['0.3.0', '0.4.0'],
+  ])('asks for the records that %s cannot read', async (previous, current) => {
+    for (const version of [previous, current]) await install(releases.make(version), 0);
     put(at('newer'), 'echo "asked: $*"');
     const { code, stdout, stderr } = await here.install(['--rollback', '--yes']);
-    expect([code, stdout + stderr]).toEqual([4, expect.stringContaining('debug newer --before 0.3.0')]);
+    expect([code, stdout + stderr]).toEqual([4, expect.stringContaining(`debug newer --before ${current}`)]);
   });
 
   it('goes back when its server cannot name such records, and says so', async () => {
