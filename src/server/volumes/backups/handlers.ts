@@ -23,7 +23,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 import { containersMounting, usersOf } from '../../../store/core/volumes.ts';
 import { withoutBackups } from '../../backups/core/coverage.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../../context.ts';
-import { refuseUngranted } from '../../limits/core/granted.ts';
+import { type Need, refuseUngranted } from '../../limits/core/granted.ts';
 import { narrowed } from '../../limits/narrow.ts';
 import { sealedPut } from '../../routes/https/sealed.ts';
 import { decodeRecord, put, putEvent, write } from '../../write.ts';
@@ -150,6 +150,16 @@ function askForPassword(volume: Volume, error: unknown): never {
   throw new SkepError(error.code, error.message, { field: 'password', hint });
 }
 
+type Commands = Pick<VolumeBackup, 'before' | 'after' | 'runIn'>;
+
+/** The commands run in the live container, so adding, changing or removing one requires a grant. */
+function commandNeeds(current: Commands | undefined, given: Commands): Need[] {
+  const isChanged = (['before', 'after', 'runIn'] as const).some(
+    (field) => given[field] !== undefined && given[field] !== (current?.[field] ?? ''),
+  );
+  return isChanged ? [{ kind: 'rights', name: 'jobs-inside' }] : [];
+}
+
 /**
  * Sets the target, the schedule and the commands of the backups of a volume. New keys are tried before they are
  * stored.
@@ -177,9 +187,10 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
       field: 'target',
       hint: 'name another target, or change the login with skep backup to',
     });
-  if (application !== undefined && !staysInCluster)
+  if (application !== undefined)
     refuseUngranted(application, state.grants.get(application)?.value, [
-      { kind: 'backupTargets', name: target },
+      ...(staysInCluster ? [] : [{ kind: 'backupTargets', name: target } as const]),
+      ...commandNeeds(volume.backup, given),
     ]);
 
   const since = context.clock.now();
