@@ -20,7 +20,8 @@ export LC_ALL=C
 : "${RIG_LIVE_RESTORE:=true}"    # of each dockerd; Swarm wants false
 : "${RIG_SHARE:=}"               # folders of this machine that every host sees, read-only
 : "${RIG_INIT:=}"                # systemd: bare Debian hosts with sshd and without Docker (base.sh)
-: "${RIG_BASE:=/var/tmp/skep-rig-base}" # their system
+: "${RIG_DEBIAN:=12}"            # their Debian version, or one per host: "12 13 13"
+: "${RIG_BASE:=/var/tmp/skep-rig-base}" # their root file systems are $RIG_BASE-VERSION
 export RIG RIG_NET RIG_DIR RIG_DISK RIG_LIVE_RESTORE RIG_SHARE RIG_INIT RIG_BASE
 
 switch=$RIG-sw
@@ -154,13 +155,14 @@ loss_rule() { # add|delete HOST PROBABILITY; in the raw table, before Docker's c
 
 # --- boot and death, seen from outside -----------------------------------------------------------------------
 
-define_host() { # NAME ADDRESS host|plain|systemd (plain: without Docker)
+define_host() { # NAME ADDRESS host|plain|systemd [BASE] (plain: without Docker)
   local folder
   folder=$(dir_of "$1")
   mkdir -p "$folder/disk" "$folder/root"
-  echo "$2" >"$folder/address"
+  [ -f "$folder/address" ] || echo "$2" >"$folder/address"
   echo "$3" >"$folder/kind"
   [ ! -f "$folder/disk.img" ] || return 0
+  echo "${4:-}" >"$folder/base"
   truncate -s "$RIG_DISK" "$folder/disk.new"
   mkfs.ext4 -q -F -m 0 -E lazy_itable_init=1,lazy_journal_init=1,nodiscard "$folder/disk.new"
   mv "$folder/disk.new" "$folder/disk.img"
@@ -352,7 +354,7 @@ init() {
   kind=$(kind_of "$name")
   # /proc is still this machine's: our pid as seen from outside.
   read -r pid _ </proc/self/stat
-  if has_systemd "$name"; then lower=$RIG_BASE; fi
+  if has_systemd "$name"; then lower=$(cat "$folder/base"); fi
   mount_root "$folder" "$root" "$lower"
   mount_devices "$root"
   mount_cgroups "$root"

@@ -5,6 +5,7 @@
 #   rig.sh check                     can it run here? says what is missing
 #   rig.sh up [N]                    hosts h1..hN (3) and "client", which has no Docker
 #   rig.sh up 4 --internet           h1 and h2 are public; h3 and h4 are 60 ms away, each behind a random-nat
+#   rig.sh base                      build the root file systems of bare hosts ahead of the first "up"
 #   rig.sh down                      remove everything
 #   rig.sh leftovers                 what of this rig still exists; status 1 if something does
 #   rig.sh status                    one line a host
@@ -21,6 +22,7 @@
 #   rig.sh start HOST                power on: same disk, same address
 #   rig.sh shutdown HOST             in order
 #   rig.sh reboot HOST [--hard]
+#   rig.sh renumber HOST ADDRESS     reboot with a new IP address
 #   rig.sh partition HOST [--link]   cut off: frames vanish (--link: and the host sees that its cable is out)
 #   rig.sh partition A B [--oneway]  only between these two (--oneway: only what A sends to B)
 #   rig.sh heal [HOST [HOST]]        undo; without a name all of it
@@ -36,8 +38,8 @@
 #   rig.sh stop-docker|kill-docker|start-docker|restart-docker HOST
 #
 # What is executable in a host's /etc/rig-boot.d is started at every boot: the place for an agent. Environment: RIG
-# (name), RIG_NET (10.77.0), RIG_DIR, RIG_DISK, RIG_LIVE_RESTORE, RIG_SHARE, RIG_INIT; see host.sh. Two rigs at once need
-# different names; their addresses may be the same.
+# (name), RIG_NET (10.77.0), RIG_DIR, RIG_DISK, RIG_LIVE_RESTORE, RIG_SHARE, RIG_INIT, RIG_DEBIAN; see host.sh.
+# Two rigs at once need different names; their addresses may be the same.
 set -uo pipefail
 here=$(dirname "$(readlink -f "$0")")
 # shellcheck source=/dev/null
@@ -101,8 +103,10 @@ up() {
   done
   switch_up
   define_host client "$RIG_NET.3" plain
-  for index in $(seq 1 "$count"); do define_host "h$index" "$RIG_NET.$((10 + index))" "${RIG_INIT:-host}"; done
-  if [ -n "$RIG_INIT" ]; then make_base && make_ssh_keys; fi
+  for index in $(seq 1 "$count"); do
+    define_host "h$index" "$RIG_NET.$((10 + index))" "${RIG_INIT:-host}" "$RIG_BASE-$(debian_of "$index")"
+  done
+  if [ -n "$RIG_INIT" ]; then make_bases && make_ssh_keys; fi
   if [ "${2:-}" = --internet ]; then
     for index in $(seq 3 "$count"); do
       set_line "h$index" random-nat
@@ -191,6 +195,17 @@ power_on() {
   wait_for_boot "$1"
 }
 
+renumber() { # HOST ADDRESS
+  local name
+  case ${2:-} in "$RIG_NET".*) ;; *) die "renumber needs an address in $RIG_NET.0/24" ;; esac
+  shut_down "$1"
+  echo "$2" >"$(dir_of "$1")/address"
+  for name in $(list_hosts); do
+    if is_up "$name"; then hosts_file >"$(root_of "$name")/etc/hosts"; fi
+  done
+  power_on "$1"
+}
+
 partition() { # HOST [--link] | A B [--oneway]
   need_host "$1"
   case ${2:-} in
@@ -266,6 +281,7 @@ command=${1:-help}
 case $command in
   check) check ;;
   up) up "$@" ;;
+  base) make_bases ;;
   down) down ;;
   leftovers) leftovers ;;
   status) status ;;
@@ -309,6 +325,7 @@ case $command in
         if [ "${2:-}" = --hard ]; then power_off "$1"; else shut_down "$1"; fi
         power_on "$1"
         ;;
+      renumber) lock && renumber "$@" ;;
       freeze) freeze_host "$1" ;;
       thaw) thaw_host "$1" ;;
       stop-docker) run_in "$1" sh /run/docker-service dockerd stop ;;
