@@ -34,7 +34,9 @@ export interface ConsoleLinkOptions {
   /** Awaited before more is read: that is the backpressure. */
   onOutput(bytes: Uint8Array): Promise<void>;
   /** It is open; `resumed` means that the whole screen is painted next. `size` is what it is painted for. */
-  onOpen(resumed: boolean, size: Size | undefined): void;
+  onOpen(resumed: boolean, size: Size | undefined, acksInput: boolean): void;
+  /** The cell has received the input up to this offset. */
+  onInputAck(offset: number): void;
   /** Another client decided on the size of the session's terminal. */
   onSize(size: Size): void;
   onNotice(message: string): void;
@@ -168,12 +170,15 @@ export class ConsoleLink implements PaneLink {
   }
 
   #heard(control: Control, socket: Socket): ConsoleEnd | undefined {
-    const { onOpen, onSize, onNotice } = this.#options;
+    const { onOpen, onInputAck, onSize, onNotice } = this.#options;
     switch (control.kind) {
       case 'opened':
         this.#socket = socket;
         this.#session = control.session ?? this.#session;
-        onOpen(control.resumed === true, control.size);
+        onOpen(control.resumed === true, control.size, control.acksInput === true);
+        return undefined;
+      case 'inputAck':
+        onInputAck(control.offset);
         return undefined;
       case 'resize':
         onSize(control.size);

@@ -58,6 +58,8 @@ function join(
   leave: () => void,
 ) {
   let wasOpen = false;
+  let isWarningShown = false;
+  let isRepaintDue = false;
   let { size } = wire;
   /** One after another: the terminal is told in the order that things happen. */
   let written = Promise.resolve();
@@ -69,27 +71,39 @@ function join(
     // A terminal that takes nothing any more has ended, and then the whole UI does.
     write(encode(`\r\n\u001b[0m-- ${plain(text)} --\r\n`)).catch(() => undefined);
   };
+  const prefix = keyTitle(options.prefix);
+  const warnIfPaused = (): void => {
+    if (input.warning === undefined || isWarningShown) return;
+    isWarningShown = true;
+    say(`${input.warning}. Check what arrived, then press ${prefix} r to resume`);
+  };
   const link: ConsoleLink = new ConsoleLink({
     ...options,
     request,
     size: () => size,
-    onOutput: write,
-    onOpen() {
-      if (!wasOpen) say(`${placeText(request, link.cell)}; ${keyTitle(options.prefix)} d leaves`);
+    async onOutput(bytes) {
+      await write(bytes);
+      // Output may erase the warning, so it is repeated after a repaint, and otherwise at the next key.
+      isWarningShown = false;
+      if (isRepaintDue) warnIfPaused();
+      isRepaintDue = false;
+    },
+    onInputAck: (offset) => input.acknowledge(offset),
+    onOpen(resumed, _size, acksInput) {
+      if (!wasOpen) say(`${placeText(request, link.cell)}; ${prefix} d leaves`);
       wasOpen = true;
-      input.open();
+      isRepaintDue = resumed;
+      if (!isReadOnly) input.connect(acksInput);
       tellSize();
     },
     onSize: () => undefined,
     onNotice: say,
     onLost(message) {
-      const dropped = input.drop();
-      say(
-        `${message}; ${keyTitle(options.prefix)} d leaves${dropped > 0 ? `; ${dropped} bytes were not sent` : ''}`,
-      );
+      input.disconnect();
+      say(`${message}; ${prefix} d leaves`);
     },
   });
-  const input = new PaneInput({ send: (bytes) => link.send(bytes), onProgress: () => undefined });
+  const input = inputFor(link, options.rng);
   const tellSize = (): void => {
     // A line that is lost now is told by its end, and the next one begins with the size.
     if (link.isOpen) link.control({ kind: 'resize', size }).catch(() => undefined);
@@ -99,17 +113,24 @@ function join(
     tellSize();
   });
   const keys = new PrefixKeys(controlByteOf(options.prefix));
-  const help = prefixHelp(keyTitle(options.prefix));
   const isReadOnly = request.kind === 'attach' || request.watch === true;
   wire.onInput((bytes) => {
     for (const piece of keys.take(bytes)) {
-      if (piece.kind === 'action') act(piece.action, link, { say, help }, leave);
-      else if (!isReadOnly && !input.push(piece.bytes))
-        say('the program reads no input, so this was not sent');
+      isWarningShown &&= input.warning !== undefined;
+      if (piece.kind === 'action') act(piece.action, link, input, { say, help: prefixHelp(prefix) }, leave);
+      else if (!isReadOnly && !input.push(piece.bytes)) warnIfPaused();
     }
   });
   return { ended: link.run(signal), wasOpen: () => wasOpen };
 }
+
+const inputFor = (link: ConsoleLink, rng: Rng): PaneInput =>
+  new PaneInput({
+    rng,
+    send: (bytes) => link.send(bytes),
+    control: (message) => link.control(message),
+    onProgress: () => undefined,
+  });
 
 /** The whole terminal has no title that says where the keys go. */
 const placeText = ({ kind, host, target }: ConsoleRequest, cell: string): string =>
@@ -120,6 +141,7 @@ const placeText = ({ kind, host, target }: ConsoleRequest, cell: string): string
 function act(
   action: PrefixAction,
   link: ConsoleLink,
+  input: PaneInput,
   { say, help }: { readonly help: string; say(text: string): void },
   leave: () => void,
 ): void {
@@ -131,6 +153,11 @@ function act(
       // A line that is lost now is told by its end.
       link.control({ kind: 'close' }).catch(() => undefined);
       return;
+    case 'resume':
+      // The user can only check what arrived once the screen is back.
+      if (!link.isOpen) return link.retryNow();
+      if (input.warning !== undefined) say('input resumed');
+      return input.resume();
     case 'help':
       return say(help);
     case 'unknown':

@@ -1,8 +1,10 @@
 /**
- * Input for a pane that is not sent yet, in order. A large paste waits here while the program reads, and later keys
- * wait behind it.
+ * The input queue of a console. Bytes stay here until the cell acknowledges them, and are resent after a reconnect.
+ * If input may have been lost, the queue pauses: the rest of a command must never run without its middle.
  */
 
+import type { Control } from '../api/cells/stream-frames.ts';
+import { type Rng, randomName } from '../base/core/rng.ts';
 import type { PaneView } from './core/consoles/workspace.ts';
 import type { Size } from './core/screen/key.ts';
 
@@ -24,6 +26,7 @@ export interface PaneEmulator extends PaneView {
   readonly bracketedPaste: boolean;
   /** The program asked for the other sequences of the arrow keys. */
   readonly applicationCursor: boolean;
+  readonly cursorRow: number;
   /** Scrollback and screen as lines, oldest first. */
   text(): readonly string[];
   /** Frees it; nothing may be asked of it afterwards. */
@@ -48,77 +51,129 @@ const waitingMaxBytes = 16 * 1024 * 1024;
 /** Sent at once: what a reader that does not read holds back. */
 const pieceBytes = 8 * 1024;
 
+const pauseReasons = {
+  unacknowledged: 'keystrokes may have been lost, because this host runs an older Skep',
+  overflow: 'more than 16 MiB would be waiting, so the excess was discarded',
+};
+
 interface PaneInputOptions {
-  /** Resolves when the line has taken it; rejects when it is lost. */
+  readonly rng: Rng;
+  /** Resolves when the connection has taken the bytes; rejects when it is lost. */
   send(bytes: Uint8Array): Promise<void>;
-  /** More was sent, or nothing is left. */
+  control(message: Control): Promise<void>;
+  /** `waitingBytes` has decreased. */
   onProgress(): void;
+}
+
+interface Connection {
+  readonly acksInput: boolean;
+  hasSentOffset: boolean;
+  isSending: boolean;
 }
 
 export class PaneInput {
   readonly #options: PaneInputOptions;
-  #queue: Uint8Array[] = [];
+  readonly #writer: string;
+  #unsent: Uint8Array[] = [];
+  #unacknowledged: Uint8Array[] = [];
+  /** The offset of the first byte that is still queued. */
+  #offset = 0;
   #waitingBytes = 0;
-  /** A token of the line that takes input now; undefined when there is none. */
-  #line: object | undefined;
-  /** The line that is being written to. */
-  #sendingTo: object | undefined;
+  #connection: Connection | undefined;
+  #pausedBy: keyof typeof pauseReasons | undefined;
 
   constructor(options: PaneInputOptions) {
     this.#options = options;
+    this.#writer = randomName(options.rng);
   }
 
-  /** Bytes that the line has not taken yet. */
+  /** Bytes that are not known to have arrived. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
 
-  /** False when it is too much: nothing of it was taken. */
+  /** Set while new input is discarded, until `resume`. */
+  get warning(): string | undefined {
+    return this.#pausedBy && `input paused: ${pauseReasons[this.#pausedBy]}`;
+  }
+
+  /** Returns false if the bytes were discarded; `warning` says why. */
   push(bytes: Uint8Array): boolean {
-    if (this.#waitingBytes + bytes.length > waitingMaxBytes) return false;
-    this.#queue.push(bytes);
+    if (this.#waitingBytes + bytes.length > waitingMaxBytes) this.#pausedBy ??= 'overflow';
+    if (this.#pausedBy !== undefined) return false;
+
+    for (let at = 0; at < bytes.length; at += pieceBytes)
+      this.#unsent.push(bytes.subarray(at, at + pieceBytes));
     this.#waitingBytes += bytes.length;
-    this.#start();
+    this.#flush();
     return true;
   }
 
-  /** The line takes input: what waits goes. */
-  open(): void {
-    this.#line ??= {};
-    this.#start();
+  /** The user has confirmed the warning. */
+  resume(): void {
+    this.#pausedBy = undefined;
   }
 
-  /** The line has gone: how many bytes were not sent and now never are. */
-  drop(): number {
-    const dropped = this.#waitingBytes;
-    this.#line = undefined;
-    this.#queue = [];
-    this.#waitingBytes = 0;
-    return dropped;
+  connect(acksInput: boolean): void {
+    this.#connection = { acksInput, hasSentOffset: false, isSending: false };
+    this.#flush();
   }
 
-  #start(): void {
-    const line = this.#line;
-    if (line === undefined || this.#sendingTo === line || this.#queue.length === 0) return;
-    this.#sendingTo = line;
-    // A send that fails means that the line has gone: whoever reads it is told, and calls drop.
-    this.#sendAll(line).catch(() => undefined);
-  }
-
-  async #sendAll(line: object): Promise<void> {
-    for (let piece = this.#take(); piece !== undefined; piece = this.#take()) {
-      await this.#options.send(piece);
-      if (this.#line !== line) return;
-      this.#waitingBytes -= piece.length;
-      this.#options.onProgress();
+  /** Requeues unacknowledged input. Without acknowledgements there is no safe point to resend from, so input pauses. */
+  disconnect(): void {
+    if (this.#connection?.acksInput === false) {
+      this.reset();
+      this.#pausedBy = 'unacknowledged';
     }
-    this.#sendingTo = undefined;
+    this.#connection = undefined;
+    this.#unsent = [...this.#unacknowledged.splice(0), ...this.#unsent];
   }
 
-  #take(): Uint8Array | undefined {
-    const first = this.#queue.shift();
-    if (first === undefined || first.length <= pieceBytes) return first;
-    this.#queue.unshift(first.subarray(pieceBytes));
-    return first.subarray(0, pieceBytes);
+  /** Frees the input up to this offset. */
+  acknowledge(offset: number): void {
+    let count = 0;
+    for (const { length } of this.#unacknowledged) {
+      if (this.#offset + length > offset) break;
+      this.#offset += length;
+      this.#waitingBytes -= length;
+      count += 1;
+    }
+    this.#unacknowledged.splice(0, count);
+    this.#options.onProgress();
+  }
+
+  /** Discards everything, so that no input reaches a later session. */
+  reset(): void {
+    this.#connection = undefined;
+    this.#unsent = [];
+    this.#unacknowledged = [];
+    this.#offset = 0;
+    this.#waitingBytes = 0;
+    this.#pausedBy = undefined;
+  }
+
+  #flush(): void {
+    const connection = this.#connection;
+    if (connection === undefined || connection.isSending || this.#unsent.length === 0) return;
+    connection.isSending = true;
+    // A failed send means that the connection is lost. Its reader notices that too, and calls `disconnect`.
+    this.#sendAll(connection).catch(() => undefined);
+  }
+
+  async #sendAll(connection: Connection): Promise<void> {
+    if (connection.acksInput && !connection.hasSentOffset) {
+      connection.hasSentOffset = true;
+      await this.#options.control({ kind: 'inputFrom', writer: this.#writer, offset: this.#offset });
+    }
+
+    while (this.#connection === connection) {
+      const piece = this.#unsent.shift();
+      if (piece === undefined) break;
+      this.#unacknowledged.push(piece);
+      await this.#options.send(piece);
+      if (!connection.acksInput && this.#connection === connection)
+        this.acknowledge(this.#offset + piece.length);
+    }
+    connection.isSending = false;
   }
 }

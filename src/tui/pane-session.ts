@@ -22,8 +22,6 @@ const leftMs = 400;
 const endMs = 15_000;
 /** What a program asks and does not read the answers of. */
 const answersMaxBytes = 64 * 1024;
-/** What is typed before the console is open. */
-const typeAheadMaxBytes = 4_096;
 /** From here on it is said how much of a paste is left. */
 const largePasteBytes = 64 * 1024;
 
@@ -81,6 +79,8 @@ export class PaneSession implements PaneScreen {
       onChange: () => this.#changed(),
     });
     this.#input = new PaneInput({
+      rng: options.rng,
+      control: (message) => this.#link.control(message),
       send: (bytes) => this.#link.send(bytes),
       onProgress: () => this.#changed(),
     });
@@ -99,8 +99,14 @@ export class PaneSession implements PaneScreen {
   get title(): string {
     return this.#emulator.title;
   }
+  get isInputPaused(): boolean {
+    return this.#input.warning !== undefined;
+  }
   get message(): string {
-    const left = this.#input.waitingBytes;
+    const { warning, waitingBytes: left } = this.#input;
+    if (warning !== undefined) return this.state === 'open' ? warning : `${this.#message}; ${warning}`;
+    if (this.state === 'lost' && left > 0)
+      return `${this.#message}; your input will be sent after reconnecting`;
     if (this.state === 'open' && left > largePasteBytes)
       return `pasting: ${Math.ceil(left / 1024)} KiB are left`;
     return this.state === 'open' ? '' : this.#message;
@@ -124,6 +130,9 @@ export class PaneSession implements PaneScreen {
   get firstLine(): number {
     return this.#emulator.firstLine;
   }
+  get cursorRow(): number {
+    return this.#emulator.cursorRow;
+  }
   get topLine(): number {
     return this.#emulator.topLine;
   }
@@ -142,15 +151,12 @@ export class PaneSession implements PaneScreen {
   /** One key. */
   type(bytes: string): void {
     if (this.state === 'ended') return this.#typedAfterEnd();
-    if (this.state !== 'open' && this.state !== 'connecting') return;
-    if (this.state === 'connecting' && this.#input.waitingBytes > typeAheadMaxBytes)
-      return this.#options.flash('warn', 'not connected yet, so that key was not sent');
     this.#typed(keyInput(bytes, this.#emulator.applicationCursor));
   }
 
   paste(text: string): void {
     const { target } = this.#options.request;
-    if (this.state !== 'open')
+    if (this.state === 'ended')
       return this.#options.flash('warn', `${target} is not connected: nothing was pasted`);
     this.#typed(pasteInput(text, this.#emulator.bracketedPaste));
   }
@@ -162,8 +168,7 @@ export class PaneSession implements PaneScreen {
       this.#leads = true;
       this.#emulator.resize(this.#room);
     }
-    if (this.#input.push(encode(text))) return;
-    this.#options.flash('error', 'the program reads no input, and 16 MiB wait already: nothing was added');
+    if (!this.#input.push(encode(text)) || this.state === 'lost') this.#changed();
   }
 
   /** The pane has another size, or not: cheap when it has not. */
@@ -176,8 +181,12 @@ export class PaneSession implements PaneScreen {
     });
   }
 
-  /** At once instead of when it is time; what has ended is begun anew. */
+  /** Resumes paused input, retries a lost connection immediately, or restarts a console that has ended. */
   reconnect(): void {
+    if (this.state === 'open' && this.isInputPaused) {
+      this.#input.resume();
+      return this.#changed();
+    }
     if (this.state === 'open') return this.#options.flash('info', 'it is connected');
     if (this.state !== 'ended') return this.#link.retryNow();
     this.#closing?.cancel();
@@ -222,7 +231,7 @@ export class PaneSession implements PaneScreen {
     this.#resizing?.cancel();
     this.#ending?.cancel();
     this.#closing?.cancel();
-    this.#input.drop();
+    this.#input.reset();
     this.#emulator.close();
   }
 
@@ -248,7 +257,9 @@ export class PaneSession implements PaneScreen {
       request,
       size: () => this.#room,
       onOutput: (bytes: Uint8Array) => this.#emulator.write(bytes),
-      onOpen: (resumed: boolean, size: Size | undefined) => this.#opened(resumed, size),
+      onOpen: (resumed: boolean, size: Size | undefined, acksInput: boolean) =>
+        this.#opened(resumed, size, acksInput),
+      onInputAck: (offset: number) => this.#input.acknowledge(offset),
       onSize: (size: Size) => {
         this.#leads = false;
         this.#emulator.resize(size);
@@ -271,21 +282,21 @@ export class PaneSession implements PaneScreen {
     this.#typedAt = this.#options.clock.monotonic();
     this.#message = end.message;
     this.#hasFailed = end.code !== 0;
-    this.#input.drop();
+    this.#input.reset();
     this.#ending?.cancel();
     if (this.#isEnding) this.#options.onGone();
     else if (end.isLeft && this.#isShell) this.#closeSoon();
     this.#changed();
   }
 
-  #opened(resumed: boolean, size: Size | undefined): void {
+  #opened(resumed: boolean, size: Size | undefined, acksInput: boolean): void {
     this.state = 'open';
     if (resumed) this.#emulator.reset();
     this.#leads = !this.#isReadOnly;
     // What is painted is painted for that size; ours follows at once.
     if (size !== undefined) this.#emulator.resize(size);
     this.#applySize();
-    if (!this.#isReadOnly) this.#input.open();
+    if (!this.#isReadOnly) this.#input.connect(acksInput);
     this.#changed();
   }
 
@@ -299,8 +310,8 @@ export class PaneSession implements PaneScreen {
 
   #lost(message: string): void {
     this.state = this.state === 'connecting' ? 'connecting' : 'lost';
-    const dropped = this.state === 'lost' ? this.#input.drop() : 0;
-    this.#message = dropped > 0 ? `${dropped} bytes of input were not sent; ${message}` : message;
+    this.#input.disconnect();
+    this.#message = message;
     this.#changed();
   }
 

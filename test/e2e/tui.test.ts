@@ -322,26 +322,47 @@ describe('the terminal', () => {
 });
 
 describe('trouble', () => {
-  it('moves to another server when the one it talks to is killed, and loses no pane', async () => {
+  it('moves to another server when the one it talks to is killed, and loses no keystroke', async () => {
     const [first, second] = cluster.agents as [LocalAgent, LocalAgent];
     const rows = await instancesOf('web');
     const far = rows.find(({ cellId }) => cellId === second.name);
-    const terminal = await openUi(first);
-    await command(terminal, 'instances web');
-    await terminal.untilScreen(/✓ web\/0 /);
-    terminal.type(`/^web.${far?.index ?? 0}${keys.enter}`);
-    await terminal.untilScreen(/ 1 of 3/);
-    terminal.type('$');
-    await terminal.untilScreen(/^\/ #$/m);
-    terminal.type('echo before-$((70+5))\r');
-    await terminal.untilScreen(/before-75/);
-    process.kill(first.process?.pid ?? 0, 'SIGKILL');
-    await eventually('the pane continues', 60_000, async () => {
-      terminal.type('echo after-$((80+6))\r');
-      await new Promise((resolve) => setTimeout(resolve, 1_000));
-      expect(await terminal.screen()).toMatch(/after-86/);
-    });
-    expect(await terminal.screen()).toMatch(/before-75/);
+    const openShell = async (key: string): Promise<TestTerminal> => {
+      const ui = await openUi(first);
+      await command(ui, 'instances web');
+      await ui.untilScreen(/✓ web\/0 /);
+      ui.type(`/^web.${far?.index ?? 0}${keys.enter}`);
+      await ui.untilScreen(/ 1 of 3/);
+      ui.type(key);
+      await ui.untilScreen(/^\/ # ?$/m);
+      ui.type('echo before-$((70+5))\r');
+      await ui.untilScreen(/before-75\s+\/ #/);
+      ui.type('echo start-');
+      await ui.untilScreen(/echo start-/);
+      return ui;
+    };
+    const shells = await Promise.all([openShell('$'), openShell('S')]);
+    const typeSlowly = async (text: string): Promise<void> => {
+      for (const key of text) {
+        for (const shell of shells) shell.type(key);
+        await new Promise((resolve) => setTimeout(resolve, 50));
+      }
+    };
+    const cli = startUi(first, ['console', `web/${far?.index ?? 0}`], {});
+    await cli.untilScreen(/\/ #/);
+
+    // The frozen server's socket accepts keystrokes, which are then lost with it.
+    first.process?.kill('SIGSTOP');
+    await typeSlowly('0123456789');
+    first.process?.kill('SIGKILL');
+    await typeSlowly('abcdefghijklmnopqrstuvwxyz\r');
+    for (const shell of shells)
+      await shell.untilScreen(/before-75[^]*^start-0123456789abcdefghijklmnopqrstuvwxyz *$/m);
+
+    // The CLI does not reconnect, so no input can follow the gap.
+    await expect(cli.ended).resolves.toBe(255);
+    expect(cli.output()).toContain('your last keystrokes may not have arrived');
+
+    const [terminal] = shells;
     terminal.type(`${keys.prefix}q`);
     await terminal.untilScreen(/ instances of web/);
     terminal.type(':messages\r');

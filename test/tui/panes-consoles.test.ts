@@ -91,6 +91,7 @@ describe('a pane', () => {
     await world.settle();
     expect(world.screen().state).toBe('open');
     expect(world.text()).toBe('painted screen');
+    world.consoles.run({ do: 'reconnect', pane: '1' });
     world.type('x');
     await world.settle();
     expect(world.last.input).toBe('x');

@@ -42,10 +42,13 @@ test('a paste that is too large is refused whole; one cut off by a lost line is 
   await world.settle();
   cell.reads = false;
   world.consoles.run({ do: 'paste', panes: ['1'], text: 'x'.repeat(17 * 1024 * 1024) });
-  expect(world.flashes().at(-1)).toContain('nothing was added');
+  world.type('\r');
+  expect(world.screen().message).toContain('input paused: more than 16 MiB');
+  world.consoles.run({ do: 'reconnect', pane: '1' });
+  expect(world.screen().message).toBe('');
   world.consoles.run({ do: 'paste', panes: ['1'], text: 'x'.repeat(200_000) });
   await world.settle();
   cell.cut();
   await world.settle();
-  expect(world.screen().message).toMatch(/^\d+ bytes of input were not sent/);
+  expect(world.screen().message).toContain('keystrokes may have been lost');
 });

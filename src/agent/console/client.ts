@@ -4,6 +4,7 @@
  */
 import { type Control, packFrame } from '../../api/cells/stream-frames.ts';
 import type { Socket } from '../../base/socket.ts';
+import type { InputCursor } from '../core/input-offsets.ts';
 import type { TerminalSize } from '../runtime.ts';
 
 /** With more waiting output than this, the program has to wait. */
@@ -27,6 +28,9 @@ export class ConsoleClient {
   isBehind = false;
   /** A client that only watches is told once that it cannot type. */
   isToldToWatch = false;
+  /** Undefined: this client does not resend input, and expects no acknowledgements. */
+  cursor: InputCursor | undefined;
+  #isAckPending = false;
   readonly #queue: Uint8Array[] = [];
   #queuedBytes = 0;
   #isSending = false;
@@ -54,6 +58,23 @@ export class ConsoleClient {
 
   control(message: Control): void {
     this.#push(packFrame('control', new TextEncoder().encode(JSON.stringify(message))));
+  }
+
+  /** Acknowledgements are cumulative, so at most one waits for a slow client. */
+  acknowledge(cursor: InputCursor): void {
+    if (this.#isAckPending) return;
+    this.#isAckPending = true;
+    void this.drained().then(() => {
+      this.#isAckPending = false;
+      this.control({ kind: 'inputAck', offset: cursor.offset });
+    });
+  }
+
+  /** Tells the client why, and disconnects it. */
+  rejectInput(): void {
+    const message = 'this console cannot resume your input';
+    this.control({ kind: 'error', code: 'InvalidRequest', message, hint: 'open a new console' });
+    void this.drained().then(() => this.socket.close(1008, message));
   }
 
   /** So much output waits that the program should pause. */

@@ -82,6 +82,7 @@ test('a console opens with its name, says who began it, and ends with the progra
       kind: 'opened',
       session: expect.stringMatching(/^cell-a\.[a-z0-9]{6}$/),
       resumed: false,
+      acksInput: true,
       size: { columns: 90, rows: 30 },
     },
   ]);

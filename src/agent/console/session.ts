@@ -9,6 +9,7 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { shownCommand } from '../../model/shown-command.ts';
+import { InputOffsets } from '../core/input-offsets.ts';
 import { isTerminalReport, plainTitle, TerminalTail } from '../core/terminal-text.ts';
 import type { CreateEmulator, Emulator } from '../emulator.ts';
 import type { TerminalSize } from '../runtime.ts';
@@ -54,6 +55,7 @@ export class ConsoleSession {
   readonly #life = new AbortController();
   readonly #clients = new Set<ConsoleClient>();
   readonly #tail = new TerminalTail();
+  readonly #offsets = new InputOffsets();
   readonly #input: ConsoleInput;
   readonly #emulator: Emulator;
   #program: Program | undefined;
@@ -141,7 +143,13 @@ export class ConsoleSession {
         this.#lead = client;
         if (resumed) await this.#applySize(client);
       }
-      client.control({ kind: 'opened', session: this.#options.id, resumed, size: this.#size });
+      client.control({
+        kind: 'opened',
+        session: this.#options.id,
+        resumed,
+        size: this.#size,
+        acksInput: true,
+      });
       if (resumed) this.#paint(client, scrollbackLines);
     });
   }
@@ -162,8 +170,15 @@ export class ConsoleSession {
   }
 
   /** Takes typed input. Resolves when the client may send more. */
-  async type(client: ConsoleClient, data: Uint8Array): Promise<void> {
+  async type(client: ConsoleClient, sent: Uint8Array): Promise<void> {
     if (client.isWatching) return this.#refuseWatcher(client);
+
+    const { cursor } = client;
+    const data = cursor === undefined ? sent : this.#offsets.accept(cursor, sent);
+    if (data === undefined) return client.rejectInput();
+    if (cursor !== undefined) client.acknowledge(cursor);
+    if (data.length === 0) return;
+
     if (this.#lead !== client) {
       // Every terminal answers a question of the program, but the program asked only once.
       if (isTerminalReport(data)) return;
@@ -181,6 +196,8 @@ export class ConsoleSession {
       if (!client.isWatching && (this.#lead ?? client) === client) this.#sizeBy(client);
     } else if (client.isWatching) {
       this.#refuseWatcher(client);
+    } else if (message.kind === 'inputFrom') {
+      client.cursor = { writer: message.writer, offset: message.offset };
     } else if (message.kind === 'close') {
       await this.close(`closed by ${client.by}`, client.by);
     } else if (message.kind === 'signal') {

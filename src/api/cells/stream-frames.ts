@@ -24,6 +24,8 @@ export const controlSchema = z.discriminatedUnion('kind', [
     kind: z.literal('opened'),
     session: z.string().optional(),
     resumed: z.boolean().optional(),
+    /** For a console: the cell accepts `inputFrom`. Older cells do not. */
+    acksInput: z.boolean().optional(),
     /** For `attach`: the main process has a terminal. */
     tty: z.boolean().optional(),
     size: sizeSchema.optional(),
@@ -39,6 +41,13 @@ export const controlSchema = z.discriminatedUnion('kind', [
    * cell: the console has a new size, because another client decided.
    */
   z.object({ kind: z.literal('resize'), size: sizeSchema }),
+  /**
+   * From a console client: the stdin frames that follow continue the input of `writer` at this byte offset. A client
+   * keeps its writer ID across reconnects, so the cell can skip the bytes it already has.
+   */
+  z.object({ kind: z.literal('inputFrom'), writer: z.string().max(64), offset: z.number().int().min(0) }),
+  /** From the cell: it has the writer's input up to this offset. Sent only after `inputFrom`, as older clients reject it. */
+  z.object({ kind: z.literal('inputAck'), offset: z.number().int().min(0) }),
   /** From the client: ends the console. Closing the connection only detaches. */
   z.object({ kind: z.literal('close') }),
   /** From the cell: something was refused, such as the input of a client that only watches. The stream continues. */

@@ -101,6 +101,8 @@ async function joinSession(cli: Cli, socket: Socket, options: JoinOptions): Prom
   tidyTerminal(cli, screen);
   for (const note of notes) cli.warn(`-- ${note} --`);
   if (!hasEnded && id !== '' && !isWatching) {
+    if (code === exitCodes.transport)
+      cli.warn('-- your last keystrokes may not have arrived: check the command line before you continue --');
     cli.note(`-- left ${name}; the console runs on. To come back within ten minutes:`);
     cli.note(`skep console --session ${id}`);
   }

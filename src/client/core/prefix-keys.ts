@@ -3,9 +3,9 @@
 /** Ctrl-], which shells do not use. */
 const usualPrefix = 0x1d;
 
-export type PrefixAction = 'detach' | 'close' | 'help' | 'unknown';
+export type PrefixAction = 'detach' | 'close' | 'resume' | 'help' | 'unknown';
 
-const actions: Readonly<Record<string, PrefixAction>> = { d: 'detach', x: 'close', '?': 'help' };
+const actions: Readonly<Record<string, PrefixAction>> = { d: 'detach', x: 'close', r: 'resume', '?': 'help' };
 
 export type PrefixPiece =
   | { readonly kind: 'input'; readonly bytes: Uint8Array }

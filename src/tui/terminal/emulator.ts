@@ -139,6 +139,9 @@ class XtermPane implements PaneEmulator {
   get firstLine(): number {
     return this.#scrolled.before;
   }
+  get cursorRow(): number {
+    return this.#terminal.buffer.active.cursorY;
+  }
   get topLine(): number {
     return this.#scrolled.before + this.#terminal.buffer.active.baseY;
   }

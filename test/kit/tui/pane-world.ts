@@ -42,7 +42,7 @@ export class PaneWorld {
   size: Size = { columns: 80, rows: 24 };
   readonly consoles: Consoles;
 
-  constructor(runProgram = fakeProgram) {
+  constructor(runProgram = fakeProgram, overrides: Partial<Client> = {}) {
     const client: Partial<Client> = {
       call: (async () => ({ rows: this.runsOn === undefined ? [] : [{ cellId: this.runsOn }] })) as never,
       openStream: async (query) => {
@@ -51,6 +51,7 @@ export class PaneWorld {
         this.cells.push(new CellEnd(query, pair.right, pair.cut));
         return pair.left;
       },
+      ...overrides,
     };
     const connection: ClusterConnection = {
       client: client as Client,
@@ -81,9 +82,12 @@ export class PaneWorld {
   sync(): void {
     this.consoles.sync(this.workspace, paneSizes(this.workspace, this.size));
   }
-  async open(request: Partial<ConsoleRequest> = {}): Promise<CellEnd> {
+  add(request: Partial<ConsoleRequest> = {}): void {
     this.workspace = openTab(this.workspace, { target: 'web/0', kind: 'shell', ...request });
     this.sync();
+  }
+  async open(request: Partial<ConsoleRequest> = {}): Promise<CellEnd> {
+    this.add(request);
     await this.settle();
     return this.last;
   }

@@ -123,12 +123,17 @@ function drawTitle(
 function drawMessage(workspace: Workspace, screen: PaneScreen, canvas: Canvas, theme: Theme): void {
   const { state, message } = screen;
   if (message === '') return;
-  const keys = state === 'ended' ? `Enter: close, ${prefixName(workspace)} r: start again` : '';
-  const role: Role = state === 'open' ? 'badge' : state === 'ended' ? 'badge' : 'badgeDanger';
+  const prefix = prefixName(workspace);
+  const isPaused = state === 'open' && screen.isInputPaused === true;
+  const resume = isPaused ? `Check what arrived, then press ${prefix} r to resume` : '';
+  const keys = state === 'ended' ? `Enter: close, ${prefix} r: start again` : resume;
+  const role: Role = (state === 'open' && !isPaused) || state === 'ended' ? 'badge' : 'badgeDanger';
   const room = Math.max(1, canvas.columns - 1);
   const lines = [...wrap(message, room), ...wrap(keys, room)].slice(0, canvas.rows);
+  // The warning must not cover the line that the user has to check.
+  const isOnTop = isPaused && (screen.cursorRow ?? 0) >= canvas.rows / 2;
   for (const [at, line] of lines.entries()) {
-    const y = canvas.rows - lines.length + at;
+    const y = isOnTop ? at : canvas.rows - lines.length + at;
     canvas.fill({ x: 0, y, columns: canvas.columns, rows: 1 }, ' ', theme.attr(role));
     canvas.text(0, y, line, theme.attr(role));
   }

@@ -93,7 +93,7 @@ export const paneCommands: readonly PaneCommand[] = [
   { keys: ['='], help: 'type to all panes of the tab; asks; again: off', run: typeToAll },
   {
     keys: ['r'],
-    help: 'connect again; if the console has ended, start a new one',
+    help: 'reconnect, resume paused input, or restart an ended console',
     run: (w, p) => ({ workspace: w, effects: [{ do: 'reconnect', pane: p.id }] }),
   },
   {

@@ -47,6 +47,9 @@ export interface PaneScreen extends PaneView {
   readonly title: string;
   /** Why the pane is not open: how its program ended, or what is tried again. Also says what is still being pasted. */
   readonly message: string;
+  /** Input may have been lost, so keys are discarded until the user confirms. */
+  readonly isInputPaused?: boolean;
+  readonly cursorRow?: number;
   /** Why the program that has ended has failed. Absent: it has succeeded. */
   readonly failure?: string | undefined;
   /** The program has ended within the last second, or somebody is still typing. No key closes the pane yet. */

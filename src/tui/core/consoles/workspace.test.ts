@@ -72,7 +72,7 @@ describe('keys', () => {
     expect(world.press('enter').workspace.panes).toHaveLength(2);
   });
 
-  test('keys for a lost or watched pane are refused aloud', () => {
+  test('a lost pane queues keys, and a watched pane refuses them', () => {
     const world = new WorkspaceWorld().open(shell('web/0'));
     world.focused.state = 'lost';
     world.press('a');
@@ -80,7 +80,7 @@ describe('keys', () => {
       .open({ ...shell('web/1'), kind: 'attach' })
       .press('a')
       .paste('x');
-    expect(world.effects.map((effect) => effect.do)).toEqual(['flash', 'flash', 'flash']);
+    expect(world.effects.map((effect) => effect.do)).toEqual(['input', 'flash', 'flash']);
   });
 
   test('r and s reach the shell; every command has help and keys of its own', () => {

@@ -104,7 +104,6 @@ function typed(workspace: Workspace, key: Key, screens: PaneScreens): WorkspaceT
   }
   const { target } = pane.request;
   if (isReadOnly(pane)) return flashTurn(workspace, `${target} is read-only here: it gets no keys`);
-  if (state === 'lost') return flashTurn(workspace, `${target} is not connected: that key was not sent`);
   if (key.bytes === '') return only(workspace);
   return { workspace, effects: [{ do: 'input', panes: receivers(workspace), bytes: key.bytes }] };
 }
@@ -120,7 +119,7 @@ function afterPrefix(workspace: Workspace, key: Key, screens: PaneScreens): Work
   if (key.name !== workspace.prefix) return commandKey(workspace, key.name, screens);
   const pane = focusedPane(workspace);
   const next = withMode(workspace, typing);
-  if (pane === undefined || isReadOnly(pane) || screens(pane.id)?.state !== 'open') return only(next);
+  if (pane === undefined || isReadOnly(pane) || screens(pane.id)?.state === 'ended') return only(next);
   return { workspace: next, effects: [{ do: 'input', panes: receivers(next), bytes: key.bytes }] };
 }
 
