@@ -239,6 +239,41 @@ describe('a restore', () => {
     expect(fs.readFileSync(inNext('current/conf'), 'utf8')).toBe('price=99\n');
   });
 
+  test('from snapshots has a write through a shared mapping that changed no timestamp', async () => {
+    cell.canSnapshot = true;
+    shell('mkfifo in out', cell.root);
+    const script = `import mmap, os
+page = mmap.mmap(os.open('${cell.data}/ledger', os.O_RDWR), 5)
+while True:
+  page[:] = open('in', 'rb').read()
+  open('out', 'w').close()`;
+    const writer = spawn('python3', ['-c', script], { cwd: cell.root });
+    onTestFinished(() => void writer.kill());
+    await once(writer, 'spawn');
+    const store = (text: string) => `printf ${text} >${cell.root}/in; cat ${cell.root}/out`;
+
+    // The second write comes right after the pause, while the page is still dirty.
+    cell.lastWrite = () => void shell(store('dirty'));
+    const program = join(cell.root, 'restic');
+    const wrapper = `#!/bin/sh\ncase "$*" in *--ignore-ctime*) ${store('later')};; esac\nexec restic "$@"\n`;
+    fs.writeFileSync(program, wrapper, { mode: 0o755 });
+    await backUp({}, { program });
+    cell.lastWrite = () => undefined;
+
+    await restore((await backUp()).backup.id);
+    expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('later');
+  });
+
+  test('from snapshots has an ordinary write without a full read', async () => {
+    cell.canSnapshot = true;
+    await backUp();
+    write('ledger', 'later');
+    const { id } = (await backUp()).backup;
+    const restic = `RESTIC_PASSWORD=${cheapPassword} restic --no-cache -r ${repository.target}`;
+    expect(shell(`${restic} cat snapshot ${id}`)).toContain('"parent"');
+    expect(shell(`${restic} dump ${id} /data/ledger`)).toBe('later');
+  });
+
   test('brings back a volume that is empty', async () => {
     shell('rm ledger; chown 70 .');
     await restore((await backUp()).backup.id);

@@ -86,6 +86,7 @@ async function readTogether(work: Work, readers: readonly VolumeReader[], limitM
 
   const way = await chooseWay(work, volumes);
   if (way !== 'in place') {
+    await each((one) => one.flush());
     const how = { limitMs, isSnapshot: way === 'snapshot' };
     const ofCopies = await withCopies(work, volumes, how, readCopies).catch(unlessHostLacks);
     if (ofCopies !== undefined) return ofCopies;

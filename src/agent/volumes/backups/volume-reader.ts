@@ -4,9 +4,10 @@ import type { BackupPart } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Backup } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
-import { hidesChanges } from '../core/changes.ts';
-import { type Listing, tickMs } from '../core/listing.ts';
+import { hidesChanges, newestMtimeIn } from '../core/changes.ts';
+import { coarseTickMs, type Listing } from '../core/listing.ts';
 import { backupsAmong, type Snapshot } from '../core/restic-text.ts';
+import { eachDirectory } from '../each-directory.ts';
 import type { OpenRepository, Pass, PassOptions } from './ports.ts';
 import type { Work } from './work.ts';
 
@@ -38,20 +39,34 @@ export class VolumeReader {
   }
 
   /**
-   * Reads a copy of the volume. Where sizes and mtimes may lie, it reads every file.
+   * Reads a copy of the volume. Unless restic is certain to notice every changed file, it reads them all.
    * @param original what the volume held at that time
    */
   async readCopy(folder: string, original: Listing, at: number): Promise<void> {
     const { signal, cell } = this.#work;
+    let newestMtime = 0;
+    for await (const directory of eachDirectory(original, cell.clock, signal))
+      newestMtime = Math.max(newestMtime, newestMtimeIn(directory));
+
     const last = this.#ofCopy;
-    const parent = last && !hidesChanges(original, last.at - tickMs, cell.clock.now()) ? last.id : undefined;
-    this.#whole = await this.#pass(folder, { of: { copy: at }, parent, signal });
+    const isIncremental =
+      last?.newestMtime !== undefined &&
+      // Otherwise the clock was set back, and ctimes prove nothing.
+      last.syncedAt <= this.#syncedAt &&
+      !hidesChanges(original, last.syncedAt - coarseTickMs, last.newestMtime);
+    const parent = isIncremental ? last.id : undefined;
+    this.#whole = await this.#pass(folder, { of: { copy: at }, parent, signal }, newestMtime);
+  }
+
+  /** Call it before the volume is copied or read. After a flush, the first write to any file updates its ctime. */
+  async flush(): Promise<void> {
+    this.#syncedAt = await this.#work.files.flush(this.#folder, this.#work.signal);
   }
 
   async prepare(): Promise<void> {
     const { files, signal } = this.#work;
     if (this.#parent !== undefined) await files.markWritten(this.#folder, this.#parent.syncedAt, signal);
-    this.#syncedAt = await files.flush(this.#folder, signal);
+    await this.flush();
   }
 
   async readLive(): Promise<void> {
@@ -77,10 +92,14 @@ export class VolumeReader {
     return { ...made, addedBytes: this.#addedBytes };
   }
 
-  async #pass(folder: string, options: Pick<PassOptions, 'of' | 'parent' | 'signal'>): Promise<Pass> {
+  async #pass(
+    folder: string,
+    options: Pick<PassOptions, 'of' | 'parent' | 'signal'>,
+    newestMtime?: number,
+  ): Promise<Pass> {
     const { volume, writers } = this.ask;
     const source = typeof options.of === 'string' ? volume.data : `${volume.data}:copy`;
-    const notes = { volume: volumeText(volume), writers, source, syncedAt: this.#syncedAt };
+    const notes = { volume: volumeText(volume), writers, source, syncedAt: this.#syncedAt, newestMtime };
     const onProgress = (percent: number): void => {
       if (options.of !== 'paused') this.#work.report(`has read ${percent} %`);
     };

@@ -6,6 +6,7 @@ import {
   heldSince,
   hidesChanges,
   mappedInodes,
+  newestMtimeIn,
   withoutChanges,
 } from './changes.ts';
 import { filesOf } from './listing.ts';
@@ -89,11 +90,12 @@ test.each([
 test.each([
   [['/ 1 55', 'log 2 55 55', 'base/ 3 1', 'base/1/ 4 55', 'base/1/table 5 55 55'], false],
   [['/ 1 1', 'conf 2 55 1'], true],
-  [['/ 1 1', 'conf 2 55 99'], true],
+  [['/ 1 1', 'mapped 2 52 52'], true],
   [['/ 1 55', 'current/ 2 55'], true],
   [['/ 1 1', 'a/ 2 55', 'a/b/ 3 55 1'], true],
 ])('sizes and mtimes may hide one of the changes %j: %s', (entries, mayHide) => {
-  expect(hidesChanges(listingOf(entries), 50_000, 60_000)).toBe(mayHide);
+  const newest = Math.max(...listingOf(['/ 1 99 99', 'mapped 2 52 52']).values().map(newestMtimeIn));
+  expect(hidesChanges(listingOf(entries), 50_000, newest)).toBe(mayHide);
 });
 
 test('only files that are mapped shared and writable count', () => {

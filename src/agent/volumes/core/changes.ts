@@ -144,19 +144,29 @@ export function confirmDirectory(source: Directory | undefined, target: Director
 
 const hasSameAttributes = (a: Entry, b: Entry): boolean => a.rights === b.rights && a.mtime === b.mtime;
 
+/** The newest mtime among the directory's regular files, in ms since 1970. */
+export function newestMtimeIn(directory: Directory): number {
+  let newest = 0;
+  for (const file of filesOf(directory)) if (file.kind === 'f') newest = Math.max(newest, mtimeOf(file));
+  return newest;
+}
+
+const mtimeOf = ({ mtime }: Entry): number => Number(mtime) * 1_000;
+
 /**
- * Whether sizes and mtimes may not show a change of this period: a file whose mtime lies outside it, or a directory that
- * may have been renamed, which also changes the directory above it.
+ * Whether comparing sizes and mtimes with an earlier copy could miss a change: a changed file has an mtime that the copy
+ * may have too, or a directory may have been renamed, which also changes its parent.
+ * @param from the last flush before that copy. A file written after it can change again without a new timestamp
+ * @param newestMtime of all files in that copy
  */
-export function hidesChanges(listing: Listing, from: number, to: number): boolean {
+export function hidesChanges(listing: Listing, from: number, newestMtime: number): boolean {
   const isRecent = (entry: Entry): boolean => ctimeOf(entry) > from;
-  const isOutside = (ms: number): boolean => ms < from || ms > to;
   for (const [path, directory] of listing) {
     if (directory.changedAt <= from) continue;
     const parent = path === '' ? undefined : listing.get(parentOf(path));
     if (parent !== undefined && isRecent(ownEntry(parent)) && isRecent(ownEntry(directory))) return true;
     for (const file of filesOf(directory))
-      if (file.kind === 'f' && isRecent(file) && isOutside(Number(file.mtime) * 1_000)) return true;
+      if (file.kind === 'f' && isRecent(file) && mtimeOf(file) <= newestMtime) return true;
   }
   return false;
 }

@@ -21,6 +21,8 @@ export interface Notes {
   readonly source: string;
   /** When all writes were last flushed to the disk before the pass. */
   readonly syncedAt: number;
+  /** The newest mtime of its files. Only set for a pass over a copy, and not by older releases. */
+  readonly newestMtime?: number | undefined;
 }
 
 export interface Snapshot extends Backup, Omit<Notes, keyof Backup> {
@@ -33,11 +35,12 @@ const tag = (name: string, value: string | number): string => `${name}=${`${valu
 export const volumeTag = (volume: string): string => tag('volume', volume);
 export const bytesTag = (bytes: number): string => tag('bytes', bytes);
 
-export const tagsOf = ({ volume, writers, source, syncedAt }: Notes): string[] => [
+export const tagsOf = ({ volume, writers, source, syncedAt, newestMtime }: Notes): string[] => [
   unfinishedTag,
   volumeTag(volume),
   tag('source', source),
   tag('synced', syncedAt),
+  ...(newestMtime === undefined ? [] : [tag('mtime', newestMtime)]),
   ...writers.map(({ guid, definition, image }) => tag('lrp', `${guid}#${definition}#${image}`)),
 ];
 
@@ -76,6 +79,7 @@ export function snapshotsIn(json: string): Snapshot[] {
         volume: values('volume')[0] ?? '',
         source: values('source')[0] ?? '',
         syncedAt: Number(values('synced')[0]) || 0,
+        newestMtime: values('mtime').map(Number)[0],
         bytes: Number(values('bytes')[0]) || 0,
         writers,
       },
