@@ -110,6 +110,7 @@ export async function heldImage(
     id: idOf(found.Id),
     fingerprint: fingerprintOf(found),
     isFromRegistry: isFromRegistry(found, image),
+    repoDigest: repoDigestOf(found, image),
     platform: platformOf(found.Os, found.Architecture),
     volumes: Object.keys(found.Config?.Volumes ?? {}),
     entrypoint: [...(found.Config?.Entrypoint ?? [])],
@@ -128,13 +129,16 @@ function fingerprintOf({ RootFS, Created = '', Config }: ImageAnswer): string | 
 
 /** An image has a digest of a repository once it was pulled from there or pushed. Some engines give one to all images. */
 function isFromRegistry(found: ImageAnswer, image: string): boolean {
-  const { Id, RepoTags, RepoDigests } = found;
+  const { Id, RepoTags } = found;
   // A pushed image is named after its own id.
   const copies = RepoTags?.filter((name) => isCopyName(name) && !originalName(name).endsWith(idOf(Id)));
   if (copies?.some((name) => repositoryOf(name) === repositoryOf(image))) return true;
   if (wasMadeHere(found)) return false;
-  return (RepoDigests ?? []).some((name) => repositoryOf(name) === repositoryOf(image));
+  return repoDigestOf(found, image) !== undefined;
 }
+
+const repoDigestOf = ({ RepoDigests }: ImageAnswer, image: string): string | undefined =>
+  RepoDigests?.find((name) => repositoryOf(name) === repositoryOf(image))?.split('@')[1];
 
 /** An import names its image as soon as it has made it. */
 const importMs = 60_000;

@@ -18,6 +18,8 @@ export const heldImageSchema = z.object({
   fingerprint: textSchema.optional(),
   /** `false`: somebody built or loaded it on the host, so no registry can say more about it. */
   isFromRegistry: z.boolean(),
+  /** Its digest in the named repository, according to the engine. Older agents omit it. */
+  repoDigest: textSchema.optional(),
   platform: platformSchema,
   /** Directories that the image declares as a `VOLUME`. */
   volumes: z.array(textSchema).max(listMax),

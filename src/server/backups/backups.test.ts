@@ -102,7 +102,7 @@ describe('a backup', () => {
     const world = await shop();
     const first = await push(world, 'app:1', 'a');
     world.images.set('a by-hand:1', { id: digest('b'), isFromRegistry: false });
-    world.images.set('a nginx:1', { id: digest('c'), isFromRegistry: true });
+    world.images.set('a nginx:1', { id: digest('c'), isFromRegistry: true, repoDigest: digest('e') });
     for (const [guid, image] of Object.entries({ web: first, tool: 'by-hand:1', proxy: 'nginx:1' }))
       await runLrp(world, { guid, image });
     await world.backUpTo({ keep: { last: 2 } });

@@ -21,6 +21,7 @@ import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
 import { askForCopies } from '../images/holders.ts';
 import { scheduledPushes } from '../images/named.ts';
+import { isProvenInRegistry } from '../images/origin.ts';
 import { readPushed } from '../images/pushed.ts';
 import { askAboutBackups } from '../volumes/backups/repository.ts';
 import { repositoryIn, snapshotsAt, type Target } from './target.ts';
@@ -93,7 +94,7 @@ export async function ownImages(
       const pushed = pushes[place];
       const found = pushed ? { id: pushed.id, holders } : await madeOnCell(context, name, holders, signal);
       const earlier = before.find((one) => one.names.includes(name));
-      if (found === 'unknown' && (earlier || isBuiltName(name)))
+      if (found === 'unknown' && (earlier || holders.length > 0 || isBuiltName(name)))
         own.push({ name, id: earlier?.id, holders: [] });
       else if (typeof found === 'object') own.push({ name, ...found });
     }
@@ -101,17 +102,23 @@ export async function ownImages(
   return own;
 }
 
-/** The first cell that answers decides. Others may have other content under the name, so they are no holders. */
+/** Finds the first host whose copy no registry provably has. A tag may mean different content on each host. */
 async function madeOnCell(context: ApiContext, image: string, cells: readonly CellId[], signal: AbortSignal) {
+  const inRegistry = new Set<string>();
   for (const cellId of cells) {
     const answer = await askCell(context, cellId, 'heldImage', { image }, signal, answerDeadlineMs).catch(
       () => undefined,
     );
     signal.throwIfAborted();
-    if (answer?.held !== undefined)
-      return answer.held.isFromRegistry ? 'registry' : { id: answer.held.id, holders: [cellId] };
+    const held = answer?.held;
+    if (held === undefined || inRegistry.has(held.id)) continue;
+
+    if (!(await isProvenInRegistry(context, { cellId, image, held }, signal)))
+      return { id: held.id, holders: [cellId] };
+    if (isExact(image)) return 'registry';
+    inRegistry.add(held.id);
   }
-  return 'unknown';
+  return inRegistry.size > 0 ? 'registry' : 'unknown';
 }
 
 const snapshotOf = (snapshots: readonly Tagged[], id: string | undefined): Tagged | undefined =>

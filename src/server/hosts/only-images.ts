@@ -1,4 +1,5 @@
 /** The images in use that the cluster would lose with a host. */
+
 import { askedCopiesMax } from '../../api/images/image-copies.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { inSlices } from '../../base/slices.ts';
@@ -9,6 +10,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
 import { askForCopies } from '../images/holders.ts';
+import { isProvenInRegistry } from '../images/origin.ts';
 
 const deadlineMs = 8_000;
 
@@ -28,7 +30,7 @@ function* imagesInUse(state: ClusterState): Generator<void, string[]> {
   return [...images];
 }
 
-/** No other cell that answers has them, and they came from no registry. Throws when the host does not answer. */
+/** No other cell that answers has them, and no registry provably does. Throws when the host does not answer. */
 export async function imagesOnlyOn(
   context: ApiContext,
   host: CellId,
@@ -49,7 +51,8 @@ export async function imagesOnlyOn(
     const elsewhere = new Set(answers.flatMap((answer) => answer.copies.map(({ image }) => image)));
     for (const image of images.filter((one) => !elsewhere.has(one))) {
       const { held } = await askCell(context, host, 'heldImage', { image }, signal, deadlineMs);
-      if (held?.isFromRegistry !== true) only.push(image);
+      const canPull = held && (await isProvenInRegistry(context, { cellId: host, image, held }, signal));
+      if (!canPull) only.push(image);
     }
   }
   return only;

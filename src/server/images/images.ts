@@ -225,7 +225,7 @@ export function askable({ dispatcher }: Asking, { cells }: ClusterState): readon
   return all.flatMap(({ cellId }, place) => (isChosen(place) ? [cellId] : []));
 }
 
-const isPodman = ({ engine }: CellPresence): boolean => engine.name.startsWith('podman');
+export const isPodman = ({ engine }: CellPresence): boolean => engine.name.startsWith('podman');
 
 export class CellImageLookup implements ImageLookup {
   readonly #asking: Asking;

@@ -49,6 +49,7 @@ describe.skipIf(because(noRegistry))('images of a registry', () => {
     expect(await runtime.heldImage(pinned, { signal })).toMatchObject({
       id: pulled,
       isFromRegistry: true,
+      repoDigest: first,
       volumes: ['/data'],
     });
     expect(await runtime.ensureImage(pinned, { signal })).toBeUndefined();

@@ -1,4 +1,5 @@
 /** One leader with the loops for backups, on a virtual clock. The target is in memory, and the test plays the cells. */
+
 import { onTestFinished } from 'vitest';
 import { sendControl, sendData } from '../../../src/agent/links/send.ts';
 import { backupsAmong } from '../../../src/agent/volumes/core/restic-text.ts';
@@ -25,6 +26,7 @@ import { clusterBackupProblems } from '../../../src/server/backups/core/problems
 import { clusterBackups } from '../../../src/server/backups/loop.ts';
 import type { ApiContext, Call } from '../../../src/server/context.ts';
 import { operations } from '../../../src/server/http/operations.ts';
+import { CellImageLookup } from '../../../src/server/images/images.ts';
 import { backupJob } from '../../../src/server/volumes/backups/backup-job.ts';
 import { volumeJobs } from '../../../src/server/volumes/jobs.ts';
 import { put } from '../../../src/server/write.ts';
@@ -49,7 +51,9 @@ export class BackupWorld {
   /** What cells were asked about backups. */
   readonly asks: (BackupAsk & { readonly cellId: string })[] = [];
   /** By `CELL IMAGE`: what the engines have. */
-  readonly images = new Map<string, { id: string; isFromRegistry: boolean }>();
+  readonly images = new Map<string, { id: string; isFromRegistry: boolean; repoDigest?: string }>();
+  /** What registries have, as `NAME@DIGEST`. */
+  readonly registry = new Set<string>();
   /** Called before a cell answers. It may throw. */
   beforeAsk: (ask: BackupAsk, cellId: string) => Promise<void> | void = () => undefined;
 
@@ -64,7 +68,8 @@ export class BackupWorld {
       dispatcher: { openStream, isConnected: () => true },
       ...this.target.serverParts(),
     };
-    this.context = { ...tools, ...parts, server: 'a', clusterId, version: '9.9.9' } as unknown as ApiContext;
+    const context = { ...tools, ...parts, server: 'a', clusterId, version: '9.9.9' } as unknown as ApiContext;
+    this.context = { ...context, images: new CellImageLookup(context) };
     onTestFinished(() => life.abort());
   }
 
@@ -173,6 +178,10 @@ export class BackupWorld {
         store: cellId,
         copies: request.images.flatMap((image) => (held(image) ? { image, layers: [] } : [])),
       };
+    if (request.kind === 'image' && request.inRegistry === true) {
+      if (!this.registry.has(request.image)) throw new SkepError('ResourceNotFound', 'manifest unknown');
+      return { digest: request.image.split('@')[1], platforms: [] };
+    }
     if (request.kind === 'image')
       return {
         held: { ...held(request.image), platform: { os: 'linux', arch: 'x64' }, volumes: [], entrypoint: [] },
