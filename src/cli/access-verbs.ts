@@ -5,6 +5,8 @@ const access = 'Access:';
 export const accessVerbs = [
   {
     name: 'ctx',
+    aliases: ['context'],
+    plural: 'contexts',
     summary: 'choose between clusters',
     group: access,
     commands: ['ls', 'use', 'add', 'set', 'rename', 'rm', 'show'],
@@ -13,6 +15,7 @@ export const accessVerbs = [
   },
   {
     name: 'user',
+    plural: 'users',
     summary: 'add, list and revoke users',
     group: access,
     commands: ['add', 'grant', 'ls', 'revoke'],
@@ -21,6 +24,7 @@ export const accessVerbs = [
   },
   {
     name: 'token',
+    plural: 'tokens',
     summary: 'let new hosts join: make, list and revoke tokens',
     group: access,
     commands: ['add', 'ls', 'revoke'],
@@ -29,6 +33,7 @@ export const accessVerbs = [
   },
   {
     name: 'registry',
+    plural: 'registries',
     summary: 'log in to registries, for all cells',
     group: access,
     commands: ['login', 'ls', 'set', 'logout'],
@@ -45,6 +50,7 @@ export const accessVerbs = [
   },
   {
     name: 'cert',
+    plural: 'certs',
     summary: 'list and revoke the certificates of hosts and users; for routes: https',
     group: access,
     commands: ['ls', 'revoke', 'rotate-ca'],

@@ -26,6 +26,7 @@ export const applicationVerbs = [
   },
   {
     name: 'rehearsal',
+    plural: 'rehearsals',
     summary: 'list, show and end rehearsals and drills',
     group: applications,
     commands: ['ls', 'show', 'rm'],

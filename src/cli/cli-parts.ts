@@ -6,7 +6,7 @@ import type { NamedContext } from './core/context.ts';
 import { escapeData, type Line, verbatim } from './core/escape.ts';
 import type { Paint } from './core/format.ts';
 import type { Format, GlobalFlags } from './flags.ts';
-import type { Host, Io } from './io.ts';
+import type { Exit, Host, Io } from './io.ts';
 
 export interface Cli extends Pick<Host, 'project'> {
   readonly io: Io;
@@ -33,6 +33,9 @@ export interface Cli extends Pick<Host, 'project'> {
   /** Only with `--plan`: ends the command in place of this question. */
   readonly endAtQuestion?: (question: string) => never;
 }
+
+/** The body of a command. Returning undefined means success. */
+export type Work = (cli: Cli) => Promise<Exit | undefined>;
 
 export type Address =
   | { readonly baseUrl: string }

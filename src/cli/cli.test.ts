@@ -1,6 +1,6 @@
-import { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { type Cli, printData, runCli } from './cli.ts';
+import { Command } from './command.ts';
 import { painted, verbatim } from './core/escape.ts';
 import { pictureOf } from './follow.ts';
 import { dryRun } from './grammar/change.ts';

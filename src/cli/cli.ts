@@ -3,24 +3,22 @@
  * begins with `runCli`.
  */
 
-import type { Command } from 'commander';
 import { checkedRequestId } from '../api/request-id.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { createClient } from '../client/client.ts';
 import type { Tunnel } from '../client/options.ts';
-import { type Address, type Cli, isData, printData } from './cli-parts.ts';
+import { type Address, type Cli, isData, printData, type Work } from './cli-parts.ts';
+import { type Command } from './command.ts';
 import type { ContextRenewal } from './context-renewal.ts';
 import { chosenContext, contextVariable, tlsOf } from './contexts.ts';
 import type { NamedContext } from './core/context.ts';
 import { escapeLines, shownText } from './core/escape.ts';
 import { exitCodeOfSignal } from './core/exit-codes.ts';
 import { formatDuration, painter, usesColour } from './core/format.ts';
-import { guardedChanges } from './core/spellings.ts';
 import { type Column, renderTable } from './core/table.ts';
 import { type Format, formatOf, type GlobalFlags, mayAsk } from './flags.ts';
 import type { SshTunnel } from './hosts/ssh-tunnel.ts';
 import type { Host, Io } from './io.ts';
-import { wordsOf } from './usage.ts';
 
 export { type Address, type Cli, isData, printData };
 
@@ -36,13 +34,22 @@ export interface CliOptions {
   readonly forwardsInterrupt?: boolean;
 }
 
-/** Gives `work` what a command needs; its result is the exit status. Ctrl-C aborts the signal. */
+/** Runs the body of a command, repeatedly if `-w` asks for that. */
 export async function runCli(
   host: Host,
   command: Command,
-  work: (cli: Cli) => Promise<number | undefined>,
+  work: Work,
   options: CliOptions = {},
 ): Promise<void> {
+  const run = (on: Host) => runOnce(on, command, work, options);
+  if (!command.isWatchable || command.getOptionValue('watch') !== true) return await run(host);
+
+  const { repeat } = await import('./grammar/repeat.ts');
+  host.setExit(await repeat(host, run));
+}
+
+/** Connects, runs `work` and records its exit status. Ctrl-C aborts the signal. */
+export async function runOnce(host: Host, command: Command, work: Work, options: CliOptions): Promise<void> {
   const { io } = host;
   const flags = command.opts<GlobalFlags>();
   const format = formatOf(flags, options.moreFormats);
@@ -119,9 +126,9 @@ async function tunnelFor(
   return tunnelOf(cli.io, context, { mayAsk: () => mayAsk(cli) });
 }
 
-async function runWork(cli: Cli, command: Command, work: (cli: Cli) => Promise<number | undefined>) {
+async function runWork(cli: Cli, command: Command, work: Work) {
   const isPlan = command.getOptionValue('plan') === true;
-  if (!guardedChanges.has(wordsOf(command)) || !(isPlan || isData(cli))) return await work(cli);
+  if (!command.isPlannable || !(isPlan || isData(cli))) return await work(cli);
   const { dryRun, withReceipt } = await import('./grammar/change.ts');
   return await (isPlan ? dryRun : withReceipt)(cli, work);
 }

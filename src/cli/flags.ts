@@ -1,10 +1,10 @@
 /** The flags that many commands share, and how to read them. */
-import { type Command, Option } from 'commander';
+import { type Command, Option } from './command.ts';
 import type { ColourMode } from './core/format.ts';
 import { parseDurationMs, parseOneOf } from './core/quantity.ts';
 import type { Io } from './io.ts';
 
-const defaultTimeoutMs = 5 * 60_000;
+export const defaultTimeoutMs = 5 * 60_000;
 
 export interface WaitFlags {
   readonly detach?: boolean;
@@ -23,8 +23,6 @@ export function withTimeoutFlag(command: Command): Command {
       .default(defaultTimeoutMs, '5m'),
   );
 }
-
-export const planOption = (): Option => new Option('--plan', 'show what would change, and change nothing');
 
 export interface GlobalFlags {
   readonly server?: string | undefined;
@@ -70,7 +68,11 @@ export function withGlobals(command: Command, more: readonly Format[] = []): Com
     )
     .option('--no-input', 'never ask; SKEP_NO_INPUT=1 does the same')
     .option('-y, --yes', 'answer yes to every question');
-  return command;
+
+  // A flag that is meant for the program in the container must stay an error.
+  const runsProgram = command.registeredArguments.some((one) => one.name() === 'command');
+  if (runsProgram || command.options.some((option) => option.is('--json'))) return command;
+  return command.addOption(new Option('--json').hideHelp().implies({ output: 'json' }));
 }
 
 /** A flag whose value is one of a few words. The error for another value lists them. */

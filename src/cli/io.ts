@@ -89,10 +89,20 @@ export interface Io {
   offsetMinutes(at: number): number;
 }
 
+/** Another command to run in place of this one, as `skep show h1` runs `skep host show h1`. */
+export interface Delegation {
+  readonly words: readonly string[];
+  /** It inherits the flags of this command, except these. */
+  readonly without?: readonly string[];
+}
+
+/** How a command ends: with an exit status, or by delegating. */
+export type Exit = number | Delegation;
+
 /** What a command is built with: the outside world, and a place for its exit status. */
 export interface Host {
   readonly io: Io;
   /** Compose's flags, if they stand before the command. */
   readonly project?: ProjectFlags | undefined;
-  setExit(code: number): void;
+  setExit(exit: Exit): void;
 }

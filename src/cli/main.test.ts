@@ -15,8 +15,7 @@ describe('usage', () => {
   test.each([
     [['frobnicate'], /there is no command "frobnicate"/],
     [['pss'], /did you mean "ps"/],
-    [['nodes'], /hint: .*skep hosts/],
-    [['get', 'pods'], /hint: a plural lists/],
+    [['get', 'all'], /hint: a plural lists/],
     [['stack', 'deploy'], /hint: skep up -f FILE runs a stack file/],
     [['env', 'web'], /hint: .*skep update NAME --env KEY=VALUE/],
     [['ps', '--frob'], /--frob/],
@@ -30,7 +29,7 @@ describe('usage', () => {
     [['run', 'we b', 'busybox'], /letters, digits/],
     [['run', 'web', 'Bad Image'], /image/],
     [['scale', 'web', 'lots'], /lots/],
-    [['scale', 'web=3'], /hint: leave out the "=": skep scale web 3/],
+    [['scale', 'web=3', 'db=2'], /one service at a time: skep scale web 3/],
     [['ps', '-o', 'xml'], /-o: "xml" is not one of/],
     [['logs', 'web', '--grep', '('], /--grep/],
     [['delete', 'web'], /Remove web with 1 instance\? There is no terminal/],

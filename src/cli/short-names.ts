@@ -1,21 +1,22 @@
 /** In the directory of an application, this gives the services of a command line their whole names before it runs. */
-import type { Command } from 'commander';
+
 import { SkepError } from '../base/core/errors.ts';
 import { lrpNameOf } from '../model/application-names.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { applicationIfAny } from './applications/find.ts';
 import { applicationHere } from './applications/here.ts';
-import { type Cli, runCli } from './cli.ts';
+import { type Cli, runOnce } from './cli.ts';
+import { type Command } from './command.ts';
 import { meaningAmong, type NamePlaces, splitName } from './core/short-names.ts';
-import type { Host } from './io.ts';
+import type { Exit, Host } from './io.ts';
 import { listLrps, listTasks } from './lookup.ts';
 
 export async function completeNames(host: Host, command: Command, places: NamePlaces): Promise<void> {
-  let exit = 0;
-  const setExit = (code: number): void => {
+  let exit: Exit = 0;
+  const setExit = (code: Exit): void => {
     exit = code;
   };
-  await runCli({ ...host, setExit }, command, (cli) => rewrite(cli, command, places), {
+  await runOnce({ ...host, setExit }, command, (cli) => rewrite(cli, command, places), {
     moreFormats: ['jsonl'],
   });
   if (exit !== 0) throw new SkepError('Cancelled', 'interrupted');

@@ -2,9 +2,10 @@
  * Prints how to write a command, and turns the errors of commander into ours, which name the wrong word and the right
  * usage.
  */
-import type { Command, CommanderError } from 'commander';
+import { type CommanderError } from 'commander';
 import { SkepError } from '../base/core/errors.ts';
 import { plural } from '../base/core/text.ts';
+import { type Command } from './command.ts';
 import { wayForArguments, wayForFlag } from './core/compose-words.ts';
 
 /** The command with its parents: `skep task run`. */
@@ -26,7 +27,11 @@ export const subcommandOf = ({ commands }: Command, word: string): Command | und
 /** Makes `show NAME` of a list that shows one thing when it gets a name. */
 export function asShow(list: Command, what: string): Command {
   list.registeredArguments[0]?.argRequired();
-  return list.name('show').summary(`show ${what}`).description(`Shows ${what}.`);
+  return list
+    .name('show')
+    .aliases(['inspect', 'describe'])
+    .summary(`show ${what}`)
+    .description(`Shows ${what}.`);
 }
 
 /** The usage as in manuals: `skep stop [OPTIONS] NAME`. */

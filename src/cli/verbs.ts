@@ -3,9 +3,9 @@
  * typed command is loaded, so that `skep ps` starts fast.
  */
 
-import type { Command } from 'commander';
 import { accessVerbs } from './access-verbs.ts';
 import { applicationVerbs } from './application-verbs.ts';
+import { type Command } from './command.ts';
 import { anyNameVerbs } from './grammar/verbs.ts';
 import type { Host } from './io.ts';
 
@@ -13,6 +13,12 @@ export interface Verb {
   readonly name: string;
   readonly summary: string;
   readonly group: string;
+  /** Other names for the command. */
+  readonly aliases?: readonly string[];
+  /** Short for `NAME ls`. */
+  readonly plural?: string;
+  /** Kept for older scripts, and left out of the help. */
+  readonly isHidden?: true;
   /** What its next word may be, if that is a command too. */
   readonly commands?: readonly string[];
   /** What changes nothing: the command itself, or only these of its commands. */
@@ -21,6 +27,15 @@ export interface Verb {
   readonly isProgram?: true;
   load(): Promise<(host: Host) => Command>;
 }
+
+/** Maps each alias and plural to the command it stands for. */
+export const otherNames = (verbs: readonly Verb[]): ReadonlyMap<string, string> =>
+  new Map(
+    verbs.flatMap(({ name, aliases = [], plural }) => [
+      ...aliases.map((alias) => [alias, name] as const),
+      ...(plural === undefined ? [] : [[plural, `${name} ls`] as const]),
+    ]),
+  );
 
 const lrps = 'LRPs:';
 const inside = 'Instances:';
@@ -38,6 +53,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'ps',
+    aliases: ['lrps'],
     summary: 'list LRPs, or the instances of one',
     group: lrps,
     reads: true,
@@ -117,12 +133,14 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'rm',
+    aliases: ['remove', 'delete'],
     summary: 'remove LRPs',
     group: lrps,
     load: async () => (await import('./lrps/rm.ts')).rmCommand,
   },
   {
     name: 'secret',
+    plural: 'secrets',
     summary: 'keep passwords and keys, and give them to containers',
     group: lrps,
     commands: ['set', 'ls', 'history', 'rollback', 'rm'],
@@ -131,6 +149,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'file',
+    plural: 'files',
     summary: 'keep files of settings, and give them to containers',
     group: lrps,
     commands: ['set', 'ls', 'history', 'rollback', 'rm', 'cat'],
@@ -171,6 +190,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'task',
+    plural: 'tasks',
     summary: 'run an image once, as a task',
     group: lrps,
     commands: ['run', 'ls', 'show', 'logs', 'wait', 'cancel', 'rm'],
@@ -179,6 +199,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'schedule',
+    plural: 'schedules',
     summary: 'run jobs at set times',
     group: lrps,
     commands: ['add', 'set', 'ls', 'show', 'logs', 'run', 'pause', 'resume', 'rm'],
@@ -200,6 +221,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'console',
+    plural: 'consoles',
     summary: 'open a shell in an instance or task; it survives this terminal',
     group: inside,
     commands: ['ls', 'close'],
@@ -233,6 +255,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'cells',
+    isHidden: true,
     summary: 'list the cells: the hosts that run containers',
     group: cluster,
     reads: true,
@@ -240,6 +263,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'address',
+    plural: 'addresses',
     summary: 'keep a public address on a healthy edge host',
     group: cluster,
     commands: ['add', 'ls', 'rm'],
@@ -248,6 +272,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'image',
+    plural: 'images',
     summary: 'send images to cells without a registry',
     group: cluster,
     commands: ['push', 'load', 'ls', 'rm', 'prune', 'watched'],
@@ -271,6 +296,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'host',
+    plural: 'hosts',
     summary: 'list, set up, drain, reboot and remove hosts',
     group: cluster,
     commands: ['add', 'reboot', 'rm', 'wipe', ...cellVerbs],
@@ -279,6 +305,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'cell',
+    isHidden: true,
     summary: 'take hosts out of service and back',
     group: cluster,
     commands: cellVerbs,
@@ -314,6 +341,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'alert',
+    plural: 'alerts',
     summary: 'get a message when something breaks',
     group: cluster,
     commands: ['add', 'ls', 'test', 'mute', 'unmute', 'rm'],
@@ -322,6 +350,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'sink',
+    plural: 'sinks',
     summary: 'send logs to syslog or Loki',
     group: cluster,
     commands: ['add', 'ls', 'test', 'rm'],

@@ -1,9 +1,10 @@
 /** `skep alert add`: stores a channel, and sends it a test. */
-import { Command, Option } from 'commander';
+
 import { filterText } from '../../api/alerts/alert-text.ts';
 import { type ChannelKind, channelKinds, parseChannelUrl } from '../../api/alerts/channel-url.ts';
 import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect, inFlags } from '../lrps/spec-flags.ts';
@@ -48,6 +49,7 @@ export function addCommand(host: Host): Command {
   const types = channelKinds.filter((kind) => kind !== 'heartbeat');
   const heartbeat = 'call the URL every minute, so that its owner notices a dead cluster';
   const command = new Command('add')
+    .alias('create')
     .summary('add a channel, and send it a test')
     .description('Adds a channel for alerts, and sends it a test message.')
     .argument('[url]', 'where the alerts go (default: standard input)')
@@ -66,7 +68,8 @@ export function addCommand(host: Host): Command {
     .option('--ca <file>', 'trust the private CA in this file, for this channel only')
     .option('--replace', 'replace the channel that has this --name, with all its options')
     .option('--no-test', 'send no test message')
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((_url: unknown, flags: Flags) => runCli(host, command, (cli) => add(cli, command.args, flags)));
   return withGlobals(command);
 }

@@ -1,7 +1,8 @@
 /** `skep alert`: who hears of problems, and what is muted. */
-import { Command } from 'commander';
+
 import { noChannelText, reachesNobody } from '../../api/alerts/alert-text.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -21,7 +22,6 @@ Examples:
 
 export function alertCommand(host: Host): Command {
   return new Command('alert')
-    .summary('get a message when something breaks')
     .description(
       'Sends problems to a webhook, ntfy, Gotify, Telegram, Slack, Mattermost, Discord or by mail.',
     )
@@ -32,14 +32,17 @@ export function alertCommand(host: Host): Command {
     .addCommand(muteCommand(host))
     .addCommand(unmuteCommand(host))
     .addCommand(removeCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }
 
 function removeCommand(host: Host): Command {
   const command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('remove a channel')
     .description('Removes a channel with its URL. It asks first.')
     .argument('<name>', 'a channel from `skep alert ls`')
+    .plannable()
+    .example('phone')
     .action((name: string) => runCli(host, command, (cli) => remove(cli, name)));
   return withGlobals(command);
 }

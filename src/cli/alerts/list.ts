@@ -1,5 +1,5 @@
 /** `skep alert ls`: the channels, what fires, and what is muted. */
-import { Command } from 'commander';
+
 import type { AlertView, ChannelView } from '../../api/alerts/alert-routes.ts';
 import {
   deliveryText,
@@ -10,6 +10,7 @@ import {
 } from '../../api/alerts/alert-text.ts';
 import type { Mute } from '../../model/alert.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
@@ -17,8 +18,10 @@ import type { Host } from '../io.ts';
 
 export function listCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list channels, alerts that fire, and mutes')
     .description('Lists the channels with their health, the alerts that fire, and what is muted.')
+    .watchable()
     .action(() => runCli(host, command, list));
   return withGlobals(command);
 }

@@ -1,8 +1,9 @@
 /** `skep alert mute` and `unmute`. */
-import { Command, Option } from 'commander';
+
 import { mutedText } from '../../api/alerts/alert-text.ts';
 import { shellWord } from '../../base/core/text.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
@@ -37,7 +38,8 @@ export function muteCommand(host: Host): Command {
       new Option('--for <duration>', 'how long, at most 30d').argParser(parseFor).default(3_600_000, '1h'),
     )
     .option('--reason <text>', 'a note for your colleagues')
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((target: string | undefined, flags: Flags) =>
       runCli(host, command, (cli) => mute(cli, target, flags)),
     );
@@ -58,6 +60,7 @@ export function unmuteCommand(host: Host): Command {
     .summary('end a mute early')
     .description('Ends a mute before its time is over.')
     .argument('[target]', 'as in `skep alert ls` (default: all mutes)')
+    .plannable()
     .action((target: string | undefined) => runCli(host, command, (cli) => unmute(cli, target)));
   return withGlobals(command);
 }

@@ -1,9 +1,10 @@
 /** `skep alert test`: has a server send a test message, and says what happened. */
-import { Command } from 'commander';
+
 import { noChannelText } from '../../api/alerts/alert-text.ts';
 import type { RouteOutput } from '../../api/endpoints.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 

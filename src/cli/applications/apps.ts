@@ -1,6 +1,5 @@
 /** `skep apps`: lists applications, or the services of one. */
 
-import { Command } from 'commander';
 import type { ApplicationRow, ApplicationServiceView } from '../../api/applications/application-shapes.ts';
 import { commitCell, followLines } from '../../api/follow/follow-text.ts';
 import { sidecarCounts } from '../../api/lrps/sidecar-text.ts';
@@ -8,6 +7,7 @@ import { someOf } from '../../base/core/text.ts';
 import { type ProcessGuid } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { formatAge } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
@@ -30,7 +30,8 @@ export function appsCommand(host: Host): Command {
     .summary('list applications, or the services of one')
     .description('Lists applications, or the services of one of them.')
     .argument('[name]', 'name of an application')
-    .addHelpText('after', manual)
+    .details(manual)
+    .watchable()
     .action((name: string | undefined) =>
       runCli(host, command, (cli) => (name === undefined ? listAll(cli) : listServices(cli, name))),
     );

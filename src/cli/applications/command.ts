@@ -1,5 +1,5 @@
 /** `skep app`: lists, shows and removes applications, and has the commands about git. */
-import type { Command } from 'commander';
+import { type Command } from '../command.ts';
 import { appCommand } from '../git/command.ts';
 import type { Host } from '../io.ts';
 import { asShow } from '../usage.ts';
@@ -8,10 +8,9 @@ import { downCommand } from './down.ts';
 
 export const applicationCommand = (host: Host): Command =>
   appCommand(host)
-    .summary('list, show and remove applications; let them follow git')
     .description(
       "Lists, shows and removes applications, and lets them follow git. 'skep up' adds and changes one.",
     )
-    .addCommand(appsCommand(host).name('ls'))
-    .addCommand(asShow(appsCommand(host), 'one application, with its services'))
-    .addCommand(downCommand(host).name('rm'));
+    .addCommand(appsCommand(host).name('ls').alias('list'))
+    .addCommand(asShow(appsCommand(host), 'one application, with its services').example('shop'))
+    .addCommand(downCommand(host).name('rm').aliases(['remove', 'delete']));

@@ -1,12 +1,12 @@
 /** `skep down`: removes the services and routes of an application. */
 
-import { Command, Option } from 'commander';
 import { type ApplicationView } from '../../api/applications/application-shapes.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import { edgeInForce } from '../in-force.ts';
@@ -44,7 +44,7 @@ export function downCommand(host: Host): Command {
     .option('--plan', 'show what would go, and change nothing; status 0 for nothing, 11 for changes')
     .option('--forget', 'also delete its history, secrets and files');
   withFollowFlags(command)
-    .addHelpText('after', manual)
+    .details(manual)
     .action((name: string | undefined, flags: Flags) =>
       runCli(host, command, async (cli) => await down(cli, await nameOf(cli, name), flags)),
     );

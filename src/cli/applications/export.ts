@@ -1,6 +1,5 @@
 /** `skep export`: writes the Compose file of an application. */
 
-import { Command } from 'commander';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { allPages } from '../../client/pages.ts';
 import { exportApplication, exportLrps } from '../../compose/export/export.ts';
@@ -8,6 +7,7 @@ import type { ApplicationSpec } from '../../model/application.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { backupSettingsSchema } from '../../model/volume-backup.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { escapeData, escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -24,10 +24,9 @@ Examples:
 
 export function exportCommand(host: Host): Command {
   const command = new Command('export')
-    .summary('write the Compose file of an application')
     .description('Writes the Compose file of a running application to standard output.')
     .argument('<app>', 'its name, as `skep apps` lists it')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((name: string) => runCli(host, command, (cli) => write(cli, name)));
   return withGlobals(command);
 }

@@ -1,9 +1,10 @@
 /** Finds an application, and tells it from an LRP with the same name. */
-import type { Command } from 'commander';
+
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Cli } from '../cli.ts';
+import { type Command } from '../command.ts';
 
 export const findApplication = ({ client, signal }: Cli, name: string): Promise<ApplicationView> =>
   client.call('getApplication', { params: { name } }, { signal });

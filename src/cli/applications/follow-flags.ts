@@ -1,5 +1,5 @@
 /** The flags that say how long a command watches an apply. */
-import { type Command, Option } from 'commander';
+import { type Command, Option } from '../command.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 
 /** Each step has a deadline of its own in the cluster. Only a canary waits without one. */

@@ -1,6 +1,7 @@
 /** `skep import`: writes Compose files for what Swarm or Docker runs. */
-import { Command } from 'commander';
+
 import { runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { type ImportFlags, importDocker, importSwarm } from './stacks.ts';
@@ -28,17 +29,14 @@ on any cell, and keeps them as its own secrets. That needs the role console.`,
 ];
 
 export function importCommand(host: Host): Command {
-  const parent = new Command('import')
-    .summary('write Compose files for what Swarm or Docker runs')
-    .description('Writes Compose files for what runs outside of Skep.');
+  const parent = new Command('import').description('Writes Compose files for what runs outside of Skep.');
   for (const { name, what, summary, more, run } of kinds) {
     const command: Command = new Command(name)
       .summary(summary)
       .description(`${summary.replace('write', 'Writes')}.`)
       .argument('[name...]', `only this ${what} (default: all)`)
       .option('--to <dir>', 'where the files go', '.')
-      .addHelpText(
-        'after',
+      .details(
         `${after}\n${more}\n\nExamples:\n  $ skep import ${name}\n  $ skep import ${name} shop --to /srv/stacks`,
       )
       .action((names: string[], flags: ImportFlags) =>

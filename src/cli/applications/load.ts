@@ -1,6 +1,5 @@
 /** Finds and loads Compose files, and turns them into an application. */
 import { resolve } from 'node:path';
-import type { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { decodeText } from '../../base/read-text.ts';
 import { type Choice, type Choosing, choiceText } from '../../compose/read/choose-files.ts';
@@ -15,6 +14,7 @@ import type { Disk } from '../../compose/translate/disk.ts';
 import { type Translation, translate, withoutStored } from '../../compose/translate/translate.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Cli } from '../cli.ts';
+import { type Command } from '../command.ts';
 import { collect } from '../lrps/spec-flags.ts';
 import { loadDisk } from './disk.ts';
 import { ifAny } from './find.ts';

@@ -1,8 +1,8 @@
 /** `skep up`: runs what Compose files describe. */
 
-import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { pullAlone } from '../core/compose-words.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
@@ -46,7 +46,6 @@ Examples:
 
 export function upCommand(host: Host): Command {
   const command = new Command('up')
-    .summary('run or change the application of a Compose file')
     .description('Runs the application that Compose files describe, or changes it to that.')
     .argument(
       '[name]',
@@ -56,7 +55,12 @@ export function upCommand(host: Host): Command {
   withFileOptions(command)
     .option('-p, --project-name <name>', 'name of the application; then all arguments are services')
     .option('--check', 'print what was read, without a cluster; status 0 when all of it can be honoured')
-    .option('--plan', 'show what would change, and change nothing; status 0 for nothing, 11 for changes')
+    .addOption(
+      new Option(
+        '--plan',
+        'show what would change, and change nothing; status 0 for nothing, 11 for changes',
+      ).alias('--dry-run'),
+    )
     .option('--pull', 'ask the registries for newer images with the same names, and build again')
     .option('--rehearse', 'try it under another name on a copy of the data, and change nothing')
     .addOption(
@@ -87,7 +91,7 @@ export function upCommand(host: Host): Command {
   for (const flag of composeFlags) command.addOption(new Option(flag).hideHelp());
   withFollowFlags(command)
     .addOption(untilOption())
-    .addHelpText('after', manual)
+    .details(manual)
     .action((name: string | undefined, services: string[], flags: Flags) =>
       runCli(host, command, (cli) => up(cli, { ...flags, ...projectOf(cli, flags), name, services }), {
         offline: flags.check === true,

@@ -1,7 +1,8 @@
 /** `skep cert`: lists and revokes the certificates that the cluster has issued. */
-import { Command } from 'commander';
+
 import type { CertificateView } from '../../api/auth/auth-shapes.ts';
 import { printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -18,19 +19,20 @@ Examples:
 
 export function certCommand(host: Host): Command {
   return new Command('cert')
-    .summary('list and revoke certificates')
     .description('Lists and revokes the certificates of hosts and users.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(listCommand(host))
     .addCommand(revokeCommand(host))
     .addCommand(rotateCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }
 
 function listCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list the certificates')
     .description('Lists certificates by name, oldest first.')
+    .watchable()
     .action(() =>
       runCli(host, command, async (cli) => {
         const { rows } = await cli.client.call('listCertificates', {}, { signal: cli.signal });
@@ -72,10 +74,17 @@ const heldKeys = (server: string): string =>
 
 function revokeCommand(host: Host): Command {
   const command = new Command('revoke')
+    .alias('rm')
     .summary('revoke certificates at once')
     .description('Revokes one certificate by its serial number, or all certificates of a host by its name.')
     .argument('<which>', 'serial number, or name of a host')
-    .option('--force', "revoke a server's certificates even if the cluster then survives fewer losses")
+    .addOption(
+      new Option(
+        '--anyway',
+        "revoke a server's certificates even if the cluster then survives fewer losses",
+      ).formerly('--force'),
+    )
+    .plannable()
     .action((which: string, { force = false }: { force?: boolean }) =>
       runCli(host, command, async (cli) => {
         const input = { params: { which }, query: { force: String(force) } };

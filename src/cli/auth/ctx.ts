@@ -1,7 +1,8 @@
 /** `skep ctx`: the clusters that this person can reach, each under a name of their choice. */
-import { Command } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, hostAndPort, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import {
   checkContextName,
   contextSchema,
@@ -32,7 +33,6 @@ Examples:
 
 export function ctxCommand(host: Host): Command {
   return new Command('ctx')
-    .summary('choose between clusters')
     .description('Lists, chooses and stores contexts: clusters, and who you are there.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(listCommand(host))
@@ -42,13 +42,15 @@ export function ctxCommand(host: Host): Command {
     .addCommand(renameCommand(host))
     .addCommand(removeCommand(host))
     .addCommand(showCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }
 
 function listCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list the contexts')
     .description('Lists the contexts, and marks the one in use.')
+    .watchable()
     .action(() => offline(host, command, list));
   return withGlobals(command);
 }
@@ -99,6 +101,7 @@ function useCommand(host: Host): Command {
 
 function addCommand(host: Host): Command {
   const command = new Command('add')
+    .alias('create')
     .summary('add a context that somebody gave you')
     .description('Copies a context file. Commands use the first one at once.')
     .argument('<file>', 'the file that `skep user add` wrote')
@@ -178,6 +181,7 @@ function renameCommand(host: Host): Command {
     .description('Gives a context another name.')
     .argument('<name>', 'name of the context')
     .argument('<new-name>', 'the new name')
+    .example('default prod')
     .action((from: string, to: string) =>
       offline(host, command, ({ io: { contexts } }) => {
         const { name, context } = loadContext(contexts, from);
@@ -197,9 +201,11 @@ const taken = (name: string): SkepError =>
 
 function removeCommand(host: Host): Command {
   const command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('remove a context')
     .description('Removes a context and its key. Its certificate stays valid until it expires or is revoked.')
     .argument('<name>', 'name of the context')
+    .example('prod')
     .action((given: string) =>
       offline(host, command, ({ io: { contexts } }) => {
         const { name } = loadContext(contexts, given);
@@ -212,6 +218,7 @@ function removeCommand(host: Host): Command {
 
 function showCommand(host: Host): Command {
   const command = new Command('show')
+    .aliases(['inspect', 'describe'])
     .summary('show a context, without its key')
     .description('Shows a context without its key.')
     .argument('[name]', 'name of the context (default: the one in use)')

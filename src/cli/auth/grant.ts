@@ -1,9 +1,10 @@
 /** `skep user grant`: what the users of one application may use beyond its own things. */
-import { Command, Option } from 'commander';
+
 import { grantFlags, grantKinds } from '../../api/auth/grant-flags.ts';
 import { didYouMean } from '../../base/core/words.ts';
 import type { GrantLists } from '../../model/grants.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { inFlags } from '../lrps/spec-flags.ts';
@@ -42,38 +43,41 @@ export function grantCommand(host: Host): Command {
     .summary('say what the users of one application may use')
     .description('Shows or changes what the users of one application may use beyond its own things.')
     .argument('<application>', 'name of the application')
-    .option('--remove', 'take these grants back');
+    .addOption(new Option('--rm', 'take these grants back').formerly('--remove'));
   for (const kind of grantKinds) command.addOption(optionOf(kind));
-  command.addHelpText('after', manual).action((name: string, flags: Record<string, string[] | undefined>) =>
-    runCli(host, command, async (cli) => {
-      const { client, signal } = cli;
-      const given = grantKinds.flatMap((kind) => {
-        const names = flags[optionOf(kind).attributeName()];
-        return names === undefined ? [] : [[kind, names] as const];
-      });
-      const params = { name };
-      const verb = flags['remove'] ? 'remove' : 'add';
-      const body = { [verb]: Object.fromEntries(given) };
-      const names = Object.fromEntries(
-        given.map(([kind]) => [`${verb}.${kind}`, `--${grantFlags[kind].flag}`]),
-      );
-      const { grants } = await (given.length === 0
-        ? client.call('getGrants', { params }, { signal })
-        : inFlags(client.call('changeGrants', { params, body }, { signal }), names));
-      await printListing(cli, {
-        columns: [
-          { title: 'GRANT', cell: (row) => row.grant },
-          { title: 'NAME', cell: (row) => row.name },
-        ],
-        rows: grantKinds.flatMap((kind) =>
-          grants[kind].map((one) => ({ grant: grantFlags[kind].flag, name: one })),
-        ),
-        nameOf: (row) => row.name,
-        none: `The users of ${name} may use only its own things.`,
-      });
-      if (given.length > 0 && verb === 'add') await warnOfUnknown(cli, name);
-      return undefined;
-    }),
-  );
+  command
+    .details(manual)
+    .plannable()
+    .action((name: string, flags: Record<string, string[] | undefined>) =>
+      runCli(host, command, async (cli) => {
+        const { client, signal } = cli;
+        const given = grantKinds.flatMap((kind) => {
+          const names = flags[optionOf(kind).attributeName()];
+          return names === undefined ? [] : [[kind, names] as const];
+        });
+        const params = { name };
+        const verb = flags['remove'] ? 'remove' : 'add';
+        const body = { [verb]: Object.fromEntries(given) };
+        const names = Object.fromEntries(
+          given.map(([kind]) => [`${verb}.${kind}`, `--${grantFlags[kind].flag}`]),
+        );
+        const { grants } = await (given.length === 0
+          ? client.call('getGrants', { params }, { signal })
+          : inFlags(client.call('changeGrants', { params, body }, { signal }), names));
+        await printListing(cli, {
+          columns: [
+            { title: 'GRANT', cell: (row) => row.grant },
+            { title: 'NAME', cell: (row) => row.name },
+          ],
+          rows: grantKinds.flatMap((kind) =>
+            grants[kind].map((one) => ({ grant: grantFlags[kind].flag, name: one })),
+          ),
+          nameOf: (row) => row.name,
+          none: `The users of ${name} may use only its own things.`,
+        });
+        if (given.length > 0 && verb === 'add') await warnOfUnknown(cli, name);
+        return undefined;
+      }),
+    );
   return withGlobals(command);
 }

@@ -1,10 +1,11 @@
 /**
  * `skep cert rotate-ca`: replaces the CAs of the cluster in steps, so that no host in good order is refused.
  */
-import { Command } from 'commander';
+
 import type { Rotation } from '../../api/auth/auth-shapes.ts';
 import { someOf } from '../../base/core/text.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -36,13 +37,14 @@ export function rotateCommand(host: Host): Command {
     .addCommand(statusCommand(host))
     .addCommand(finishCommand(host))
     .addCommand(abortCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }
 
 function startCommand(host: Host): Command {
   const command = new Command('start')
     .summary('make new CAs and let every host trust them')
     .description('Makes new CAs and lets every host trust them beside the old ones.')
+    .plannable()
     .action(() =>
       runCli(host, command, async ({ client, signal, note }) => {
         await client.call('startRotation', {}, { signal });
@@ -74,7 +76,12 @@ function finishCommand(host: Host): Command {
   const command = new Command('finish')
     .summary('drop the old CAs')
     .description('Drops the old CAs. Certificates that they signed are refused from then on.')
-    .option('--force', 'even if hosts still need them; those must join again with a token')
+    .addOption(
+      new Option('--anyway', 'even if hosts still need them; those must join again with a token').formerly(
+        '--force',
+      ),
+    )
+    .plannable()
     .action((flags: { force?: boolean }) =>
       runCli(host, command, async (cli) => {
         await warnUsers(cli);
@@ -97,10 +104,12 @@ async function warnUsers({ client, signal, warn }: Cli): Promise<void> {
 
 function abortCommand(host: Host): Command {
   const command = new Command('cancel')
+    .alias('abort')
     .summary('roll back to the old CAs')
     .description(
       'Rolls back to the old CAs. If the new ones have already signed something, type `finish` afterwards to drop them.',
     )
+    .plannable()
     .action(() =>
       runCli(host, command, async ({ client, signal, note }) => {
         await client.call('abortRotation', {}, { signal });

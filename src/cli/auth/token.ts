@@ -1,8 +1,9 @@
 /** `skep token`: makes, lists and revokes the tokens that let new hosts join. */
-import { Command, Option } from 'commander';
+
 import { plural } from '../../base/core/text.ts';
 import { type TokenRole, tokenRoles } from '../../model/auth.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, parseWhole } from '../core/quantity.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
@@ -21,13 +22,12 @@ Examples:
 
 export function tokenCommand(host: Host): Command {
   return new Command('token')
-    .summary('let new hosts join: make, list and revoke tokens')
     .description('Makes, lists and revokes the tokens that hosts join with.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(createCommand(host))
     .addCommand(listCommand(host))
     .addCommand(revokeCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }
 
 interface CreateFlags {
@@ -39,6 +39,7 @@ interface CreateFlags {
 
 function createCommand(host: Host): Command {
   const command = new Command('add')
+    .alias('create')
     .summary('make a token and print it')
     .description('Makes a join token and prints it; nobody can print it again.')
     .addOption(choiceOption('--role <role>', 'what the host becomes', tokenRoles).makeOptionMandatory())
@@ -54,6 +55,7 @@ function createCommand(host: Host): Command {
       1,
     )
     .option('--print-join', 'print the command for the new host as well')
+    .plannable()
     .action((flags: CreateFlags) => runCli(host, command, (cli) => create(cli, flags)));
   return withGlobals(command);
 }
@@ -81,8 +83,10 @@ async function create(cli: Cli, flags: CreateFlags): Promise<number> {
 
 function listCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list the tokens')
     .description('Lists join tokens, without their secrets.')
+    .watchable()
     .action(() =>
       runCli(host, command, async (cli) => {
         const { rows } = await cli.client.call('listTokens', {}, { signal: cli.signal });
@@ -110,9 +114,11 @@ function listCommand(host: Host): Command {
 
 function revokeCommand(host: Host): Command {
   const command = new Command('revoke')
+    .alias('rm')
     .summary('revoke a token')
     .description('Revokes a token: no host can join with it any more. Hosts that have joined stay.')
     .argument('<id>', 'id of the token, as `skep token ls` shows it')
+    .plannable()
     .action((id: string) =>
       runCli(host, command, async (cli) => {
         await cli.client.call('revokeToken', { params: { id } }, { signal: cli.signal });

@@ -1,9 +1,10 @@
 /** `skep user`: adds, lists and revokes people, each with a certificate of their own. */
-import { Command } from 'commander';
+
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type UserRole, userRoles } from '../../model/identity.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { type Context, contextText } from '../core/context.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
@@ -33,14 +34,13 @@ Examples:
 
 export function userCommand(host: Host): Command {
   return new Command('user')
-    .summary('add, list and revoke users')
     .description('Adds, lists and revokes users: people with a certificate of their own.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(addCommand(host))
     .addCommand(grantCommand(host))
     .addCommand(listCommand(host))
     .addCommand(revokeCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }
 
 interface AddFlags {
@@ -56,6 +56,7 @@ const variableTtlMs = 365 * 24 * 60 * 60 * 1_000;
 
 function addCommand(host: Host): Command {
   const command = new Command('add')
+    .alias('create')
     .summary('add a user and write the file that lets them in')
     .description('Makes a key, lets the cluster sign it, and writes a context file that only you can read.')
     .argument('<name>', 'name of the user')
@@ -71,6 +72,7 @@ function addCommand(host: Host): Command {
       '--file <file>',
       'write the context of the user to this new file (default with --app: print it for a CI system)',
     )
+    .plannable()
     .action((name: string, flags: AddFlags) => runCli(host, command, (cli) => add(cli, name, flags)));
   return withGlobals(command);
 }
@@ -148,8 +150,10 @@ const until = (ttlMs: number | undefined): string =>
 
 function listCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list the users')
     .description('Lists the users, what they may do, and until when.')
+    .watchable()
     .action(() =>
       runCli(host, command, async (cli) => {
         const { rows } = await cli.client.call('listUsers', {}, { signal: cli.signal });
@@ -182,11 +186,13 @@ function listCommand(host: Host): Command {
 
 function revokeCommand(host: Host): Command {
   const command = new Command('revoke')
+    .alias('rm')
     .summary('lock a user out at once')
     .description(
       'Revokes the certificates of a user. Their connections end at once, and new ones are refused.',
     )
     .argument('<name>', 'name of the user')
+    .plannable()
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         await cli.client.call('revokeUser', { params: { name } }, { signal: cli.signal });

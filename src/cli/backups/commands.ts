@@ -1,5 +1,5 @@
 /** `skep backup now`, `show` and `off`: the backups of the whole cluster. */
-import { Command } from 'commander';
+
 import type { ClusterBackupRow, ClusterBackupView } from '../../api/backups/cluster-backup-routes.ts';
 import { keepText } from '../../api/volumes/backup-text.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
@@ -8,6 +8,7 @@ import { plural } from '../../base/core/text.ts';
 import { isFailure } from '../../model/backup-manifest.ts';
 import type { ClusterBackup } from '../../model/cluster-backup.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import { whileAnswering } from '../feeds.ts';
@@ -39,7 +40,7 @@ export function nowCommand(host: Host): Command {
     .description("Backs the store, the volumes and the images up to the target of 'skep backup to'.")
     .option('--check', 'afterwards open it as a restore would; Skep does that once a week')
     .option('-d, --detach', 'do not wait for the backup')
-    .addHelpText('after', nowManual)
+    .details(nowManual)
     .action((flags: NowFlags) => runCli(host, command, (cli) => backUpNow(cli, flags)));
   return withGlobals(command);
 }
@@ -107,6 +108,7 @@ export const nextText = (cli: Cli, { nextAt }: ClusterBackupView): string =>
 
 export function showCommand(host: Host): Command {
   const command: Command = new Command('show')
+    .aliases(['inspect', 'describe'])
     .summary('show the target of the cluster, and list its backups')
     .description('Shows where and when the cluster is backed up and what is left out, and lists the backups.')
     .action(() => runCli(host, command, show));

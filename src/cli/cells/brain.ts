@@ -1,10 +1,11 @@
 /** `skep settings` and `skep brain`: the settings of the cluster, and the confirmation that cells are lost. */
-import { Command, Option } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
 import { requestWaitMsOf } from '../../model/cell-spec.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
@@ -31,7 +32,8 @@ export function confirmLossCommand(host: Host): Command {
         .argParser((text) => parseDurationMs('--for', text))
         .default(defaults.stormConfirmMs, formatDuration(defaults.stormConfirmMs)),
     )
-    .addHelpText('after', lossManual)
+    .details(lossManual)
+    .plannable()
     .action((flags: { for: number }) =>
       runCli(host, command, async ({ client, signal, note }) => {
         const body = { stormConfirmForMs: flags.for };
@@ -77,10 +79,10 @@ Examples:
 
 export function settingsCommand(host: Host): Command {
   const command = new Command('settings')
-    .summary('show or change the settings of the cluster')
     .description('Shows the settings of the cluster, or changes the ones you name.')
     .argument('[settings...]', 'NAME=VALUE')
-    .addHelpText('after', settingsManual)
+    .details(settingsManual)
+    .plannable()
     .action((changes: string[]) => runCli(host, command, (cli) => settings(cli, changes)));
   return withGlobals(command);
 }
@@ -127,10 +129,9 @@ Example:
 
 export function brainCommand(host: Host): Command {
   return new Command('brain')
-    .summary('confirm that many cells are lost')
     .description('Lets the cluster replace the instances of cells that were lost together.')
     .usage('COMMAND [OPTIONS]')
-    .addCommand(settingsCommand(host))
+    .addCommand(settingsCommand(host).hide())
     .addCommand(confirmLossCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }

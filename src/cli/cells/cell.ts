@@ -1,5 +1,5 @@
 /** `skep cell`: shows hosts that run containers, and takes them out of service and back. */
-import { Command } from 'commander';
+import { Command } from '../command.ts';
 import type { Host } from '../io.ts';
 import { cellListCommand } from './cells.ts';
 import { cellDrainCommand } from './drain.ts';
@@ -23,7 +23,7 @@ export function cellCommand(host: Host): Command {
     .summary('take hosts out of service and back')
     .description('Shows cells and takes them out of service and back.')
     .usage('COMMAND [OPTIONS]')
-    .addCommand(cellListCommand(host, 'ls'))
+    .addCommand(cellListCommand(host, 'ls').alias('list'))
     .addCommand(cellShowCommand(host))
     .addCommand(cellLabelCommand(host))
     .addCommand(cellCordonCommand(host))
@@ -32,5 +32,5 @@ export function cellCommand(host: Host): Command {
     .addCommand(cellUndrainCommand(host))
     .addCommand(cellForgetCommand(host))
     .addCommand(cellShellCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }

@@ -1,10 +1,10 @@
 /** `skep cells`: lists the hosts that run containers. */
 
-import { Command } from 'commander';
 import type { AwayCell } from '../../api/cells/cell-shapes.ts';
 import type { CellView } from '../../api/endpoints.ts';
 import { allPages } from '../../client/pages.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { cellColumns, cellRowColumns } from '../core/rows.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -33,7 +33,7 @@ export function cellListCommand(host: Host, name: string): Command {
     .summary('list the cells: the hosts that run containers')
     .description('Lists the cells, what runs there, and how much room is left.')
     .option('-w, --watch', 'keep running and show changes as they happen')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((flags: { watch?: boolean }) =>
       runCli(host, command, async (cli) => {
         const nameOf = (view: CellView): string => view.presence.cellId;

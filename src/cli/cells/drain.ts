@@ -1,6 +1,5 @@
 /** `skep cell drain`: starts everything that runs on some cells elsewhere, then stops it there. */
 
-import { Command } from 'commander';
 import type { CellView } from '../../api/endpoints.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -8,6 +7,7 @@ import { allPages } from '../../client/pages.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command, Option, planOption } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
@@ -16,6 +16,7 @@ import type { Host } from '../io.ts';
 import { warnOfJobsInside } from '../schedules/jobs-inside.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { offerMoves, type VolumeFlags } from './drain-volumes.ts';
+import { previewDrain } from './preview.ts';
 import { eachCell, reasonOption } from './specs.ts';
 import { watchDrain } from './watch-drain.ts';
 
@@ -28,6 +29,7 @@ interface Flags extends VolumeFlags {
   readonly reason: string;
   readonly detach?: boolean;
   readonly monitor?: boolean;
+  readonly plan?: boolean;
 }
 
 const manual = `
@@ -74,14 +76,20 @@ export function cellDrainCommand(host: Host): Command {
     .option('--move-volumes', 'first move the volumes of the cells, without a question')
     .addOption(reasonOption())
     .option('-d, --detach', 'do not wait until the cells are drained')
-    .option('--monitor', 'only watch a drain that has begun; without CELL, every drain')
-    .addHelpText('after', manual)
+    .addOption(
+      new Option('-w, --watch', 'only watch a drain that has begun; without CELL, every drain').formerly(
+        '--monitor',
+      ),
+    )
+    .addOption(planOption().conflicts('monitor'))
+    .details(manual)
     .action((cells: string[], flags: Flags) => runCli(host, command, (cli) => drain(cli, cells, flags)));
   return withGlobals(command);
 }
 
 async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
   const cells = await cellsMeant(cli, names, flags);
+  if (flags.plan === true) return await previewDrain(cli, cells);
   if (flags.monitor === true) return await watchDrain(cli, cells);
   if (flags.force !== true) await offerMoves(cli, cells, flags);
   for (const cell of cells) await tellImageData(cli, { cell }, { container: leavesText });

@@ -1,8 +1,8 @@
 /** `skep cell label`: sets and removes the labels of a cell. */
 
-import { Command } from 'commander';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -24,7 +24,8 @@ export function cellLabelCommand(host: Host): Command {
     .argument('<cell>', 'CELL')
     .argument('[labels...]', 'NAME=VALUE')
     .option('--rm <name>', 'remove this label; may be repeated', collect)
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((cell: string, labels: string[], { rm = [] }: { rm?: string[] }) =>
       runCli(host, command, (cli) => label(cli, cell as CellId, labels, rm)),
     );

@@ -1,21 +1,17 @@
 /** `skep plan`: shows what a change or a loss would do, and changes nothing. */
 
-import { Command } from 'commander';
-import type { CellView } from '../../api/endpoints.ts';
 import { nameAmong } from '../../api/names.ts';
 import type { PlanRequest } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { maxInstances } from '../../model/instance-name.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { exitCodes } from '../core/exit-codes.ts';
+import { Command } from '../command.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { findLrp } from '../lookup.ts';
-import { askPlan, printPlan } from '../prompt.ts';
 import { cellsMeant } from './drain.ts';
+import { presentCells, preview, previewDrain, previewScale } from './preview.ts';
 
 const manual = `
 Tries the change on a copy of the cluster's state, with the same code that places real
@@ -30,49 +26,40 @@ Examples:
 
 export function planCommand(host: Host): Command {
   return new Command('plan')
-    .summary('show what a change or a lost host would do')
     .description('Shows what a change or a loss would do, without doing it.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(scaleCommand(host))
     .addCommand(drainCommand(host))
     .addCommand(loseCommand(host))
     .addCommand(rebalanceCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }
 
 function scaleCommand(host: Host): Command {
   const command = new Command('scale')
+    .hide()
     .summary('change the number of instances')
     .description('Shows where instances would start, or which would stop.')
     .usage('[OPTIONS] NAME N')
     .argument('<name>', 'NAME of an LRP')
     .argument('<n>', 'how many would run', (text) => parseWhole('N', text, 0, maxInstances))
-    .addHelpText('after', '\nExample:\n  $ skep plan scale hello 30')
+    .example('hello 30')
     .action((name: string, instances: number) =>
-      ask(host, command, async (cli) => {
-        const { guid } = (await findLrp(cli, name)).desired;
-        return { kind: 'scale', guid, instances };
-      }),
+      runCli(host, command, (cli) => previewScale(cli, name, instances)),
     );
   return withGlobals(command);
 }
 
 function drainCommand(host: Host): Command {
   const command = new Command('drain')
+    .hide()
     .summary('move everything off some cells')
     .description('Shows where instances would go if you drained these cells together.')
     .argument('[cell...]', 'CELL to drain')
     .option('--zone <zone>', 'every cell of this zone')
-    .addHelpText('after', '\nExample:\n  $ skep plan drain host-3 host-4')
+    .example('host-3 host-4')
     .action((typed: string[], flags: { zone?: string }) =>
-      ask(host, command, async (cli) => {
-        const names = await cellsMeant(cli, typed, flags);
-        const known = (await presentCells(cli)).map(({ presence }) => presence.cellId);
-        return {
-          kind: 'drain',
-          cells: names.map((name) => nameAmong('host', name, known, 'cell') as CellId),
-        };
-      }),
+      runCli(host, command, async (cli) => await previewDrain(cli, await cellsMeant(cli, typed, flags))),
     );
   return withGlobals(command);
 }
@@ -82,13 +69,16 @@ function loseCommand(host: Host): Command {
     .summary('lose some cells, or a whole zone, at once')
     .description('Shows what would happen if the cluster lost some cells, or a whole zone, at once.')
     .argument('<cell...>', 'CELL, or one zone; if a cell and a zone have the same name, it means the cell')
-    .addHelpText('after', '\nExamples:\n  $ skep plan lose host-3\n  $ skep plan lose zone-b')
-    .action((names: string[]) => ask(host, command, (cli) => lossOf(cli, names)));
+    .details('\nExamples:\n  $ skep plan lose host-3\n  $ skep plan lose zone-b')
+    .action((names: string[]) =>
+      runCli(host, command, async (cli) => await preview(cli, await lossOf(cli, names))),
+    );
   return withGlobals(command);
 }
 
 function rebalanceCommand(host: Host): Command {
   const command = new Command('rebalance')
+    .hide()
     .summary('spread instances evenly over the cells')
     .description('Shows which moves would spread instances evenly: first those of each LRP, then memory.')
     .option(
@@ -97,17 +87,11 @@ function rebalanceCommand(host: Host): Command {
       (text) => parseWhole('--max-moves', text, 1, 10_000),
       100,
     )
-    .addHelpText('after', '\nExample:\n  $ skep plan rebalance --max-moves 20')
+    .example('--max-moves 20')
     .action(({ maxMoves }: { maxMoves: number }) =>
-      ask(host, command, async () => ({ kind: 'rebalance', maxMoves })),
+      runCli(host, command, (cli) => preview(cli, { kind: 'rebalance', maxMoves })),
     );
   return withGlobals(command);
-}
-
-function presentCells({ client, signal }: Cli): Promise<CellView[]> {
-  return allPages((after) =>
-    client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
-  );
 }
 
 async function lossOf(cli: Cli, names: readonly string[]): Promise<PlanRequest> {
@@ -127,14 +111,4 @@ async function lossOf(cli: Cli, names: readonly string[]): Promise<PlanRequest> 
   const beginnings = resolved.filter((name) => !cellIds.includes(name));
   if (names.length === 1 && beginnings[0] !== undefined) return { kind: 'loseZone', zone: beginnings[0] };
   return { kind: 'loseCells', cells: resolved as CellId[] };
-}
-
-/** The exit status says whether everything would find a place. */
-function ask(host: Host, command: Command, requestOf: (cli: Cli) => Promise<PlanRequest>): Promise<void> {
-  return runCli(host, command, async (cli) => {
-    const body = await requestOf(cli);
-    const plan = await askPlan(cli, (limits) => cli.client.call('plan', { body }, limits));
-    await printPlan(cli, plan);
-    return plan.unplaced.length === 0 ? exitCodes.done : exitCodes.unplaced;
-  });
 }

@@ -1,7 +1,8 @@
 /** `skep rebalance`: moves instances until the cells are evenly used. Replacements start first. */
-import { Command, Option } from 'commander';
+
 import { rebalanceMovesMax } from '../../model/rebalance.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
@@ -30,17 +31,16 @@ interface Flags {
 
 export function rebalanceCommand(host: Host): Command {
   const command = new Command('rebalance')
-    .summary('move instances until the cells are evenly used')
     .description('Moves instances until the cells are evenly used. Replacements start first.')
     .addOption(new Option('--plan', 'show the moves and do nothing').conflicts('stop'))
-    .option('--stop', 'end a rebalance that has begun')
+    .addOption(new Option('--cancel', 'end a rebalance that has begun').formerly('--stop'))
     .option(
       '--max-moves <n>',
       'how many instances to move at most',
       (text) => parseWhole('--max-moves', text, 1, rebalanceMovesMax),
       100,
     )
-    .addHelpText('after', manual)
+    .details(manual)
     .action((flags: Flags) => runCli(host, command, (cli) => rebalance(cli, flags)));
   return withGlobals(command);
 }

@@ -1,7 +1,8 @@
 /** `skep cell shell`: opens a shell on the host of a cell, if the host's settings allow it. */
-import { Command } from 'commander';
+
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { openConsole } from '../console/session.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -22,7 +23,7 @@ export function cellShellCommand(host: Host): Command {
     .summary('open a shell on a host, if the host allows it')
     .description("Opens a login shell on a cell's host, not in a container.")
     .argument('<cell>', 'CELL')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((cell: string) =>
       runCli(host, command, (cli) => shell(cli, cell as CellId), { forwardsInterrupt: true }),
     );

@@ -1,6 +1,5 @@
 /** `skep cell show`: shows one cell, its cordon or drain, and what runs on it. */
 
-import { Command } from 'commander';
 import type { DrainView } from '../../api/cells/cell-shapes.ts';
 import type { CellView } from '../../api/endpoints.ts';
 import { offerFacts } from '../../api/lrps/option-facts.ts';
@@ -8,6 +7,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { formatMb, plural } from '../../base/core/text.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import { cellColumns } from '../core/rows.ts';
 import { withGlobals } from '../flags.ts';
@@ -24,10 +24,11 @@ Example:
 
 export function cellShowCommand(host: Host): Command {
   const command = new Command('show')
+    .aliases(['inspect', 'describe'])
     .summary('show one cell')
     .description('Shows one cell, its cordon or drain, and what runs on it.')
     .argument('<cell>', 'CELL')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((name: string) => runCli(host, command, (cli) => show(cli, name as CellId)));
   return withGlobals(command);
 }

@@ -2,10 +2,11 @@
  * `skep cell cordon`, `uncordon`, `undrain` and `forget`: short requests about cells. A refusal for one cell does not
  * stop the others.
  */
-import { Command, Option } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { escapeLines, verbatim } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
@@ -52,7 +53,8 @@ export function cellCordonCommand(host: Host): Command {
     .description('Stops placing anything new on cells. What runs there stays.')
     .argument('<cells...>', 'CELL')
     .addOption(reasonOption())
-    .addHelpText('after', cordonManual)
+    .details(cordonManual)
+    .plannable()
     .action((cells: string[], { reason }: { reason: string }) =>
       runCli(host, command, (cli) =>
         setEach(cli, cells, 'is cordoned: Skep places nothing new there.', (id) =>
@@ -127,7 +129,8 @@ function plainCommand(host: Host, { name, summary, description, manual, done, se
     .summary(summary)
     .description(description)
     .argument('<cells...>', 'CELL')
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((cells: string[]) =>
       runCli(host, command, (cli) => setEach(cli, cells, done, (id) => set(cli, id))),
     );

@@ -1,6 +1,5 @@
 /** `skep top`: shows what cells and instances use now, or used in the past. */
 
-import { Command } from 'commander';
 import { type StatsSample, statsSampleSchema } from '../../api/cells/stats-shapes.ts';
 import { pause, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -8,13 +7,14 @@ import { allPages } from '../../client/pages.ts';
 import { readData } from '../../client/stream.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { type Column, renderTable } from '../core/table.ts';
 import { parseTarget } from '../core/target.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { findLrp, listInstances } from '../lookup.ts';
+import { findLrp, listInstances, listLrps } from '../lookup.ts';
 import { redrawer } from '../redraw.ts';
 import { topOfAll } from './top-all.ts';
 import { asksForHistory, type HistoryFlags, topOfHistory } from './top-history.ts';
@@ -64,25 +64,36 @@ interface Wanted {
 
 export function topCommand(host: Host): Command {
   const command = new Command('top')
-    .summary('show what cells or instances use, now or in the past')
     .description('Shows what cells, or the instances of an LRP, use now. With a time, it shows the past.')
-    .usage('[OPTIONS] [cells|NAME|NAME/INDEX]')
-    .argument('[name]', '"cells" (the default), NAME of an LRP, or NAME/INDEX. With a time, also a task')
+    .usage('[OPTIONS] [hosts|NAME|NAME/INDEX]')
+    .argument('[name]', '"hosts" (the default), NAME of an LRP, or NAME/INDEX. With a time, also a task')
     .option('-a, --all', 'show the instances and tasks of the whole cluster that use the most')
     .option('--once', 'print one sample and end')
     .option('--at <time>', 'show this minute, such as 03:12')
     .option('--since <time>', 'show the period from this time on')
     .option('--until <time>', 'end the period at this time')
     .option('--every <duration>', 'show the period in steps, such as 5m')
-    .option('--cell <name>', 'show the instances and tasks that ran on this cell')
+    .addOption(
+      new Option('--host <name>', 'show the instances and tasks that ran on this cell').formerly('--cell'),
+    )
     .option('--volumes', 'show the sizes of volumes; NAME is then a volume')
     .option('--routes', 'show requests, errors and latency of routes; NAME is then a route')
     .addOption(choiceOption('--sort <by>', 'what comes first', topOrders).default('cpu'))
-    .addHelpText('after', manual)
+    .details(manual)
     .action((name: string | undefined, flags: Flags) =>
-      runCli(host, command, (cli) => top(cli, name, flags)),
+      runCli(
+        host,
+        command,
+        async (cli) => await top(cli, (await meansHosts(cli, name, flags)) ? 'cells' : name, flags),
+      ),
     );
   return withGlobals(command);
+}
+
+/** `top hosts` and `top nodes` mean the hosts, unless a service matches that name. */
+async function meansHosts(cli: Cli, name: string | undefined, { volumes, routes }: Flags): Promise<boolean> {
+  if ((name !== 'hosts' && name !== 'nodes') || volumes || routes) return false;
+  return !(await listLrps(cli)).some(({ desired }) => desired.guid.startsWith(name));
 }
 
 async function top(cli: Cli, typed: string | undefined, flags: Flags): Promise<number> {

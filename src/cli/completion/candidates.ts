@@ -1,12 +1,10 @@
 /** What may stand at the cursor. It reads the same commands as the help, and runs none. */
-import type { Command, Option } from 'commander';
-import { otherNames } from '../core/spellings.ts';
+import { type Command, type Option } from '../command.ts';
 import { formats } from '../flags.ts';
-import { hasFlag, shownFlags } from '../grammar/spell.ts';
 import { type Row, shownCommands, shownVerbs, summaryOf } from '../help/page.ts';
 import type { Host } from '../io.ts';
 import { subcommandOf } from '../usage.ts';
-import type { Verb } from '../verbs.ts';
+import { otherNames, type Verb } from '../verbs.ts';
 import { liveNames } from './live-names.ts';
 import { filesAnswer } from './scripts.ts';
 import { type Wanted, wantedByArgument, wantedByFlag } from './wanted.ts';
@@ -28,7 +26,7 @@ function cursorAfter(program: Command, words: readonly string[]): Cursor {
     cursor.option = undefined;
     if (option !== undefined) cursor.values[option.name()] = word;
     else if (word.startsWith('-'))
-      cursor.option = command.options.find((one) => one.required && hasFlag(one, word));
+      cursor.option = command.options.find((one) => one.required && one.is(word));
     else if (sub === undefined) cursor.count += 1;
     else cursor.command = sub;
   }
@@ -50,7 +48,7 @@ function offerAt({ command, count, option }: Cursor, typed: string): Offer {
     };
   if (typed.startsWith('-')) {
     const rows = command.options.flatMap((one): Row[] =>
-      one.hidden ? [] : [[shownFlags(one).at(-1) ?? '', one.description]],
+      one.hidden ? [] : [[one.long ?? one.short ?? '', one.description]],
     );
     return { rows: [...rows, ['--help', 'show the help']] };
   }
@@ -77,7 +75,7 @@ export function firstWords(verbs: readonly Verb[], typed: string): string[] {
   );
   return own.length > 0
     ? own
-    : linesOf([...otherNames, ...plain(['--help', '--version', '--context'])], typed);
+    : linesOf([...otherNames(verbs), ...plain(['--help', '--version', '--context'])], typed);
 }
 
 /** The lines for the script of a shell. */

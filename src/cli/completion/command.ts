@@ -1,5 +1,6 @@
 /** `skep completion`: prints the script with which a shell completes commands, flags and names. */
-import { Argument, Command } from 'commander';
+import { Argument } from 'commander';
+import { Command } from '../command.ts';
 import { parseOneOf } from '../core/quantity.ts';
 import type { Host } from '../io.ts';
 import { completionScripts } from './scripts.ts';
@@ -19,12 +20,11 @@ const shells = ['bash', 'zsh', 'fish'] as const;
 
 export const completionCommand = ({ io }: Host): Command =>
   new Command('completion')
-    .summary('let the Tab key complete commands, flags and names')
     .description('Prints the script with which a shell completes commands, flags and names.')
     .addArgument(
       new Argument('<shell>', 'which one')
         .choices(shells)
         .argParser((text) => parseOneOf('SHELL', text, shells)),
     )
-    .addHelpText('after', manual)
+    .details(manual)
     .action((shell: (typeof shells)[number]) => void io.stdout.write(completionScripts[shell].text));

@@ -1,6 +1,7 @@
 /** Which names an argument or a flag takes. */
-import type { Command, Option } from 'commander';
+
 import { type NameKind, nameKinds } from '../../api/names.ts';
+import { type Command, type Option } from '../command.ts';
 import { kindsOfVerb, takesAnyName } from '../core/by-kind.ts';
 import { namePlaces } from '../core/short-names.ts';
 import { wordsOf } from '../usage.ts';

@@ -1,6 +1,7 @@
 /** `skep attach`: shows the output of an instance as it comes, and passes input to it. */
-import { Command } from 'commander';
+
 import { type Cli, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { pickInstance } from './pick-instance.ts';
@@ -20,11 +21,10 @@ Examples:
 
 export function attachCommand(host: Host): Command {
   const command = new Command('attach')
-    .summary('connect to the output and input of an instance')
     .description('Shows the output of an instance and, with -i, passes your input to it.')
     .argument('<name>', 'NAME of an LRP, or NAME/INDEX')
     .option('-i, --interactive', 'pass standard input on')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((name: string, flags: { interactive?: boolean }) =>
       runCli(host, command, (cli) => attach(cli, name, flags.interactive === true)),
     );

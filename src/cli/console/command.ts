@@ -1,10 +1,10 @@
 /** `skep console`: opens a shell in an instance. The shell survives this terminal, and you can come back to it. */
 
-import { Command } from 'commander';
 import { consoleSessionSchema } from '../../api/cells/console-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { StreamOptions } from '../../client/urls.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -37,7 +37,6 @@ Examples:
 
 export function consoleCommand(host: Host): Command {
   const command = new Command('console')
-    .summary('open a shell in an instance or task; it survives this terminal')
     .description('Opens a shell in an instance or a task, or comes back to one.')
     .usage('[OPTIONS] NAME[/INDEX] [-- COMMAND ARGUMENTS…]')
     .argument('[name]', 'NAME of an LRP or a task, or NAME/INDEX')
@@ -45,7 +44,7 @@ export function consoleCommand(host: Host): Command {
     .option('--session <id>', 'come back to this console; skep console ls lists them')
     .option('--watch', 'with --session: only look, do not type')
     .option('--user <user>', "run it as this user (default: the instance's user)")
-    .addHelpText('after', manual)
+    .details(manual)
     .action((name: string | undefined, args: string[], flags: Flags) =>
       runCli(host, command, (cli) => run(cli, name, args, flags), { forwardsInterrupt: true }),
     );

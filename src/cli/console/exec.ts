@@ -1,11 +1,12 @@
 /** `skep exec`: runs a command in a running instance. */
-import { Command, Option, type ParseOptionsResult } from 'commander';
+import { type ParseOptionsResult } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import type { StreamOptions } from '../../client/urls.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { utf8Length } from '../../model/workload.ts';
 import { mayHaveApplication } from '../applications/here.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { escapeText } from '../core/escape.ts';
 import { sortExecWords } from '../core/exec-words.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -82,7 +83,6 @@ const isHelp = (word: string): boolean => /^(--help|-[itqy]*h[itqyh]*)$/.test(wo
 
 export function execCommand(host: Host): Command {
   const command = new ExecCommand(host)
-    .summary('run a command in an instance')
     .description('Runs a command in a running instance.')
     .usage('[OPTIONS] NAME[/INDEX][:SIDECAR] [--] [COMMAND ARGUMENTS…]')
     .argument('<name>', 'NAME of an LRP or a task, or NAME/INDEX; with :SIDECAR, that sidecar of it')
@@ -97,7 +97,7 @@ export function execCommand(host: Host): Command {
       collect,
     )
     .option('-w, --workdir <path>', "run it in this directory (default: the instance's)")
-    .addHelpText('after', manual)
+    .details(manual)
     .action(async (name: string, args: string[], flags: Flags): Promise<void> => {
       if (flags.isShortName === true && flags.taken.length > 0)
         throw new SkepError('InvalidRequest', 'nothing ran, because the command would lose a flag', {

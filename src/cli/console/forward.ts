@@ -1,6 +1,5 @@
 /** `skep forward`: makes ports of a service or an instance ports of this machine. */
 
-import { Command } from 'commander';
 import { addressFrom } from '../../api/mesh/server-addresses.ts';
 import { untilAborted } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -17,6 +16,7 @@ import { type ForwardOptions, forwardHost, startForward } from '../../client/for
 import { withPort } from '../../model/address.ts';
 import { tcpPortsOf } from '../../model/service.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -40,12 +40,11 @@ Examples:
 
 export function forwardCommand(host: Host): Command {
   const command = new Command('forward')
-    .summary('reach a port of an instance from this machine')
     .description('Forwards ports of this machine to a service, an instance or a task.')
     .usage('[OPTIONS] NAME[/INDEX] [[LOCAL:]PORT…]')
     .argument('<name>', 'NAME of an LRP or a task, or NAME/INDEX')
     .argument('[ports...]', 'PORT, LOCAL:PORT or :PORT')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((name: string, ports: string[]) =>
       runCli(host, command, (cli) => forward(cli, name, pairsOf(name, ports))),
     );

@@ -1,12 +1,12 @@
 /** `skep console ls` lists the consoles that cells keep, and `skep console close` ends them. */
 
-import { Command } from 'commander';
 import { type ConsoleInfo, type ConsoleList, consoleRuns } from '../../api/cells/console-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { closeConsole, listConsoles } from '../../client/console-sessions.ts';
 import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
@@ -27,7 +27,7 @@ export function consoleCloseCommand(host: Host): Command {
     .summary('end a console')
     .description('Ends a console and the program in it.')
     .argument('<id>', 'id of the console, as `skep console ls` shows it')
-    .addHelpText('after', closeManual)
+    .details(closeManual)
     .action((id: string) => runCli(host, command, (cli) => close(cli, id)));
   return withGlobals(command);
 }
@@ -52,8 +52,9 @@ export function consoleListCommand(host: Host): Command {
     .summary('list consoles')
     .description('Lists the consoles of an LRP, of a cell, or of the whole cluster.')
     .argument('[name]', 'NAME of an LRP, or NAME/INDEX')
-    .option('--cell <cell>', 'only consoles of this cell')
-    .addHelpText('after', manual)
+    .addOption(new Option('--host <name>', 'only consoles of this cell').formerly('--cell'))
+    .details(manual)
+    .watchable()
     .action((name: string | undefined, flags: { cell?: string }) =>
       runCli(host, command, (cli) => list(cli, name, flags.cell)),
     );

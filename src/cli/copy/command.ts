@@ -1,9 +1,10 @@
 /** `skep cp`: copies files between this machine and a container. */
-import { Command } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { pickAnyContainer } from '../console/pick-instance.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { wrongValue } from '../core/quantity.ts';
@@ -39,7 +40,6 @@ Examples:
 
 export function copyCommand(host: Host): Command {
   const command = new Command('cp')
-    .summary('copy files from or to an instance')
     .description('Copies files and directories between this machine and a running container.')
     .usage('[OPTIONS] SOURCE TARGET')
     .argument('<source>', 'a path of this machine, NAME:PATH, or -')
@@ -47,7 +47,7 @@ export function copyCommand(host: Host): Command {
     .option('-a, --archive', 'keep the owners; on this machine that needs root')
     .option('-L, --follow-link', 'if SOURCE is a symbolic link, copy what it points to')
     .option('--chown <uid:gid>', 'give the files in the container to this user and group, as numbers')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((source: string, target: string, flags: Flags) =>
       runCli(host, command, (cli) => copy(cli, source, target, flags)),
     );

@@ -1,4 +1,4 @@
-/** What people type because they know `docker compose`: its flags before the command, and Skep's way for what it lacks. */
+/** Habits from Docker, Compose and kubectl: Skep runs the unambiguous ones, and has a hint for the others. */
 
 /** What `-f`, `-p`, `--env-file` and `--profile` before a command say. */
 export interface ProjectFlags {
@@ -26,6 +26,44 @@ export function withProjectFlag(before: ProjectFlags | undefined, flag: string, 
     : { ...flags, name: value };
 }
 
+/** The first words of another tool's command, and Skep's equivalent. */
+const guesses: Readonly<Record<string, string>> = {
+  cordon: 'host cordon',
+  'diff -f': 'up --plan -f',
+  drain: 'host drain',
+  'get apps': 'apps',
+  'get deployments': 'ps',
+  'get events': 'events',
+  'get hosts': 'hosts',
+  'get nodes': 'hosts',
+  'get pods': 'ps',
+  'get routes': 'routes',
+  'get secrets': 'secrets',
+  'get services': 'services',
+  'get volumes': 'volumes',
+  info: 'status',
+  node: 'host',
+  nodes: 'hosts',
+  'port-forward': 'forward',
+  'rollout history': 'history',
+  'rollout pause': 'pause',
+  'rollout restart': 'restart',
+  'rollout resume': 'resume',
+  'rollout status': 'update --watch',
+  'rollout undo': 'rollback',
+  'service inspect': 'show',
+  'service logs': 'logs',
+  'service ls': 'ps',
+  'service ps': 'ps',
+  'service rollback': 'rollback',
+  'service scale': 'scale',
+  'stack ls': 'apps',
+  'stack ps': 'ps --app',
+  'stack services': 'app show',
+  stats: 'top',
+  uncordon: 'host uncordon',
+};
+
 const commands: Readonly<Record<string, string>> = {
   apply: 'skep up runs or changes what a Compose file describes',
   build: 'skep up builds what has changed, and skep up --pull builds everything again',
@@ -36,13 +74,15 @@ const commands: Readonly<Record<string, string>> = {
   get: 'a plural lists: skep apps, skep hosts, skep volumes. skep ps lists what runs',
   kill: 'skep stop NAME stops it. To send a signal: skep exec NAME kill -HUP 1',
   ls: 'skep apps lists the applications, and skep ps what runs',
-  node: 'Skep calls it a host: skep host ls',
-  nodes: 'Skep calls them hosts: skep hosts',
+
   port: 'skep services lists the ports, and skep forward NAME PORT brings one to this machine',
   pull: 'skep up --pull asks the registries for newer images, and updates to them',
   push: 'skep up sends what it builds to the cells; for another image: skep image push IMAGE',
+  rollout:
+    'use skep history, rollback, restart, pause or resume. To follow an update: skep update --watch NAME',
+  service: 'use skep run, ps, update or rm to manage services',
   stack: 'skep up -f FILE runs a stack file, skep apps lists what runs, and skep down NAME removes it',
-  stats: 'skep top NAME shows CPU and memory',
+  system: 'skep volumes and skep images show disk usage, and skep image prune removes unused images',
   unpause: 'Skep freezes no container. skep start NAME starts what skep stop has stopped',
   watch: 'Skep watches no directory. Type skep up after a change: it builds and replaces only what differs',
 };
@@ -71,11 +111,9 @@ const flags: Readonly<Record<string, string>> = {
     'skep console NAME -- COMMAND runs on for ten minutes after you leave. For longer: skep task run --like NAME -d',
   'exec --index': oneInstance,
   'logs --index': oneInstance,
-  'logs --no-log-prefix': 'use --no-prefix',
+
   'logs --no-color': 'use --color never',
   'logs -p': 'put it before the command: skep -p NAME logs',
-  'ps -a': 'skep ps lists stopped services too',
-  'ps --all': 'skep ps lists stopped services too',
   'ps --services': 'use skep ps . -o name',
   'restart -t': grace,
   'run --rm': likeService,
@@ -83,7 +121,7 @@ const flags: Readonly<Record<string, string>> = {
   'stop -t': grace,
   'up --force-recreate': recreate,
   'up --always-recreate-deps': recreate,
-  'up --dry-run': 'use --plan',
+
   'up --no-build': 'Skep builds only what has changed. To build nothing, name an image in place of build',
   'up --no-deps': 'Skep leaves a dependency alone unless its lines have changed; --plan shows that',
   'up --no-recreate': 'Skep replaces only services whose lines have changed; --plan shows them',
@@ -101,10 +139,18 @@ export const wayForCommand = (verb: string): string | undefined => own(commands,
 export const wayForFlag = (command: string, flag: string): string | undefined =>
   own(flags, `${command} ${flag.split('=')[0]}`);
 
-/** Compose writes `scale web=3`. */
-export function wayForArguments(command: string, [first = '']: readonly string[]): string | undefined {
-  const [, name, count] = /^([\w-]+)=(\d+)$/.exec(first) ?? [];
-  return command === 'scale' && name !== undefined
-    ? `leave out the "=": skep scale ${name} ${count}`
-    : undefined;
+const isScalePair = (word: string): boolean => /^\w[\w.-]*=\d+$/.test(word);
+
+/** Rewrites a command line such as `node ls` or `scale web=3`. Returns any other line unchanged. */
+export function translateGuess(typed: readonly string[]): readonly string[] {
+  const length = Object.hasOwn(guesses, typed.slice(0, 2).join(' ')) ? 2 : 1;
+  const equivalent = own(guesses, typed.slice(0, length).join(' '));
+  const words = equivalent === undefined ? typed : [...equivalent.split(' '), ...typed.slice(length)];
+  if (words[0] !== 'scale') return words;
+  return words.flatMap((word) => (isScalePair(word) ? word.split('=') : word));
 }
+
+export const wayForArguments = (command: string, args: readonly string[]): string | undefined =>
+  command === 'scale' && /^\d+$/.test(args[3] ?? '')
+    ? `scale one service at a time: skep scale ${args[0]} ${args[1]}`
+    : undefined;

@@ -1,9 +1,10 @@
 /** `skep app`: applications that follow a git repository. */
-import { Command } from 'commander';
+
 import { sourceText } from '../../api/follow/follow-text.ts';
 import type { ApplyFlags } from '../applications/apply.ts';
 import { withFollowFlags } from '../applications/follow-flags.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -33,9 +34,9 @@ export function appCommand(host: Host): Command {
       .summary(summary)
       .description(more)
       .argument('<name>', 'name of the application');
-    return command.action((name: string, flags: ApplyFlags) =>
-      runCli(host, command, (cli) => run(cli, name, flags)),
-    );
+    return command
+      .example('shop')
+      .action((name: string, flags: ApplyFlags) => runCli(host, command, (cli) => run(cli, name, flags)));
   };
   const order = (word: 'sync' | 'resume') => async (cli: Cli, name: string, flags: ApplyFlags) =>
     await untilSettled(cli, await steer(cli, name, word), flags);
@@ -57,13 +58,13 @@ export function appCommand(host: Host): Command {
       'apply the newest commit now',
       `Asks the repository now, and applies its newest commit. ${again}`,
       order('sync'),
-    ),
+    ).plannable(),
     about(
       'resume',
       'end a pause, and apply the newest commit',
       `Ends a pause, and applies the newest commit. ${again}`,
       order('resume'),
-    ),
+    ).plannable(),
   ];
   const others = [
     about(
@@ -71,22 +72,21 @@ export function appCommand(host: Host): Command {
       'apply no commit for now',
       'Lets the cluster apply no further commit. An apply in progress continues.',
       pause,
-    ),
+    ).plannable(),
     about(
       'unfollow',
       'stop following; the application runs on',
       'Ends the following, and deletes its key or token. It asks first.',
       unfollow,
-    ),
+    ).plannable(),
   ];
   const group = new Command('app')
-    .summary('let an application follow a git repository')
     .description('Makes a push to a git repository the deployment of an application.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(followCommand(host))
     .addCommand(statusCommand(host));
   for (const command of [...waiting.map(withFollowFlags), ...others]) group.addCommand(withGlobals(command));
-  return group.addHelpText('after', manual);
+  return group.details(manual);
 }
 
 async function steer(cli: Cli, name: string, order: 'pause' | 'resume' | 'sync') {

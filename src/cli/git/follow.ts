@@ -1,5 +1,5 @@
 /** `skep app follow`: makes a push the deployment. */
-import { Command } from 'commander';
+
 import { followRoutes } from '../../api/follow/follow-routes.ts';
 import type { FollowView } from '../../api/follow/follow-shapes.ts';
 import { sourceText } from '../../api/follow/follow-text.ts';
@@ -10,6 +10,7 @@ import { withFollowFlags } from '../applications/follow-flags.ts';
 import { textAt } from '../applications/project-files.ts';
 import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
@@ -87,7 +88,8 @@ export function followCommand(host: Host): Command {
     .option('--user <name>', 'the user of the token (default: as before, or git)')
     .option('--ca <file>', 'trust this CA for HTTPS');
   withFollowFlags(command)
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((name: string, url: string, paths: string[], flags: Flags) =>
       runCli(host, command, (cli) => setUp(cli, { name, url, paths }, flags)),
     );

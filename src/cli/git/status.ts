@@ -1,11 +1,12 @@
 /** `skep app status`, and the wait for the result of a commit. */
-import { Command } from 'commander';
+
 import type { FollowView } from '../../api/follow/follow-shapes.ts';
 import { commitText, followLines, followNews, headNews, staleLines } from '../../api/follow/follow-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { shortCommit } from '../../model/follow.ts';
 import { applyTimeoutMs } from '../applications/follow-flags.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatDuration } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';

@@ -1,18 +1,19 @@
 /** `skep show`, `shell`, `pause`, `resume` and `cancel`. Each finds what a name means, and hands over to its command. */
-import { Command } from 'commander';
+
 import type { Named } from '../../api/names.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { resolveName } from '../../client/names.ts';
 import { applicationHere, here, requireApplicationHere } from '../applications/here.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { commandFor } from '../core/by-kind.ts';
-import { planOption, withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { withGlobals } from '../flags.ts';
+import type { Exit, Host } from '../io.ts';
 import { findContainer, findLrp } from '../lookup.ts';
 import { showLrp } from '../lrps/show.ts';
 import { isUnclearName } from '../named.ts';
+import { type SteerFlags } from '../updates/steer.ts';
 import { untilOption } from '../updates/until-flag.ts';
-import { Instead } from './instead.ts';
 
 export async function findNamed(cli: Cli, name: string, isWhole: boolean): Promise<Named> {
   if (name === here) return { kind: 'app', name: await requireApplicationHere(cli, 'name an application') };
@@ -28,10 +29,9 @@ ${examples.map((example) => `  $ skep ${example}`).join('\n')}`;
 
 export function showCommand(host: Host): Command {
   const command: Command = new Command('show')
-    .summary('show whatever has this name')
     .description('Shows an application, LRP, instance, task, schedule, volume, route or host.')
     .argument('<name>', 'its name, or the beginning of it')
-    .addHelpText('after', manualOf('show shop', 'show shop_web', 'show shop/data', 'show host:h3'))
+    .details(manualOf('show shop', 'show shop_web', 'show shop/data', 'show host:h3'))
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const named = await findNamed(cli, name, false).catch(async (error: unknown): Promise<Named> => {
@@ -41,7 +41,7 @@ export function showCommand(host: Host): Command {
           return { kind: 'lrp', name: found.view.desired.guid };
         });
         if (named.kind === 'lrp' && named.index === undefined) return await showLrp(cli, named.name);
-        throw new Instead(commandFor('show', named));
+        return { words: commandFor('show', named) };
       }),
     );
   return withGlobals(command);
@@ -49,18 +49,18 @@ export function showCommand(host: Host): Command {
 
 export function shellCommand(host: Host): Command {
   const command: Command = new Command('shell')
-    .summary('open a shell in a service, in a task or on a host')
     .description(
       "Opens a shell, as 'skep console' and 'skep host shell' do. In a sidecar it uses 'skep exec'.",
     )
     .argument('<name>', 'an LRP, a task or a host; NAME/INDEX; or NAME:SIDECAR')
-    .addHelpText('after', manualOf('shell shop_db', 'shell web/2', 'shell host:h1'))
+    .details(manualOf('shell shop_db', 'shell web/2', 'shell host:h1'))
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const named = await findNamed(cli, name, true).catch((error: unknown) => {
-          throw isUnclearName(error) ? new Instead(['exec', name]) : error;
+          if (isUnclearName(error)) return undefined;
+          throw error;
         });
-        throw new Instead(commandFor('shell', named));
+        return { words: named === undefined ? ['exec', name] : commandFor('shell', named) };
       }),
     );
   return withGlobals(command);
@@ -68,19 +68,16 @@ export function shellCommand(host: Host): Command {
 
 const orders = {
   pause: {
-    summary: 'pause an update, a schedule, or the following of git',
     description:
       'Pauses the update of an LRP, a schedule, or an application that follows git. It freezes no container.',
     examples: ['pause web', 'pause nightly-dump'],
   },
   resume: {
-    summary: 'continue what is paused',
     description:
       'Continues an update after --canary or a pause, a schedule, or an application that follows git.',
     examples: ['resume web', 'resume nightly-dump'],
   },
   cancel: {
-    summary: 'end an update, a restart, a task, a drain or the job of a volume',
     description:
       'Ends work in progress. An update rolls back. After a restart or a drain, what was replaced stays.',
     examples: ['cancel web', 'cancel task:import', 'cancel shop/data', 'cancel host:h3'],
@@ -88,41 +85,47 @@ const orders = {
 };
 type Order = keyof typeof orders;
 
+const updateOrders = { pause: 'pause', resume: 'continue', cancel: 'abort' } as const;
+
 export const orderCommand =
   (order: Order) =>
   (host: Host): Command => {
-    const { summary, description, examples } = orders[order];
+    const { description, examples } = orders[order];
     const command: Command = new Command(order)
-      .summary(summary)
       .description(description)
       .argument(
         '<name>',
         order === 'pause' ? 'the whole name; to stop containers, use skep stop' : 'the whole name',
       )
-      .addOption(planOption())
-      .addHelpText('after', manualOf(...examples))
-      .action((name: string) => runCli(host, command, (cli) => giveOrder(cli, order, name)));
+      .plannable()
+      .details(manualOf(...examples))
+      .action((name: string, flags: SteerFlags) =>
+        runCli(host, command, (cli) => giveOrder(cli, order, name, flags)),
+      );
     if (order !== 'pause')
       command.option('-d, --detach', 'do not wait for an update or a commit').addOption(untilOption());
     return withGlobals(command);
   };
 
-async function giveOrder(cli: Cli, order: Order, typed: string): Promise<never> {
+async function giveOrder(cli: Cli, order: Order, typed: string, flags: SteerFlags): Promise<Exit> {
   const named = await findNamed(cli, typed, true);
   const { kind, name, index } = named;
   const without = kind === 'app' ? ['--until'] : ['--until', '--detach'];
-  if (kind !== 'lrp') throw new Instead(commandFor(order, named), { without });
+  if (kind !== 'lrp') return { words: commandFor(order, named), without };
   if (index !== undefined)
     throw new SkepError('InvalidRequest', `skep ${order} is for a whole LRP`, {
       hint: `skep ${order} ${name}`,
     });
-  const { rollout } = await findLrp(cli, name);
+  const { desired, rollout } = await findLrp(cli, name);
   if (rollout === undefined || rollout.endedAt !== undefined)
     throw new SkepError('ResourceNotFound', `no update or restart of ${name} is in progress`, {
       hint: `skep stop ${name} stops its instances, and skep start ${name} starts them again`,
     });
-  if (rollout.to !== undefined) throw new Instead(commandFor(order, named));
-  if (order === 'cancel') throw new Instead(['restart', '--stop', name], { without });
+  if (rollout.to !== undefined) {
+    const { steerUpdate } = await import('../updates/steer.ts');
+    return await steerUpdate(cli, desired.guid, updateOrders[order], flags);
+  }
+  if (order === 'cancel') return await (await import('../updates/restart.ts')).stopRestarts(cli, [name]);
   throw new SkepError('InvalidStateTransition', `${name} restarts, and a restart has no pause`, {
     hint: `to end it: skep cancel ${name}`,
   });

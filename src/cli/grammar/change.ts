@@ -1,10 +1,10 @@
-/** What each of `guardedChanges` gets without code of its own: a plan, and JSON on request. */
+/** What every `plannable` command gets without code of its own: a plan, and JSON on request. */
 import type { RouteName } from '../../api/endpoints.ts';
 import { paths } from '../../api/paths.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Client } from '../../client/client.ts';
 import { requestLine } from '../../client/urls.ts';
-import { type Cli, isData, printData } from '../cli-parts.ts';
+import { type Cli, isData, printData, type Work } from '../cli-parts.ts';
 import { escapeLines, type Line, shownText, verbatim } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 
@@ -25,10 +25,8 @@ function changeText(name: RouteName, input: unknown): string | undefined {
   return `${method} ${path}`;
 }
 
-type Work = (cli: Cli) => Promise<number | undefined>;
-
 /** For `-o json`: a change that prints no data of its own lists the requests that the server has accepted. */
-export async function withReceipt(cli: Cli, work: Work): Promise<number | undefined> {
+export async function withReceipt(cli: Cli, work: Work): ReturnType<Work> {
   const seen = { hasPrinted: false, requests: [] as string[] };
   const call: Client['call'] = async (name, input, limits) => {
     const answer = await cli.client.call(name, input, limits);
@@ -53,7 +51,7 @@ type End = { readonly question: string } | { readonly request: string };
  * For `--plan`: the real command runs, with its checks and warnings, and ends before its first question or change. Its
  * client can only read.
  */
-export async function dryRun(cli: Cli, work: Work): Promise<number | undefined> {
+export async function dryRun(cli: Cli, work: Work): ReturnType<Work> {
   const ended = new AbortController();
   const seen: { end?: End; readonly lines: string[] } = { lines: [] };
   const endAt = (end: End): never => {

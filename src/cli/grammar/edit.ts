@@ -1,7 +1,6 @@
 /** `skep edit`: opens an LRP or an application in the operator's editor. The text is that of `e` in the terminal UI. */
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import {
   changesNothing,
@@ -25,9 +24,10 @@ import { type ApplyFlags, planAndApply } from '../applications/apply.ts';
 import { findApplication } from '../applications/find.ts';
 import { here } from '../applications/here.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, planOption } from '../command.ts';
 import { commandFor } from '../core/by-kind.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { planOption, withGlobals } from '../flags.ts';
+import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp } from '../lookup.ts';
 import { confirm, mayAsk } from '../prompt.ts';
@@ -35,7 +35,6 @@ import { carryOut } from '../updates/begin.ts';
 import { untilOption } from '../updates/until-flag.ts';
 import * as yaml from '../yaml.ts';
 import { findNamed, manualOf } from './any-name.ts';
-import { Instead } from './instead.ts';
 
 const manual = `
 The editor is SKEP_EDITOR, VISUAL, EDITOR or vi. An LRP is YAML, and a line that you remove
@@ -48,7 +47,6 @@ with the problem above its line. A text that was not applied stays in a file.
 
 export function editCommand(host: Host): Command {
   const command: Command = new Command('edit')
-    .summary('change an LRP or an application in your editor')
     .description('Opens an LRP or an application in your editor, shows the plan, and applies it.')
     .argument('[name]', 'the whole name (default: the application of this directory)')
     .addOption(planOption())
@@ -56,13 +54,13 @@ export function editCommand(host: Host): Command {
     .option('--delete-data', 'agree that the data in volumes of the image goes; else Skep asks')
     .addOption(untilOption())
     .option('-d, --detach', 'return at once; the cluster continues')
-    .addHelpText('after', manual + manualOf('edit shop_web', 'edit shop', 'edit shop --plan'))
+    .details(manual + manualOf('edit shop_web', 'edit shop', 'edit shop --plan'))
     .action((name: string | undefined, flags: ApplyFlags) =>
       runCli(host, command, async (cli) => {
         const named = await findNamed(cli, name ?? here, true);
         if (named.kind === 'app')
           return await edit(cli, await applicationText(cli, named.name, flags), flags);
-        if (named.kind !== 'lrp') throw new Instead(commandFor('edit', named));
+        if (named.kind !== 'lrp') return { words: commandFor('edit', named) };
         if (named.index === undefined) return await edit(cli, await lrpText(cli, named.name, flags), flags);
         throw new SkepError('InvalidRequest', 'all instances of an LRP have the same definition', {
           hint: `skep edit ${named.name}`,

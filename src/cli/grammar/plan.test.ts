@@ -7,7 +7,6 @@ import { wholeProgram } from '../../../test/kit/cli/parsed-line.ts';
 import { cell } from '../../../test/kit/problems/scenario.ts';
 import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import { isReading } from '../../tui/core/app/shell-language.ts';
-import { guardedChanges } from '../core/spellings.ts';
 import { allShown } from '../help/page.ts';
 import { verbs } from '../run/all-verbs.ts';
 import { wordsOf } from '../usage.ts';
@@ -103,6 +102,5 @@ test('every other change takes --plan', async () => {
     .filter(({ options }) => !options.some((one) => /--plan\b/.test(one.flags)))
     .map(wordsOf)
     .filter((path) => !isReading({ verbs } as never, path.split(' ')) && !withoutPlan.test(path));
-  expect(lacking, 'add them to guardedChanges').toEqual([]);
-  expect([...guardedChanges].filter((path) => !leaves.map(wordsOf).includes(path))).toEqual([]);
+  expect(lacking, 'declare them plannable()').toEqual([]);
 });

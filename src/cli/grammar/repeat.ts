@@ -2,20 +2,22 @@
 
 import { verbatim } from '../core/escape.ts';
 import { exitCodeOf, exitCodeOfSignal } from '../core/exit-codes.ts';
-import type { Io, OutStream } from '../io.ts';
+import type { Exit, Host, Io, OutStream } from '../io.ts';
 import { redrawer } from '../redraw.ts';
+import { report } from '../report.ts';
 
 const everyMs = 2_000;
 
 /** Runs until Ctrl-C or a refusal. Once it has begun, it outlasts a server that does not answer. */
-export async function repeat(io: Io, run: (io: Io) => Promise<number>): Promise<number> {
+export async function repeat(host: Host, run: (host: Host) => Promise<void>): Promise<Exit> {
+  const { io } = host;
   const interrupt = new AbortController();
   const release = io.onSignal('SIGINT', () => interrupt.abort());
   const show = shower(io);
   try {
     for (let isFirst = true; !interrupt.signal.aborted; isFirst = false) {
       const [out, err] = [collector(io.stdout), collector({})];
-      const code = await run({ ...io, stdout: out, stderr: err });
+      const code = await runRound({ ...host, io: { ...io, stdout: out, stderr: err } }, run);
       if (code !== 0 && (isFirst || code !== exitCodeOf('Unavailable'))) {
         io.stdout.write(out.text);
         io.stderr.write(err.text);
@@ -28,6 +30,15 @@ export async function repeat(io: Io, run: (io: Io) => Promise<number>): Promise<
   } finally {
     release();
   }
+}
+
+async function runRound(host: Host, run: (host: Host) => Promise<void>): Promise<Exit> {
+  let exit: Exit = 0;
+  const setExit = (code: Exit): void => {
+    exit = code;
+  };
+  await run({ ...host, setExit }).catch((error: unknown) => setExit(report(error, host.io)));
+  return exit;
 }
 
 function collector({ isTTY, columns }: Pick<OutStream, 'isTTY' | 'columns'>) {

@@ -6,6 +6,7 @@ const load = () => import('./any-name.ts');
 export const anyNameVerbs = [
   {
     name: 'show',
+    aliases: ['inspect', 'describe'],
     summary: 'show whatever has this name',
     group,
     reads: true,
@@ -26,6 +27,7 @@ export const anyNameVerbs = [
   },
   {
     name: 'shell',
+    aliases: ['sh'],
     summary: 'open a shell in a service, in a task or on a host',
     group,
     load: async () => (await load()).shellCommand,

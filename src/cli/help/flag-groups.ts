@@ -1,5 +1,5 @@
 /** The headings in the help of commands with many flags. A flag that no group names stays under "Options". */
-import type { Command } from 'commander';
+import { type Command, type Option } from '../command.ts';
 
 type Groups = Readonly<Record<string, string>>;
 
@@ -49,14 +49,12 @@ const families = {
   '--after': volumeBackups,
 };
 
-/** Returns the headings in their order. */
-export function groupFlags({ options }: Command): string[] {
-  const [, groups = {}] =
-    Object.entries(families).find(([flag]) => options.some(({ long }) => long === flag)) ?? [];
-  for (const option of options) {
-    const name = option.name().replace(/^no-|-rm$/g, '');
-    const [heading] = Object.entries(groups).find(([, names]) => names.split(' ').includes(name)) ?? [];
-    if (heading !== undefined && option.helpGroupHeading === undefined) option.helpGroup(`${heading}:`);
-  }
-  return Object.keys(groups).map((heading) => `${heading}:`);
+export const flagGroups = ({ options }: Command): Groups =>
+  Object.entries(families).find(([flag]) => options.some(({ long }) => long === flag))?.[1] ?? {};
+
+export function headingOf(option: Option, groups: Groups): string {
+  const name = option.name().replace(/^no-|-rm$/g, '');
+  const [heading = 'Options'] =
+    Object.entries(groups).find(([, names]) => names.split(' ').includes(name)) ?? [];
+  return option.helpGroupHeading ?? `${heading}:`;
 }

@@ -2,11 +2,10 @@
 import { expect, test, vi } from 'vitest';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { parsedLine, skepCalls, wholeProgram } from '../../../test/kit/cli/parsed-line.ts';
-import { replacedCommands, respelledFlags } from '../core/spellings.ts';
 import { verbs } from '../run/all-verbs.ts';
 import { wordsOf } from '../usage.ts';
 import { allShown, helpPage } from './page.ts';
-import { longHelp, shortHelp } from './text.ts';
+import { shortHelp } from './text.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -31,28 +30,6 @@ test.each(commands)(
     for (const words of examples.flatMap(skepCalls)) await parsedLine(words);
   },
 );
-
-test('the help has no spelling that was replaced', () => {
-  const renamed = [
-    ...replacedCommands,
-    'volume create',
-    'token create',
-    'server remove',
-    'cert rotate-ca abort',
-  ];
-  const found = commands.flatMap(([path, command]) => {
-    const flags = respelledFlags
-      .filter(
-        ({ released, now, commands: some }) => !now?.endsWith(released) && some?.includes(path) !== false,
-      )
-      .map(({ released }) => released);
-    const old = new RegExp(`(${[...renamed.map((words) => `skep ${words}`), ...flags].join('|')})(?![\\w-])`);
-    return longHelp(command, verbs, 1_000)
-      .split('\n')
-      .flatMap((line) => (old.test(line) ? `${path}: ${line}` : []));
-  });
-  expect(found).toEqual([]);
-});
 
 test('each way to ask gets the help of that command', async () => {
   const long = await skep('volume', 'move', '--help');

@@ -1,5 +1,5 @@
 /** skep(1): the help of every command as one manual page. */
-import type { Command } from 'commander';
+import { type Command } from '../command.ts';
 import { generatedMark } from '../completion/scripts.ts';
 import { everyCommand } from '../flags.ts';
 import { pathOf } from '../usage.ts';

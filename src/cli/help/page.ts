@@ -1,11 +1,11 @@
 /** The help of a command as data. `-h`, `--help`, the manual page and the completion are made from it. */
-import { type Command, Help } from 'commander';
-import { replacedCommands } from '../core/spellings.ts';
+import { Help } from 'commander';
+import { type Command } from '../command.ts';
 import { everyCommand } from '../flags.ts';
-import { usageOf, wordsOf } from '../usage.ts';
+import { usageOf } from '../usage.ts';
 import type { Verb } from '../verbs.ts';
 import { examplesOf, manualOf } from './examples.ts';
-import { groupFlags } from './flag-groups.ts';
+import { flagGroups, headingOf } from './flag-groups.ts';
 import { topExamples, topManual } from './top.ts';
 
 export type Row = readonly [term: string, text: string];
@@ -23,15 +23,14 @@ export interface HelpPage {
   readonly text: string;
 }
 
-export const shownVerbs = (verbs: readonly Verb[]): Verb[] =>
-  verbs.filter(({ name }) => !replacedCommands.has(name));
+export const shownVerbs = (verbs: readonly Verb[]): Verb[] => verbs.filter(({ isHidden }) => !isHidden);
 
 const usualVerbs = ['rm', 'set', 'add', 'show', 'ls'];
 
 /** The verbs that every noun has come first. */
 export const shownCommands = ({ commands, parent }: Command): Command[] =>
   commands
-    .filter((sub) => !replacedCommands.has(wordsOf(sub)))
+    .filter((sub) => !sub.isHidden)
     .sort((a, b) => (parent === null ? 0 : usualVerbs.indexOf(b.name()) - usualVerbs.indexOf(a.name())));
 
 export const allShown = (command: Command): Command[] =>
@@ -72,9 +71,10 @@ export function helpPage(command: Command, verbs: readonly Verb[]): HelpPage {
 
 function flagSections(command: Command): Section[] {
   const help = new Help();
-  const first = ['Options:', ...groupFlags(command)];
+  const family = flagGroups(command);
+  const first = ['Options', ...Object.keys(family)].map((heading) => `${heading}:`);
   const shown = command.options.filter(({ hidden }) => !hidden);
-  const groups = Map.groupBy(shown, ({ helpGroupHeading }) => helpGroupHeading ?? 'Options:');
+  const groups = Map.groupBy(shown, (option) => headingOf(option, family));
   return [...new Set([...first, ...groups.keys()])].map((heading) => {
     const rows = (groups.get(heading) ?? []).map(
       (option): Row => [option.flags, help.optionDescription(option)],

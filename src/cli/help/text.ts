@@ -1,6 +1,7 @@
 /** `-h` fits a small terminal and begins with examples. `--help` has everything. */
-import { type Command, Help } from 'commander';
+import { Help } from 'commander';
 import { clipped } from '../../base/core/text.ts';
+import { type Command } from '../command.ts';
 import { everyCommand } from '../flags.ts';
 import { pathOf } from '../usage.ts';
 import type { Verb } from '../verbs.ts';

@@ -1,9 +1,10 @@
 /** `skep host add`: makes a cluster of bare hosts, or adds them to the current one. */
-import { Command, Option } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { ipAddress } from '../../model/ip.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { checkContextName } from '../core/context.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
@@ -69,6 +70,7 @@ interface Flags extends RestoreFlags {
 
 export function hostAddCommand(host: Host): Command {
   const command = new Command('add')
+    .alias('create')
     .summary('make a cluster of bare hosts, or add them to this one')
     .description('Installs Skep on hosts over SSH. They make a cluster, or join the current one.')
     .argument('<hosts...>', 'USER@HOST, ssh://USER@HOST:PORT, or a name from ~/.ssh/config')
@@ -96,7 +98,7 @@ export function hostAddCommand(host: Host): Command {
     .option('--allow-selinux', 'install also where SELinux is in enforcing mode')
     .addOption(new Option('--no-firewall', 'add no rules to ufw or firewalld on the new hosts').default(true))
     .option('--anyway', 'add the hosts although ports between them are closed')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((hosts: string[], flags: Flags) =>
       runCli(host, command, (cli) =>
         withVisits(cli, (visits) => addOrRestore(cli, visits, optionsOf(hosts, flags), flags)),

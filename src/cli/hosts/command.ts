@@ -1,7 +1,7 @@
 /** `skep host`: brings hosts into the cluster, and looks after them. */
 
-import type { Command } from 'commander';
 import { cellCommand } from '../cells/cell.ts';
+import { type Command } from '../command.ts';
 import type { Host } from '../io.ts';
 import { hostAddCommand } from './add.ts';
 import { hostRebootCommand } from './reboot.ts';
@@ -11,7 +11,6 @@ import { hostWipeCommand } from './restore/wipe.ts';
 export function hostCommand(host: Host): Command {
   return cellCommand(host)
     .name('host')
-    .summary('list, set up, drain, reboot and remove hosts')
     .description('Sets up hosts over SSH, and looks after them.')
     .addCommand(hostAddCommand(host))
     .addCommand(hostRebootCommand(host))

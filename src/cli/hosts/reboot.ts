@@ -1,6 +1,5 @@
 /** `skep host reboot`: reboots hosts one after the other, while the services run on. */
 
-import { Command, Option } from 'commander';
 import type { RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
@@ -8,6 +7,7 @@ import { hostBootHere } from '../../base/host-boot.ts';
 import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -51,7 +51,7 @@ export function hostRebootCommand(host: Host): Command {
     .option('--plan', 'show what would happen, and change nothing')
     .option('--anyway', 'continue although the majority or a service does not survive a host')
     .addOption(timeoutOption())
-    .addHelpText('after', manual)
+    .details(manual)
     .action((names: string[], flags: Flags) => runCli(host, command, (cli) => reboot(cli, names, flags)));
   return withGlobals(command);
 }

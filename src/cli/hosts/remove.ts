@@ -1,6 +1,5 @@
 /** `skep host rm`. Each step looks at the cluster first, so the same command continues where it stopped. */
 
-import { Command } from 'commander';
 import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
@@ -10,6 +9,7 @@ import { didYouMean } from '../../base/core/words.ts';
 import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -54,18 +54,21 @@ interface Flags {
 
 export function hostRmCommand(host: Host): Command {
   const command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('move everything off a host, and take it out of the cluster')
     .description('Moves everything off a host, takes it out of the cluster, and uninstalls Skep there.')
     .argument('<host>', 'its name, as `skep hosts` shows it, or a login for ssh')
     .option('--plan', 'show what would happen, and change nothing')
-    .option(
-      '--force',
-      'accept that the cluster survives fewer losses, and leave volumes of every-cell LRPs behind',
+    .addOption(
+      new Option(
+        '--anyway',
+        'accept that the cluster survives fewer losses, and leave volumes of every-cell LRPs behind',
+      ).formerly('--force'),
     )
     .option('--leave-data', 'give up the host directories, VOLUMEs and backups that only this host has')
     .option('--no-uninstall', 'use no ssh: for a host that is dead or out of reach')
     .addOption(timeoutOption())
-    .addHelpText('after', manual)
+    .details(manual)
     .action((given: string, flags: Flags) => runCli(host, command, (cli) => remove(cli, given, flags)));
   return withGlobals(command);
 }

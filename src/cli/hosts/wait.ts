@@ -1,8 +1,9 @@
 /** The waits of `skep host reboot` and `skep host rm`. */
-import { Option } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { someLines, someOf } from '../../base/core/text.ts';
 import type { Cli } from '../cli.ts';
+import { Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import type { WaitFlags } from '../flags.ts';

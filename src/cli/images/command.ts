@@ -1,6 +1,6 @@
 /** `skep image`: the images on the cells. */
 
-import { Command } from 'commander';
+import { Command } from '../command.ts';
 import type { Host } from '../io.ts';
 import { listCommand, pruneCommand, removeCommand } from './list.ts';
 import { loadCommand, pushCommand } from './push.ts';
@@ -14,7 +14,6 @@ Examples:
 
 export function imageCommand(host: Host): Command {
   return new Command('image')
-    .summary('send images to cells without a registry')
     .description('Sends images to cells. You need no registry for that.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(pushCommand(host))
@@ -23,5 +22,5 @@ export function imageCommand(host: Host): Command {
     .addCommand(removeCommand(host))
     .addCommand(pruneCommand(host))
     .addCommand(watchedCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }

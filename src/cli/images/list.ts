@@ -1,11 +1,11 @@
 /** `skep image ls`, `rm` and `prune`. */
 
-import { Command } from 'commander';
 import { prunedAtOnce } from '../../api/images/image-copies.ts';
 import type { ImageList, ImageRow } from '../../api/images/image-list-routes.ts';
 import { imageTitle, imageUsers, shortImageId } from '../../api/images/image-rows.ts';
 import { formatMb, plural } from '../../base/core/text.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -20,11 +20,13 @@ interface CellFlag {
 
 export function listCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list the images of each cell')
     .description(
       'Lists the images of each cell, and who uses them. If a cell does not answer, the exit status is 9.',
     )
-    .option('--cell <name>', 'ask only this cell')
+    .addOption(new Option('--host <name>', 'ask only this cell').formerly('--cell'))
+    .watchable()
     .action((flags: CellFlag) => runCli(host, command, (cli) => list(cli, flags)));
   return withGlobals(command);
 }
@@ -65,11 +67,14 @@ LRP needs. It also refuses one that an earlier definition names, unless a regist
 
 export function removeCommand(host: Host): Command {
   const command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('remove an image that nothing needs')
     .description('Removes an image from all cells, or from one.')
     .argument('<image>', 'a name or an id, as `skep image ls` shows it')
-    .option('--cell <name>', 'remove it only from this cell')
-    .addHelpText('after', removeManual)
+    .addOption(new Option('--host <name>', 'remove it only from this cell').formerly('--cell'))
+    .details(removeManual)
+    .plannable()
+    .example('shop:1')
     .action((image: string, flags: CellFlag) => runCli(host, command, (cli) => remove(cli, image, flags)));
   return withGlobals(command);
 }
@@ -100,9 +105,9 @@ export function pruneCommand(host: Host): Command {
   const command = new Command('prune')
     .summary('remove all images that nothing needs')
     .description('Removes the images that Skep has brought to the cells, and that nothing names.')
-    .option('--cell <name>', 'remove them only from this cell')
+    .addOption(new Option('--host <name>', 'remove them only from this cell').formerly('--cell'))
     .option('--plan', 'list them, and remove nothing')
-    .addHelpText('after', pruneManual)
+    .details(pruneManual)
     .action((flags: PruneFlags) => runCli(host, command, (cli) => prune(cli, flags)));
   return withGlobals(command);
 }

@@ -1,5 +1,5 @@
 /** `skep image push` and `skep image load`: send images to cells. */
-import { Command, Option } from 'commander';
+
 import { type PushQuery, pushQuerySchema } from '../../api/images/image-copies.ts';
 import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -9,6 +9,7 @@ import { bytesOf, distinctLayers, type ImageArchive, type SavedImage } from '../
 import { fullImageName, isExact } from '../../model/image-name.ts';
 import { imageProblem } from '../../model/image-reference.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host, ImageSource } from '../io.ts';
@@ -33,10 +34,7 @@ export function pushCommand(host: Host): Command {
     .summary('send an image of this machine to cells')
     .description('Sends an image from the container engine of this machine to the cells that need it.')
     .argument('<image>', 'as `docker images` shows it; Skep uses the same engine')
-    .addHelpText(
-      'after',
-      `${manual}\n  $ skep image push web:2\n  $ skep image push web:dev --as web:3 --all`,
-    );
+    .details(`${manual}\n  $ skep image push web:2\n  $ skep image push web:dev --as web:3 --all`);
   return sending(host, command, (image) => ({ image }));
 }
 
@@ -45,8 +43,7 @@ export function loadCommand(host: Host): Command {
     .summary('send the images of a file to cells')
     .description('Sends the images of a file to the cells that need them.')
     .argument('<file>', 'from `docker save`, or an OCI archive; plain, gzip or zstd; - is the input')
-    .addHelpText(
-      'after',
+    .details(
       `${manual}\n  $ skep image load web.tar.gz\n  $ ssh build docker save web:2 | skep image load -`,
     );
   return sending(host, command, (file) => ({ file }));
@@ -55,10 +52,11 @@ export function loadCommand(host: Host): Command {
 function sending(host: Host, command: Command, sourceOf: (word: string) => ImageSource): Command {
   command
     .option('--as <image>', 'its name in the cluster')
-    .option('--cell <cell>', 'send it to this cell; may be repeated', (cell, cells?: string[]) => [
-      ...(cells ?? []),
-      cell,
-    ])
+    .addOption(
+      new Option('--host <name>', 'send it to this cell; may be repeated')
+        .formerly('--cell')
+        .argParser((cell, cells?: string[]) => [...(cells ?? []), cell]),
+    )
     .addOption(new Option('--all', 'send it to all cells').conflicts('cell'))
     .action((word: string, flags: Flags) =>
       runCli(host, command, (cli) => pushAll(cli, sourceOf(word), flags)),

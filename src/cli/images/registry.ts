@@ -1,11 +1,12 @@
 /** `skep registry`: how all cells log in to registries and reach them. */
-import { Command } from 'commander';
+
 import { registryText } from '../../api/images/registry-change.ts';
 import type { RegistryChange } from '../../api/images/registry-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { registryPlaceSchema } from '../../model/registry.ts';
 import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { formatAge } from '../core/format.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
@@ -30,14 +31,13 @@ Examples:
 
 export function registryCommand(host: Host): Command {
   return new Command('registry')
-    .summary('log in to registries, for all cells')
     .description('Sets how all cells log in to registries and reach them.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(loginCommand(host))
     .addCommand(listCommand(host))
     .addCommand(setCommand(host))
     .addCommand(logoutCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }
 
 interface SettingFlags {
@@ -85,6 +85,7 @@ function loginCommand(host: Host): Command {
     .description('Asks for the password, lets a cell test it, and saves it encrypted.')
     .option('-u, --username <name>', 'the user at the registry')
     .option('--password-stdin', 'read the password or token from standard input')
+    .plannable()
     .action((registry: string, flags: LoginFlags) =>
       runCli(host, command, async (cli) =>
         save(cli, registry, { ...(await settingsOf(cli, flags)), login: await loginOf(cli, flags) }),
@@ -106,6 +107,7 @@ function setCommand(host: Host): Command {
   const command = new Command('set')
     .summary('set a private CA, plain HTTP or mirrors')
     .description('Changes how cells reach a registry. What you do not name stays.')
+    .plannable()
     .action((registry: string, flags: SettingFlags) =>
       runCli(host, command, async (cli) => {
         if ((flags.ca ?? flags.plainHttp ?? flags.mirror) !== undefined)
@@ -145,8 +147,10 @@ async function save(cli: Cli, host: string, body: RegistryChange): Promise<undef
 
 function listCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list logins and settings')
     .description('Lists the registries that have a login or a setting. It never shows a password.')
+    .watchable()
     .action(() => runCli(host, command, list));
   return withGlobals(command);
 }
@@ -173,6 +177,8 @@ function logoutCommand(host: Host): Command {
     .summary('delete a login')
     .description('Deletes the login. Containers run on, and the other settings of the registry stay.')
     .argument('<host>', hostHelp, parseHost)
+    .plannable()
+    .example('registry.example.com')
     .action((registry: string) => runCli(host, command, (cli) => logout(cli, registry)));
   return withGlobals(command);
 }

@@ -1,9 +1,10 @@
 /** `skep image watched`. */
-import { Command } from 'commander';
+
 import type { WatchedImage } from '../../api/images/image-list-routes.ts';
 import { hoursText, withoutNewsText } from '../../api/images/watch-text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -12,6 +13,7 @@ export function watchedCommand(host: Host): Command {
   const command = new Command('watched')
     .summary('list the watched images, and the newer ones')
     .description('Lists the LRPs that run with --watch-image, and what their registries said last.')
+    .watchable()
     .action(() => runCli(host, command, list));
   return withGlobals(command);
 }

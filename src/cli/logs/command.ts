@@ -1,6 +1,5 @@
 /** `skep logs`: prints what instances write, in the order of time. */
 
-import { Command } from 'commander';
 import { lastCrashText } from '../../api/lrps/crash-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { awayText } from '../../client/lrp-logs.ts';
@@ -11,6 +10,7 @@ import { instanceName } from '../../model/instance-name.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
 import type { Target } from '../core/target.ts';
@@ -69,7 +69,6 @@ Examples:
 
 export function logsCommand(host: Host): Command {
   const command = new Command('logs')
-    .summary('print what instances write')
     .description('Prints what instances write to standard output and standard error.')
     .argument(
       '[name...]',
@@ -78,7 +77,11 @@ export function logsCommand(host: Host): Command {
     .usage('[OPTIONS] [NAME...]');
   withLogFlags(command)
     .option('--app <name>', 'all LRPs of this application; with NAME, only these of its services')
-    .option('--cell <name>', 'only what ran on this cell; without NAME, everything that did')
+    .addOption(
+      new Option('--host <name>', 'only what ran on this cell; without NAME, everything that did').formerly(
+        '--cell',
+      ),
+    )
     .option(
       '--definition <number>',
       'only instances of this definition, as skep history lists them',
@@ -87,7 +90,7 @@ export function logsCommand(host: Host): Command {
     .option('--sidecar <name>', 'only this sidecar of the instances')
     .option('--main', 'only the main container, without its sidecars')
     .option('--previous', 'print what the previous container wrote, the one that crashed')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((names: string[], flags: Flags) =>
       runCli(host, command, (cli) => logs(cli, names, flags), { moreFormats: ['jsonl'] }),
     );

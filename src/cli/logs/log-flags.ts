@@ -1,5 +1,5 @@
 /** The flags of `logs` and `task logs`. */
-import type { Command } from 'commander';
+
 import { type Around, wantsContext } from '../../api/logs/log-context.ts';
 import { type LogSearch, logContextMax, logTailMax } from '../../api/logs/log-search.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -8,6 +8,7 @@ import { plainText } from '../../base/core/log-text.ts';
 import { loadLinear } from '../../base/linear-expression.ts';
 import type { LogQuery, LogReader } from '../../client/log-source.ts';
 import type { Cli } from '../cli.ts';
+import { type Command, Option } from '../command.ts';
 import { formatTime } from '../core/format.ts';
 import { type Period, parsePeriod, parseTime } from '../core/period.ts';
 import { parseOneOf, parseWhole } from '../core/quantity.ts';
@@ -77,7 +78,7 @@ export function withLogFlags(command: Command): Command {
       '--history',
       'search all stored lines, also of earlier containers; --since and --until do that too',
     )
-    .option('--no-prefix', 'do not print where a line comes from')
+    .addOption(new Option('--no-prefix', 'do not print where a line comes from').alias('--no-log-prefix'))
     .option('--stream <out|err>', 'only standard output, or only standard error')
     .option(
       '--grep <regexp>',

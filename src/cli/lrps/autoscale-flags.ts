@@ -1,9 +1,10 @@
 /** `--autoscale` and its options, for `skep run` and `skep update`. */
-import { type Command, Option } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { Autoscale } from '../../model/autoscale.ts';
 import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
 import { maxInstances } from '../../model/instance-name.ts';
+import { type Command, Option } from '../command.ts';
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
 
 type Range = Pick<Autoscale, 'min' | 'max'>;

@@ -1,6 +1,7 @@
 /** The flags for the options of a container, in Docker's syntax, and for its devices. The server checks the names. */
-import type { Command } from 'commander';
+
 import type { ContainerOptions } from '../../model/container-options.ts';
+import { type Command } from '../command.ts';
 import { parseMebibytes, parseWhole, wrongValue } from '../core/quantity.ts';
 
 type Fields = ContainerOptions & { readonly gpus?: number; readonly devices?: string[] };

@@ -1,9 +1,9 @@
 /** The flags that say what an LRP runs. `skep run` and `skep update` share them. */
 
-import type { Command } from 'commander';
 import { logBytesIn, logLimitMax } from '../../model/log-limit.ts';
 import type { Mount } from '../../model/mount.ts';
 import type { Cli } from '../cli.ts';
+import { type Command } from '../command.ts';
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
 import { parseCheck } from './check-flag.ts';
 import { containerFlagFields } from './container-flags.ts';

@@ -1,6 +1,7 @@
 /** The flags of `run` and `task run` that say where something may run. */
-import type { Command } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
+import { type Command } from '../command.ts';
 import { parseFixedPort, parseWhole } from '../core/quantity.ts';
 import { collect } from './spec-flags.ts';
 

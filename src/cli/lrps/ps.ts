@@ -1,5 +1,5 @@
 /** `skep ps`: lists LRPs, or the instances of one. */
-import { Command, Option } from 'commander';
+
 import type { LrpView } from '../../api/endpoints.ts';
 import { asleepWords, isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { sidecarsText } from '../../api/lrps/sidecar-text.ts';
@@ -8,6 +8,7 @@ import { lrpNameOf } from '../../model/application-names.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { orApplication } from '../applications/here.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { instanceColumns, lrpColumns } from '../core/rows.ts';
 import { parseTarget, type Target } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
@@ -42,13 +43,14 @@ Examples:
 
 export function psCommand(host: Host): Command {
   const command = new Command('ps')
-    .summary('list LRPs, or the instances of one')
     .description('Lists LRPs, or the instances of one of them.')
     .argument('[name]', 'an LRP, application or host, or NAME/INDEX; . is the application of this directory')
     .option('-w, --watch', 'keep running and show changes as they happen')
     .option('--app <name>', 'only the LRPs of this application')
-    .addOption(new Option('--cell <name>', 'the instances on this cell').conflicts('app'))
-    .addHelpText('after', manual)
+    .addOption(new Option('--host <name>', 'the instances on this cell').formerly('--cell').conflicts('app'))
+    // Accepted for Docker users. Stopped services are always listed.
+    .addOption(new Option('-a, --all').hideHelp())
+    .details(manual)
     .action((name: string | undefined, flags: Flags) =>
       runCli(host, command, (cli) =>
         list(cli, name ?? (cli.project && !flags.app && !flags.cell ? '.' : undefined), flags),

@@ -3,7 +3,6 @@
  * does not know ("strays").
  */
 
-import { Command } from 'commander';
 import type { LrpView } from '../../api/endpoints.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -11,6 +10,7 @@ import { plural, someOf } from '../../base/core/text.ts';
 import { watchRows } from '../../client/retry.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import { follow, polled, whenChanged } from '../follow.ts';
@@ -40,12 +40,12 @@ Examples:
 
 export function rmCommand(host: Host): Command {
   const command = new Command('rm')
-    .summary('remove LRPs; so does skep delete')
     .description('Removes LRPs with all their instances.')
     .argument('<name...>', 'NAME of an LRP');
   withWaitFlags(command);
   command
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((names: string[], flags: WaitFlags & PlanFlag) =>
       runCli(host, command, (cli) => remove(cli, names, flags)),
     );

@@ -1,6 +1,5 @@
 /** `skep run`: starts a new LRP. */
 
-import { Command } from 'commander';
 import { noRouteNote } from '../../api/lrps/autoscale-text.ts';
 import { joinedText, unkeptText } from '../../api/volumes/kept-data.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
@@ -11,6 +10,7 @@ import { maxInstances } from '../../model/instance-name.ts';
 import { tcpPortsOf } from '../../model/service.ts';
 import { applicationHere } from '../applications/here.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -77,7 +77,6 @@ Examples:
 
 export function runCommand(host: Host): Command {
   const command = new Command('run')
-    .summary('run an image as a long-running process (LRP)')
     .description('Runs an image as a long-running process (LRP).')
     .usage('[OPTIONS] NAME IMAGE [-- COMMAND ARGUMENTS…]')
     .argument('<name>', 'its name: letters, digits, "_" and "-"')
@@ -99,7 +98,8 @@ export function runCommand(host: Host): Command {
   withRouteOption(command);
   withWaitFlags(command);
   command
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((name: string, image: string, args: string[], flags: Flags) =>
       runCli(host, command, (cli) => run(cli, { name, image, args, flags })),
     );

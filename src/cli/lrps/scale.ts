@@ -1,10 +1,11 @@
 /** `skep scale`: changes how many instances of an LRP run. */
 
-import { Command } from 'commander';
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { plural } from '../../base/core/text.ts';
 import { maxInstances } from '../../model/instance-name.ts';
+import { previewScale } from '../cells/preview.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, planOption } from '../command.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -24,14 +25,15 @@ Examples:
 
 export function scaleCommand(host: Host): Command {
   const command = new Command('scale')
-    .summary('change how many instances run')
     .description('Changes how many instances of an LRP run.')
     .usage('[OPTIONS] NAME N')
     .argument('<name>', 'NAME of an LRP')
     .argument('<n>', 'how many instances to run', (text) => parseWhole('N', text, 0, maxInstances));
-  withWaitFlags(command);
-  command.addHelpText('after', manual).action((name: string, instances: number, flags: WaitFlags) =>
+  withWaitFlags(command).addOption(planOption());
+  command.details(manual).action((name: string, instances: number, flags: WaitFlags & { plan?: boolean }) =>
     runCli(host, command, async (cli) => {
+      if (flags.plan === true) return await previewScale(cli, name, instances);
+
       const code = await scale(cli, name, instances, flags);
       if (isData(cli)) await printData(cli, await findLrp(cli, name));
       return code;

@@ -1,7 +1,8 @@
 /** The flags that say how others reach an LRP, and what its containers may reach. */
-import type { Command } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { PublishedPort } from '../../model/service.ts';
+import { type Command } from '../command.ts';
 import { parseEgress, parseExposed, parsePort, parsePublished } from './service-flag.ts';
 import { collect } from './spec-flags.ts';
 

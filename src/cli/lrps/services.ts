@@ -1,10 +1,10 @@
 /** `skep services`: lists services with their names, addresses and ports. */
 
-import { Command } from 'commander';
 import type { ServiceView } from '../../api/services/service-shapes.ts';
 import { portsText } from '../../api/services/service-text.ts';
 import { allPages } from '../../client/pages.ts';
 import { printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -45,10 +45,10 @@ const columns: readonly Column<ServiceView>[] = [
 
 export function servicesCommand(host: Host): Command {
   const command = new Command('services')
-    .summary('list services: names, addresses and ports')
     .description('Lists services: their names, addresses and ports.')
     .argument('[app]', 'only those of this application')
-    .addHelpText('after', manual)
+    .details(manual)
+    .watchable()
     .action((app: string | undefined) =>
       runCli(host, command, async (cli) => {
         const { client, signal } = cli;

@@ -4,11 +4,11 @@ import { factsOf, fieldText } from '../../api/updates/definition-diff.ts';
 import { rolloutText } from '../../api/updates/rollout-text.ts';
 import { desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { Instead } from '../grammar/instead.ts';
+import { type Exit } from '../io.ts';
 import { findLrp } from '../lookup.ts';
 import { withLocalTimes } from '../volumes/new-data.ts';
 
-export async function showLrp(cli: Cli, guid: string): Promise<undefined> {
+export async function showLrp(cli: Cli, guid: string): Promise<Exit | undefined> {
   const view = await findLrp(cli, guid);
   if (isData(cli)) return await printData(cli, view);
   if (cli.format === 'name') {
@@ -27,5 +27,5 @@ export async function showLrp(cli: Cli, guid: string): Promise<undefined> {
   const width = Math.max(...facts.map(([field = '']) => fieldText(field).length));
   for (const [field = '', text] of facts) cli.print(`${fieldText(field).padEnd(width)}  ${text}`);
   cli.print('');
-  throw new Instead(['ps', guid]);
+  return { words: ['ps', guid] };
 }

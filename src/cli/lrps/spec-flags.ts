@@ -1,12 +1,12 @@
 /** The flags of `run` and `task run` that say what to run, and with which limits. */
 
-import type { Command } from 'commander';
 import { messageOf, SkepError, violationsText } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { Mount } from '../../model/mount.ts';
 import { isPassword } from '../../model/passwords.ts';
 import type { EnvVar, PullPolicy } from '../../model/workload.ts';
 import type { Cli } from '../cli.ts';
+import { type Command, Option } from '../command.ts';
 import {
   parseCpuMilli,
   parseLabel,
@@ -86,7 +86,11 @@ export function withSpecFlags(command: Command): Command {
       (text) => parseOneOf('--pull', text, ['missing', 'always', 'never']),
     )
     .option('--user <user>', "run the command as this user (default: the image's user)")
-    .option('--dir <path>', "run the command in this directory (default: the image's)")
+    .addOption(
+      new Option('--workdir <path>', "run the command in this directory (default: the image's)").formerly(
+        '--dir',
+      ),
+    )
     .option(
       '--entrypoint <program>',
       "run this instead of the image's ENTRYPOINT and CMD; its arguments follow --",

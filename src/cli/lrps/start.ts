@@ -1,12 +1,12 @@
 /** `skep start`: starts LRPs again that `skep stop` has stopped. */
 
-import { Command } from 'commander';
 import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { applicationIfAny } from '../applications/find.ts';
 import { wholeApplication } from '../applications/here.ts';
 import { servicesOf, stoppedNeeds } from '../applications/services-of.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -28,11 +28,11 @@ Examples:
 
 export function startCommand(host: Host): Command {
   const command = new Command('start')
-    .summary('start what skep stop has stopped')
     .description('Starts stopped LRPs, or all stopped services of an application.')
     .argument('[name...]', 'NAME of an LRP or an application');
   withWaitFlags(command)
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((names: string[], flags: WaitFlags & PlanFlag) =>
       runCli(host, command, (cli) => start(cli, names, flags)),
     );

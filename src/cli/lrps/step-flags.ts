@@ -1,5 +1,5 @@
 /** `--download`, `--setup` and `--upload`: the usual trees of steps. */
-import type { Command } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import {
   type DownloadStep,
@@ -11,6 +11,7 @@ import {
   stepsOf,
   type UploadStep,
 } from '../../model/step-tree.ts';
+import { type Command } from '../command.ts';
 
 export interface StepFlags {
   readonly download?: readonly string[];

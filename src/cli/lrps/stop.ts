@@ -1,6 +1,5 @@
 /** `skep stop`: stops all instances of LRPs and keeps their definitions, or replaces one instance. */
 
-import { Command } from 'commander';
 import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { someOf } from '../../base/core/text.ts';
@@ -9,6 +8,7 @@ import { instanceName } from '../../model/instance-name.ts';
 import { wholeApplication } from '../applications/here.ts';
 import { servicesOf } from '../applications/services-of.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseTarget } from '../core/target.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
@@ -38,12 +38,12 @@ Examples:
 
 export function stopCommand(host: Host): Command {
   const command = new Command('stop')
-    .summary('stop all instances and keep the definition, or stop one')
     .description('Stops all instances of LRPs and keeps their definitions, or stops one instance.')
     .argument('[name...]', 'NAME of an LRP or an application, or NAME/INDEX');
   withWaitFlags(command);
   command
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((names: string[], flags: WaitFlags & PlanFlag) =>
       runCli(host, command, (cli) => stop(cli, names, flags)),
     );

@@ -1,7 +1,8 @@
 /** `--watch-image` and its options, for `skep run` and `skep update`. */
-import { type Command, Option } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { WatchImage } from '../../model/image-watch.ts';
+import { type Command, Option } from '../command.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 
 /** `false` comes from `--no-…`. */

@@ -1,6 +1,5 @@
 /** `skep why`: explains the state of whatever has a name. */
 
-import { Command, Option } from 'commander';
 import { type Named, partsOfName } from '../../api/names.ts';
 import type { TraceStep } from '../../api/services/service-shapes.ts';
 import { type StoryKind, storyKinds } from '../../api/story/story-command.ts';
@@ -9,6 +8,7 @@ import { listServices } from '../applications/apps.ts';
 import { ifAny } from '../applications/find.ts';
 import { here, requireApplicationHere } from '../applications/here.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { escapeText, painted } from '../core/escape.ts';
 import { parseTime } from '../core/period.ts';
 import { whyLines } from '../core/prose.ts';
@@ -58,7 +58,6 @@ Examples:
 
 export function whyCommand(host: Host): Command {
   const command = new Command('why')
-    .summary('explain why something is as it is')
     .description('Explains why something is as it is.')
     .argument(
       '<name>',
@@ -72,7 +71,7 @@ export function whyCommand(host: Host): Command {
         'what NAME is, if several things have that name; alone it means --at now',
       ).choices(storyKinds),
     )
-    .addHelpText('after', manual)
+    .details(manual)
     .action((name: string, flags: Flags) =>
       runCli(host, command, (cli) =>
         (flags.at ?? flags.kind) === undefined ? explain(cli, name, flags) : tell(cli, name, flags),

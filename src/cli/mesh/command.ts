@@ -1,6 +1,6 @@
 /** `skep mesh`: the encrypted network between the hosts. */
 
-import { Command } from 'commander';
+import { Command } from '../command.ts';
 import type { Host } from '../io.ts';
 import { meshPathsCommand } from './paths.ts';
 import { rekeyCommand } from './rekey.ts';
@@ -14,10 +14,9 @@ Examples:
 
 export function meshCommand(host: Host): Command {
   return new Command('mesh')
-    .summary('the encrypted network between hosts')
     .description('Looks after the WireGuard network between the hosts.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(meshPathsCommand(host))
     .addCommand(rekeyCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }

@@ -1,6 +1,5 @@
 /** `skep mesh paths`, and the same paths below what other commands print. */
 
-import { Command } from 'commander';
 import type { CellView } from '../../api/endpoints.ts';
 import type { MeshPath } from '../../api/mesh/path-routes.ts';
 import {
@@ -17,6 +16,7 @@ import {
 import { type Check, check } from '../../api/status/doctor-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { escapeText, painted } from '../core/escape.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
@@ -52,7 +52,8 @@ export function meshPathsCommand(host: Host): Command {
     .summary('show how each two hosts reach each other')
     .description('Shows the hosts of the mesh, and the path between each two.')
     .argument('[host]', 'only the paths of this HOST')
-    .addHelpText('after', manual)
+    .details(manual)
+    .watchable()
     .action((name: string | undefined) => runCli(host, command, (cli) => list(cli, name)));
   return withGlobals(command);
 }

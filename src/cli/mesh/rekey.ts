@@ -1,8 +1,9 @@
 /** `skep mesh rekey`: lets a host replace its WireGuard key. */
-import { Command, Option } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
@@ -27,7 +28,8 @@ export function rekeyCommand(host: Host): Command {
         .argParser((text) => parseDurationMs('--timeout', text))
         .default(30_000, '30s'),
     )
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((name: CellId, { timeout }: { readonly timeout: number }) =>
       runCli(host, command, (cli) => rekey(cli, name, timeout)),
     );

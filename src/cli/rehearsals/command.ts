@@ -1,9 +1,9 @@
 /** `skep rehearsal`: the reports of rehearsals and drills, and the copies that still run. */
 
-import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { formatAge } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -23,25 +23,29 @@ const nameArgument = ['<name>', 'a rehearsal from `skep rehearsal ls`, or an app
 
 export function rehearsalCommand(host: Host): Command {
   const ls: Command = new Command('ls')
+    .alias('list')
     .summary('list rehearsals and drills')
     .description('Lists rehearsals and drills, the newest first.')
     .argument('[application]', 'only those of this application')
+    .watchable()
     .action((domain: string | undefined) => runCli(host, ls, (cli) => list(cli, domain)));
   const show: Command = new Command('show')
+    .aliases(['inspect', 'describe'])
     .summary('print the report of one')
     .description('Prints the report of a rehearsal or a drill, or how far it is.')
     .argument(...nameArgument)
     .action((name: string) => runCli(host, show, (cli) => showOne(cli, name)));
   const rm: Command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('end one, and remove its copy')
     .description('Cancels a rehearsal or a drill, or removes a copy that was kept. The report stays.')
     .argument(...nameArgument)
+    .plannable()
     .action((name: string) => runCli(host, rm, (cli) => remove(cli, name)));
   const command = new Command('rehearsal')
-    .summary('list, show and end rehearsals and drills')
     .description('Lists, shows and ends rehearsals of updates and drills of backups.')
     .usage('COMMAND [OPTIONS]')
-    .addHelpText('after', manual);
+    .details(manual);
   for (const one of [ls, show, rm]) command.addCommand(withGlobals(one));
   return command;
 }

@@ -1,10 +1,10 @@
 /** `skep address`: public addresses that move between the edge hosts. */
 
-import { Command } from 'commander';
 import type { AddressView } from '../../api/routes/address-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { interfaceSchema, publicIpSchema } from '../../model/public-address.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { formatAge } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import { follow } from '../follow.ts';
@@ -42,29 +42,35 @@ const checked =
 
 export function addressCommand(host: Host): Command {
   const adding: Command = new Command('add')
+    .alias('create')
     .summary('keep an address on one healthy edge host')
     .description('Checks that the address is free, and waits until an edge host holds it.')
     .argument('<address>', 'an IPv4 address that no machine has', checked(publicIpSchema))
     .option('--interface <name>', 'put it there; without this, each host chooses', checked(interfaceSchema))
-    .option('--force', 'do not check that the address is free')
+    .addOption(new Option('--anyway', 'do not check that the address is free').formerly('--force'))
+    .plannable()
     .action((address: string, flags: AddFlags) => runCli(host, adding, (cli) => add(cli, address, flags)));
   const listing: Command = new Command('ls')
+    .alias('list')
     .summary('show which host holds each address')
     .description('Shows which host holds each address now, and which hosts can hold it next.')
+    .watchable()
     .action(() => runCli(host, listing, list));
   const removing: Command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('give an address up')
     .description('Takes the address away from the edge hosts. Routes still answer at their own addresses.')
     .argument('<address>', 'a public address of the cluster', checked(publicIpSchema))
+    .plannable()
+    .example('203.0.113.10')
     .action((address: string) => runCli(host, removing, (cli) => remove(cli, address)));
   return new Command('address')
-    .summary('keep a public address on a healthy edge host')
     .description('Keeps a public address on one healthy edge host.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(withGlobals(adding))
     .addCommand(withGlobals(listing))
     .addCommand(withGlobals(removing))
-    .addHelpText('after', manual);
+    .details(manual);
 }
 
 const views = async ({ client, signal }: Cli): Promise<AddressView[]> =>

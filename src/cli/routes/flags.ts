@@ -1,12 +1,12 @@
 /** The options of `skep route add` and `skep route set`. */
 
-import { type Command, Option } from 'commander';
 import { parseRouteTarget } from '../../api/routes/route-text.ts';
 import { phrase } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { ipRangeSchema, networkRange } from '../../model/ip.ts';
 import { type Rewrite, rewriteSchema } from '../../model/route-rewrite.ts';
 import type { Cli } from '../cli.ts';
+import { type Command, Option } from '../command.ts';
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
 import { choiceOption } from '../flags.ts';
 import { collect } from '../lrps/spec-flags.ts';

@@ -1,10 +1,10 @@
 /** `skep route front`: HAProxy stands in front of an old proxy while its sites move to Skep. */
 
-import { Command } from 'commander';
 import type { EdgeView } from '../../api/routes/edge-routes.ts';
 import { hostsText } from '../../api/routes/route-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import { settleEdge } from '../in-force.ts';
 import type { Host } from '../io.ts';
@@ -31,7 +31,8 @@ export function frontCommand(host: Host): Command {
     .description('Asks, and puts the edge hosts in front of a proxy that has the ports 80 and 443.')
     .option('--proxy-protocol', 'tell the old proxy the address of each client; it must expect that')
     .option('--off', 'undo it. Routes then answer only if the old proxy has left the ports')
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((flags: FrontFlags) => runCli(host, command, (cli) => changeFront(cli, flags)));
   return withGlobals(command);
 }

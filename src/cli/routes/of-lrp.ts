@@ -1,8 +1,8 @@
 /** `--route` of `skep run` and `skep update`. */
 
-import type { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
+import { type Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { servicesInForce } from '../in-force.ts';

@@ -1,12 +1,12 @@
 /** `skep route`: adds, changes and removes routes, and chooses the edge hosts. */
 
-import { Command } from 'commander';
 import type { RouteOutput } from '../../api/endpoints.ts';
 import { edgeLines, parseRouteTarget, targetsText } from '../../api/routes/route-text.ts';
 import { guardsOthers } from '../../api/status/in-force.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { isGuarded } from '../../model/route.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import { edgeInForce, type SettledEdge, settleEdge } from '../in-force.ts';
@@ -46,17 +46,18 @@ Examples:
 
 export function routeCommand(host: Host): Command {
   return new Command('route')
-    .summary('route a host name or a port to LRPs')
     .description('Routes clients from a host name or a port to LRPs.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(addCommand(host))
     .addCommand(setCommand(host))
-    .addCommand(routesCommand(host).name('ls'))
-    .addCommand(asShow(routesCommand(host), 'one route, with its options and metrics'))
+    .addCommand(routesCommand(host).name('ls').alias('list'))
+    .addCommand(
+      asShow(routesCommand(host), 'one route, with its options and metrics').example('shop.example.com'),
+    )
     .addCommand(removeCommand(host))
     .addCommand(edgeCommand(host))
     .addCommand(frontCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }
 
 const targetsOf = (texts: readonly string[]) =>
@@ -72,10 +73,12 @@ const targetsOf = (texts: readonly string[]) =>
 
 function addCommand(host: Host): Command {
   const command = new Command('add')
+    .alias('create')
     .summary('add a route')
     .description('Adds a route. It refuses a name that routes to another LRP.')
     .argument('<route>', nameHelp)
     .argument('<lrp...>', targetHelp)
+    .plannable()
     .action((name: string, lrps: string[], flags: RouteFlags) =>
       runCli(host, command, async (cli) => {
         const body = { name, targets: targetsOf(lrps), ...(await routeFieldsOf(cli, flags)) };
@@ -91,7 +94,8 @@ function setCommand(host: Host): Command {
     .description('Changes a route. What you do not name stays.')
     .argument('<route>', nameHelp)
     .argument('[lrp...]', targetHelp)
-    .addHelpText('after', setManual)
+    .details(setManual)
+    .plannable()
     .action((name: string, lrps: string[], flags: RouteFlags) =>
       runCli(host, command, async (cli) => {
         const change = {
@@ -125,9 +129,12 @@ async function tell(cli: Cli, saving: Promise<RouteOutput<'addRoute'>>, revokes:
 
 function removeCommand(host: Host): Command {
   const command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('remove routes')
     .description('Asks, and removes routes with their options and users. The LRPs run on.')
     .argument('<route...>', nameHelp)
+    .plannable()
+    .example('shop.example.com')
     .action((names: string[]) => runCli(host, command, (cli) => remove(cli, names)));
   return withGlobals(command);
 }
@@ -164,6 +171,7 @@ function edgeCommand(host: Host): Command {
       collectRanges('--proxy-from'),
     )
     .option('--no-proxy-from', 'expect the PROXY protocol from nobody')
+    .plannable()
     .action((hosts: string[], flags: EdgeFlags) =>
       runCli(host, command, (cli) => chooseEdge(cli, hosts, flags)),
     );

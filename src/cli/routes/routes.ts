@@ -1,6 +1,5 @@
 /** `skep routes`: lists routes with their requests, errors and certificates. */
 
-import { Command } from 'commander';
 import type { RouteView } from '../../api/routes/edge-routes.ts';
 import {
   certificateCell,
@@ -17,6 +16,7 @@ import {
 } from '../../api/routes/route-text.ts';
 import { membersOf } from '../applications/members.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -52,7 +52,8 @@ export function routesCommand(host: Host): Command {
     .argument('[route]', 'only this one, with its options and the metrics of each LRP and instance')
     .option('--app <name>', 'only those of this application')
     .option('--lrp <name>', 'only the routes to this LRP')
-    .addHelpText('after', manual)
+    .details(manual)
+    .watchable()
     .action((name: string | undefined, flags: Flags) =>
       runCli(host, command, (cli) => list(cli, name, flags)),
     );

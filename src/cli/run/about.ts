@@ -1,5 +1,5 @@
 /** What `skep` says about its own commands: the help, the manual page, and the words that complete a line. */
-import type { Command } from 'commander';
+import { type Command } from '../command.ts';
 import { firstWords, laterWords } from '../completion/candidates.ts';
 import { filesAnswer } from '../completion/scripts.ts';
 import { valuedGlobals } from '../flags.ts';

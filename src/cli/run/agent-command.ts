@@ -1,6 +1,7 @@
 /** `skep agent`: the daemon on each host. This file only reads its flags. */
-import { Command, InvalidArgumentError } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import type { ConfigOverrides } from '../../daemon/agent-config-file.ts';
+import { Command } from '../command.ts';
 import { parseOneOf } from '../core/quantity.ts';
 import { choiceOption } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -57,7 +58,6 @@ Examples:
 
 export function agentCommand(host: Host): Command {
   return new Command('agent')
-    .summary('run the daemon of this host')
     .description('Runs the daemon of this host: a cell, and maybe a server.')
     .option('--config <file>', 'read settings from FILE (default: /etc/skep/agent.yaml if it exists)')
     .option('--name <name>', 'cell id and server name (default: the host name)')
@@ -79,7 +79,7 @@ export function agentCommand(host: Host): Command {
       'also serve /metrics on this loopback ADDRESS:PORT, for a cell without an API',
     )
     .option('--reload <pid>', 'make the running agent with this process id read its settings again', parsePid)
-    .addHelpText('after', manual)
+    .details(manual)
     .action(async (flags: AgentFlags) => {
       const { reloadAgent, runAgent } = await import('../../daemon/agent.ts');
       const settings = [flags.config, overridesOf(flags)] as const;

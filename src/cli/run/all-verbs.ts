@@ -8,6 +8,7 @@ export const verbs: readonly Verb[] = [
   ...clusterVerbs,
   {
     name: 'backup',
+    plural: 'backups',
     summary: 'back up the whole cluster, or save and restore its store',
     group: care,
     commands: ['to', 'now', 'show', 'off', 'save', 'ls', 'verify', 'restore', 'rm', 'passphrase', 'step'],
@@ -23,6 +24,7 @@ export const verbs: readonly Verb[] = [
   },
   {
     name: 'server',
+    plural: 'servers',
     summary: 'list, add and remove servers; recover when most are lost',
     group: care,
     commands: ['ls', 'add', 'rm', 'auto', 'defrag', 'recover'],

@@ -1,7 +1,6 @@
 /** `skep backup`: saves the state of the cluster in a file, and restores it from one. */
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { Command } from 'commander';
 import { backupPath } from '../../api/paths.ts';
 import type { BackupView } from '../../api/status/doctor-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -16,6 +15,7 @@ import { namesText } from '../../daemon/core/sealed-values.ts';
 import { verifyBackup, writeBackupFile } from '../../store/backup-file.ts';
 import { nowCommand, offCommand, showCommand } from '../backups/commands.ts';
 import { type Cli, printData, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { formatAge } from '../core/format.ts';
 import { type Column } from '../core/table.ts';
 import { whileAnswering } from '../feeds.ts';
@@ -37,7 +37,6 @@ const noPassphrase =
 
 export function backupCommand(host: Host): Command {
   return new Command('backup')
-    .summary('back up the whole cluster, or save and restore its store')
     .description('Backs up the whole cluster, or saves, verifies and restores its store.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(toCommand(host))
@@ -50,8 +49,8 @@ export function backupCommand(host: Host): Command {
     .addCommand(restoreCommand(host))
     .addCommand(removeCommand(host))
     .addCommand(passphraseCommand(host))
-    .addCommand(stepCommand(host), { hidden: true })
-    .addHelpText('after', backupTexts.manual);
+    .addCommand(stepCommand(host).hide())
+    .details(backupTexts.manual);
 }
 
 function saveCommand(host: Host): Command {
@@ -59,7 +58,7 @@ function saveCommand(host: Host): Command {
     .summary('save the store in a file')
     .description('Makes a backup of the store now, and reads it again to check it.')
     .argument('[file]', 'where to write it; without FILE, the server keeps it with its own backups')
-    .addHelpText('after', backupTexts.save)
+    .details(backupTexts.save)
     .action((file: string | undefined) =>
       runCli(host, command, (cli) => (file === undefined ? saveThere(cli) : saveHere(cli, file))),
     );
@@ -115,9 +114,11 @@ function warnOfSecrets(cli: Cli, secrets: BackupSecrets | undefined): void {
 
 function listCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list the backups that a server keeps')
     .description('Lists the backups on the disk of the server that answers.')
-    .addHelpText('after', backupTexts.list)
+    .details(backupTexts.list)
+    .watchable()
     .action(() =>
       runCli(host, command, async (cli) => {
         const { server, rows } = await cli.client.call('listBackups', {}, { signal: cli.signal });
@@ -151,7 +152,7 @@ function verifyCommand(host: Host): Command {
     .description('Reads a whole backup file, checks it, and shows what is in it.')
     .argument('<file>', 'a backup on this machine')
     .option('--passphrase-file <file>', 'check that this passphrase opens the secrets')
-    .addHelpText('after', backupTexts.verify)
+    .details(backupTexts.verify)
     .action((file: string, flags: PassphraseFlags) =>
       runCli(host, command, (cli) => verify(cli, file, flags)),
     );
@@ -211,8 +212,8 @@ function restoreCommand(host: Host): Command {
     .option('--passphrase-file <file>', 'open the secrets with this passphrase instead of asking')
     .option('--without-secrets', 'restore even if this host cannot open the secrets')
     .option('--skip-corrupt', 'leave out records that cannot be read')
-    .option('--force', 'restore even if this host was in another cluster')
-    .addHelpText('after', backupTexts.restore)
+    .addOption(new Option('--anyway', 'restore even if this host was in another cluster').formerly('--force'))
+    .details(backupTexts.restore)
     .action((file: string, flags: RestoreFlags) =>
       runCli(host, command, (cli) => runRestore(cli, file, flags)),
     );
@@ -252,9 +253,12 @@ async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<
 
 function removeCommand(host: Host): Command {
   const command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('remove a backup that a server keeps')
     .description('Removes a backup from the disk of the server that answers.')
     .argument('<name>', "as 'skep backup ls' shows it")
+    .plannable()
+    .example('NAME')
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         await confirm(cli, `Remove the backup ${name}?`);

@@ -1,10 +1,11 @@
 /** `skep backup passphrase`. */
-import { Command, Option } from 'commander';
+
 import { passphraseMinChars } from '../../api/backups/cluster-backup-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { lockOf } from '../../base/node/sealing.ts';
 import { backUpNow } from '../backups/commands.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -19,8 +20,12 @@ export function passphraseCommand(host: Host): Command {
     .summary('let a passphrase open the secrets in all new backups')
     .description('Sets the passphrase that opens the secrets in a backup on any host.')
     .option('--passphrase-file <file>', 'take it from this file instead of asking')
-    .addOption(new Option('--remove', 'make new backups without a passphrase').conflicts('passphraseFile'))
-    .addHelpText('after', backupTexts.passphrase)
+    .addOption(
+      new Option('--rm', 'make new backups without a passphrase')
+        .formerly('--remove')
+        .conflicts('passphraseFile'),
+    )
+    .details(backupTexts.passphrase)
     .action((flags: PassphraseFlags & { remove?: boolean }) =>
       runCli(host, command, (cli) => (flags.remove === true ? remove(cli) : set(cli, flags))),
     );

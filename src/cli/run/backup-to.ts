@@ -2,12 +2,12 @@
 import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { Command } from 'commander';
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
 import { parseTarget, targetKey } from '../../model/backup-target.ts';
 import { backUpNow, nextText } from '../backups/commands.ts';
 import { planLines, recoverySheet } from '../backups/texts.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -47,7 +47,7 @@ export function toCommand(host: Host): Command {
     .option('--take-over', 'take the target from the cluster that owns it')
     .option('--plan', 'try the target and show the plan, but change nothing')
     .option('-d, --detach', 'do not wait for the first backup')
-    .addHelpText('after', backupTexts.to)
+    .details(backupTexts.to)
     .action((text: string, flags: Flags) => runCli(host, command, (cli) => setTarget(cli, text, flags)));
   return withGlobals(command);
 }

@@ -1,5 +1,5 @@
 /** `skep dev`: runs a test cluster on this machine in the foreground. */
-import { Command } from 'commander';
+import { Command } from '../command.ts';
 import { parseWhole } from '../core/quantity.ts';
 import type { Host } from '../io.ts';
 
@@ -17,7 +17,6 @@ Example:
 
 export function devCommand(host: Host): Command {
   return new Command('dev')
-    .summary('run a test cluster on this machine')
     .description('Runs a test cluster on this machine, in the foreground.')
     .option('--cells <n>', 'how many agents to run, 1 to 20', (text) => parseWhole('--cells', text, 1, 20), 3)
     .option(
@@ -31,7 +30,7 @@ export function devCommand(host: Host): Command {
       (text) => parseWhole('--port', text, 1, 65_533),
       7400,
     )
-    .addHelpText('after', manual)
+    .details(manual)
     .action(async (flags: { cells: number; servers?: number; port: number }) => {
       const { runDev } = await import('./dev.ts');
       const servers = flags.servers ?? (flags.cells >= 3 ? 3 : 1);

@@ -2,11 +2,12 @@
  * `skep doctor`: checks hosts and cluster. Each finding has a verdict, a value and, if something is wrong, what to
  * type.
  */
+
 import { resolve } from 'node:path';
-import { Command } from 'commander';
 import type { Check, CheckLevel } from '../../api/status/doctor-shapes.ts';
 import { plural } from '../../base/core/text.ts';
 import { type Cli, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { escapeText, painted } from '../core/escape.ts';
 import type { Colour } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
@@ -39,12 +40,12 @@ interface Flags {
 
 export function doctorCommand(host: Host): Command {
   const command = new Command('doctor')
-    .summary('check hosts and cluster, and say how to fix what is wrong')
     .description('Checks this host, the servers, the cells and the cluster.')
     .option('--config <file>', "settings of this host's agent (default: /etc/skep/agent.yaml if it exists)")
-    .option('--json', 'the same as -o json')
+
     .option('--bundle <file>', 'write an archive for a bug report, without secrets')
-    .addHelpText('after', manual)
+    .addOption(new Option('--json').hideHelp())
+    .details(manual)
     .action((flags: Flags) => runCli(host, command, (cli) => doctor(cli, flags)));
   return withGlobals(command);
 }

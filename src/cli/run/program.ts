@@ -1,19 +1,24 @@
 /** From the typed words to the command that reads them. Only the module of that command is loaded. */
-import { Command } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
-import { isProjectFlag, type ProjectFlags, wayForCommand, withProjectFlag } from '../core/compose-words.ts';
-import { otherNames } from '../core/spellings.ts';
+import { Command } from '../command.ts';
+import {
+  isProjectFlag,
+  type ProjectFlags,
+  translateGuess,
+  wayForCommand,
+  withProjectFlag,
+} from '../core/compose-words.ts';
 import { plainGlobals, valuedGlobals } from '../flags.ts';
-import { spell } from '../grammar/spell.ts';
 import type { Host } from '../io.ts';
 import { allCommands, wrongUse } from '../usage.ts';
-import type { Verb } from '../verbs.ts';
+import { otherNames, type Verb } from '../verbs.ts';
 
 export function checkVerb(verbs: readonly Verb[], verb: string | undefined): void {
   const names = verbs.map(({ name }) => name);
   if (verb === undefined || verb.startsWith('-') || names.includes(verb)) return;
-  const meant = didYouMean(verb, [...names, 'help', ...otherNames.keys()]) ?? '';
+  const meant = didYouMean(verb, [...names, 'help', ...otherNames(verbs).keys()]) ?? '';
   const hint = wayForCommand(verb) ?? `${meant} 'skep --help' lists the commands`.trim();
   throw new SkepError('InvalidRequest', `there is no command "${verb}"`, { hint });
 }
@@ -31,9 +36,13 @@ export async function buildProgram(
     .version(io.version, '-V, --version', 'print the version of this program')
     // Otherwise a command would take the options of its subcommands.
     .enablePositionalOptions();
-  for (const { name, load } of verbs) if (wanted.includes(name)) program.addCommand((await load())(host));
+  for (const { name, summary, isHidden, load } of verbs) {
+    if (!wanted.includes(name)) continue;
+    const command = (await load())(host).summary(summary);
+    program.addCommand(isHidden ? command.hide() : command);
+  }
+
   for (const command of allCommands(program)) {
-    spell(command);
     command
       .exitOverride((error) => {
         throw wrongUse(command, error);
@@ -68,7 +77,7 @@ export function sortWords(
       break;
     }
   }
-  const rest = inOwnWords(argv.slice(at));
+  const rest = expandAlias(verbs, translateGuess(argv.slice(at)));
   const verbLength = isNested(verbs, rest[0], rest[1]) ? 2 : 1;
   return { words: [...rest.slice(0, verbLength), ...leading, ...rest.slice(verbLength)], project };
 }
@@ -80,8 +89,8 @@ function isNested(verbs: readonly Verb[], verb = '', next = '-'): boolean {
 }
 
 /** `hosts` is `host ls`, and so is `hosts ls`. */
-function inOwnWords(typed: readonly string[]): readonly string[] {
+function expandAlias(verbs: readonly Verb[], typed: readonly string[]): readonly string[] {
   const [first = '', ...rest] = typed;
-  const own = otherNames.get(first)?.split(' ');
+  const own = otherNames(verbs).get(first)?.split(' ');
   return own === undefined ? typed : [...own, ...rest.slice(rest[0] === own[1] ? 1 : 0)];
 }

@@ -1,9 +1,10 @@
 /** `skep server`: its commands, and `recover`, which works on the server's own host while the agent is stopped. */
-import { Command } from 'commander';
+
 import { plural } from '../../base/core/text.ts';
 import { loadHostConfig } from '../../daemon/agent-config-file.ts';
 import { recover } from '../../daemon/recover.ts';
 import { type Cli, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -40,10 +41,9 @@ interface Flags {
 
 export function serverCommand(host: Host): Command {
   const command = new Command('server')
-    .summary('list, add and remove servers; recover when most are lost')
     .description('Shows and changes the servers of the cluster.')
     .usage('COMMAND [OPTIONS]')
-    .addHelpText('after', groupManual);
+    .details(groupManual);
   for (const one of serverCommands(host)) command.addCommand(one);
   return command.addCommand(recoverCommand(host));
 }
@@ -54,7 +54,7 @@ function recoverCommand(host: Host): Command {
     .description('Makes this host the only server after most were lost for good.')
     .option('--config <file>', "the agent's settings (default: /etc/skep/agent.yaml if it exists)")
     .option('--data-dir <dir>', "the agent's data directory, instead of the one in the settings")
-    .addHelpText('after', manual)
+    .details(manual)
     .action((flags: Flags) => runCli(host, command, (cli) => run(cli, flags)));
   return withGlobals(command);
 }

@@ -1,11 +1,12 @@
 /** `skep ui`, and `skep` alone: opens the terminal UI. */
-import { Command } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { actionIds } from '../../tui/core/actions.ts';
 import { keymapOf } from '../../tui/core/keymap.ts';
 import { themeNames } from '../../tui/core/screen/palettes.ts';
 import { operatorFiles } from '../../tui/operator-files.ts';
 import { type Cli, isData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { verbatim } from '../core/escape.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -37,7 +38,6 @@ Examples:
 /** @param verbs all commands of `skep`, which the UI completes and runs */
 export function uiCommand(host: Host, verbs: readonly Verb[]): Command {
   const command = new Command('ui')
-    .summary('open the terminal UI (skep alone does)')
     .description('Opens the terminal UI.')
     .option('--read-only', 'allow no changes; :ro switches this on and off')
     .addOption(choiceOption('--theme <name>', 'colours to use', themeNames))
@@ -45,9 +45,9 @@ export function uiCommand(host: Host, verbs: readonly Verb[]): Command {
       '--plain [view]',
       'print a view as plain lines, for screen readers; VIEW as after ":" (default: pulses)',
     )
-    .option('--watch', 'with --plain: keep running and print a line for each change in the list')
+    .option('-w, --watch', 'with --plain: keep running and print a line for each change in the list')
     .option('--print-keymap', 'print the current keys as keys.yaml, and end')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((flags: Flags) =>
       runCli(host, command, (cli) => open(cli, verbs, flags), {
         forwardsInterrupt: flags.plain === undefined,

@@ -1,16 +1,14 @@
 /** What the terminal UI knows of the commands of `skep`, and how it runs them: each on a terminal of its own. */
 
-import type { Command } from 'commander';
 import { silentLog } from '../../base/log.ts';
 import type { ShellLanguage } from '../../tui/core/app/shell-language.ts';
 import type { RunProgram } from '../../tui/program-link.ts';
 import type { Cli } from '../cli.ts';
+import { type Command } from '../command.ts';
 import { parseTime } from '../core/period.ts';
-import { otherNames } from '../core/spellings.ts';
-import { shownFlags } from '../grammar/spell.ts';
 import type { Io } from '../io.ts';
 import { subcommandOf } from '../usage.ts';
-import type { Verb } from '../verbs.ts';
+import { otherNames, type Verb } from '../verbs.ts';
 import { buildProgram, sortWords } from './program.ts';
 
 /** Flags are read from the help of a command, whose module is loaded when somebody types its name. */
@@ -37,7 +35,7 @@ export function shellLanguage(io: Io, verbs: readonly Verb[]): ShellLanguage {
 /** Every first word. */
 const withOtherNames = (verbs: readonly Verb[]) => [
   ...verbs,
-  ...[...otherNames].map(([name, words]) => ({
+  ...[...otherNames(verbs)].map(([name, words]) => ({
     ...(words.endsWith(' ls') ? { reads: true as const } : verbs.find((verb) => verb.name === words)),
     name,
   })),
@@ -51,7 +49,9 @@ async function readFlags(
   const host = { io, setExit: () => undefined };
   let command: Command | undefined = await buildProgram(host, verbs, words.slice(0, 1));
   for (const word of words) command = command && subcommandOf(command, word);
-  return (command?.options ?? []).flatMap((option) => (option.hidden ? [] : shownFlags(option).slice(-1)));
+  return (command?.options ?? []).flatMap((option) =>
+    option.hidden ? [] : (option.long ?? option.short ?? []),
+  );
 }
 
 /** Variables with which `skep` in a shell reaches the cluster that this command reaches. */

@@ -1,11 +1,11 @@
 /** `skep schedule add` and `skep schedule set`. */
 
-import { Command } from 'commander';
 import type { RouteInput } from '../../api/endpoints.ts';
 import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Job, specOfSchedule } from '../../model/schedule.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { splitSidecar } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
@@ -78,6 +78,7 @@ const timingOf = ({ timeZone, startWithin, timeLimit, overlap }: TimingFlags) =>
 
 export function scheduleAddCommand(host: Host): Command {
   const command = new Command('add')
+    .alias('create')
     .summary('run a job at set times')
     .description('Runs a job at set times.')
     .usage('[OPTIONS] NAME WHEN (--like SERVICE | --in SERVICE | IMAGE) [-- COMMAND ARGUMENTS…]')
@@ -90,7 +91,8 @@ export function scheduleAddCommand(host: Host): Command {
     .option('--replace', 'replace the schedule of this name, and keep its runs')
     .option('--app <app>', 'the application whose volumes and services it uses (default: default)');
   withPlacementFlags(withSpecFlags(command))
-    .addHelpText('after', addManual)
+    .details(addManual)
+    .plannable()
     .action((name: string, cron: string, words: string[], flags: AddFlags) =>
       runCli(host, command, (cli) => {
         refuseSplitCron(cron);
@@ -148,11 +150,12 @@ export function scheduleSetCommand(host: Host): Command {
     .usage('[OPTIONS] NAME [-- COMMAND ARGUMENTS…]')
     .argument('<name>', 'NAME of a schedule')
     .argument('[command...]', 'runs instead of its command')
-    .option('--cron <when>', "such as '0 3 * * *' or 'daily 02:30'")
+    .addOption(new Option('--schedule <when>', "such as '0 3 * * *' or 'daily 02:30'").formerly('--cron'))
     .option('--image <image>', 'another image, if the job has one of its own');
   withTimingFlags(command, ['', ''])
     .option('--no-overlap', 'let a run wait until the earlier one has ended')
-    .addHelpText('after', setManual)
+    .details(setManual)
+    .plannable()
     .action((name: string, args: string[], flags: SetFlags) =>
       runCli(host, command, async (cli) => {
         const change = { ...timingOf(flags), ...(flags.cron !== undefined && { cron: flags.cron }) };

@@ -1,5 +1,5 @@
 /** `skep schedule`: runs jobs at set times. */
-import { Command } from 'commander';
+import { Command } from '../command.ts';
 import type { Host } from '../io.ts';
 import { scheduleAddCommand, scheduleSetCommand } from './add.ts';
 import { scheduleListCommand, scheduleLogsCommand, scheduleShowCommand } from './show.ts';
@@ -21,7 +21,6 @@ Examples:
 
 export function scheduleCommand(host: Host): Command {
   return new Command('schedule')
-    .summary('run jobs at set times')
     .description('Runs jobs at set times, as cron does, but for the whole cluster.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(scheduleAddCommand(host))
@@ -33,5 +32,5 @@ export function scheduleCommand(host: Host): Command {
     .addCommand(schedulePauseCommand(host))
     .addCommand(scheduleResumeCommand(host))
     .addCommand(scheduleRmCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }

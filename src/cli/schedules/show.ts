@@ -1,6 +1,5 @@
 /** `skep schedule ls`, `show` and `logs`. */
 
-import { Command } from 'commander';
 import type { RunView, ScheduleView } from '../../api/schedules/schedule-routes.ts';
 import {
   jobText,
@@ -16,6 +15,7 @@ import {
 import { SkepError } from '../../base/core/errors.ts';
 import { membersOf } from '../applications/members.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { type Column, renderTable } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
@@ -54,10 +54,12 @@ const listColumns: readonly Column<ScheduleView>[] = [
 
 export function scheduleListCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list schedules, with their last and next runs')
     .description('Lists the schedules, with their last and next runs. Times are those of each time zone.')
-    .addHelpText('after', '\nExample:\n  $ skep schedule ls')
+    .details('\nExample:\n  $ skep schedule ls')
     .option('--app <name>', 'only those of this application')
+    .watchable()
     .action(({ app }: { readonly app?: string }) =>
       runCli(host, command, async (cli) => {
         const isMember = await membersOf(cli, app);
@@ -77,10 +79,11 @@ export function scheduleListCommand(host: Host): Command {
 
 export function scheduleShowCommand(host: Host): Command {
   const command = new Command('show')
+    .aliases(['inspect', 'describe'])
     .summary('show a schedule and its runs')
     .description('Shows a schedule, its next runs, and the results of its last ones.')
     .argument('<name>', 'NAME of a schedule')
-    .addHelpText('after', '\nExample:\n  $ skep schedule show report')
+    .details('\nExample:\n  $ skep schedule show report')
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const schedule = await getSchedule(cli, name);
@@ -149,7 +152,7 @@ export function scheduleLogsCommand(host: Host): Command {
     return await printTaskLog(cli, task, flags);
   };
   withLogFlags(command)
-    .addHelpText('after', logsManual)
+    .details(logsManual)
     .action((name: string, flags: LogFlags) =>
       runCli(host, command, (cli) => logs(cli, name, flags), { moreFormats: ['jsonl'] }),
     );

@@ -1,6 +1,7 @@
 /** `skep schedule run`, `pause`, `resume` and `rm`. */
-import { Command } from 'commander';
+
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -13,7 +14,7 @@ const named = (verb: string, summary: string, description: string): Command =>
     .summary(summary)
     .description(description)
     .argument('<name>', 'NAME of a schedule')
-    .addHelpText('after', `\nExample:\n  $ skep schedule ${verb} report`);
+    .details(`\nExample:\n  $ skep schedule ${verb} report`);
 
 export function scheduleRunCommand(host: Host): Command {
   const command = named(
@@ -21,9 +22,9 @@ export function scheduleRunCommand(host: Host): Command {
     'start a run now',
     'Starts a run now, also of a paused schedule. Prints what it writes, and exits with its status.',
   );
-  withWaitFlags(command).action((name: string, flags: WaitFlags) =>
-    runCli(host, command, (cli) => run(cli, name, flags)),
-  );
+  withWaitFlags(command)
+    .plannable()
+    .action((name: string, flags: WaitFlags) => runCli(host, command, (cli) => run(cli, name, flags)));
   return withGlobals(command);
 }
 
@@ -46,7 +47,7 @@ function steering(
   route: 'pauseSchedule' | 'resumeSchedule',
   done: string,
 ): Command {
-  command.action((name: string) =>
+  command.plannable().action((name: string) =>
     runCli(host, command, async (cli) => {
       const { schedule } = await cli.client.call(route, { params: { name } }, { signal: cli.signal });
       await printChanged(cli, schedule, done);
@@ -78,24 +79,27 @@ export function scheduleResumeCommand(host: Host): Command {
 
 export function scheduleRmCommand(host: Host): Command {
   const description = 'Removes a schedule with its results. A run that has started continues.';
-  const command = named('rm', 'remove a schedule', description).action((name: string) =>
-    runCli(host, command, async (cli) => {
-      const { application } = await getSchedule(cli, name);
-      await confirm(cli, `Remove the schedule ${name} with its results?`);
-      const { running } = await cli.client.call(
-        'removeSchedule',
-        { params: { name } },
-        { signal: cli.signal },
-      );
-      if (isData(cli)) await printData(cli, { name, running });
-      cli.note(`${name} was removed.`);
-      for (const task of running) cli.warn(`Its run continues. To end it: skep task cancel ${task}`);
-      if (application !== undefined)
-        cli.warn(
-          `The next skep up of ${application} adds it again, unless you remove it from the Compose file.`,
+  const command = named('rm', 'remove a schedule', description)
+    .plannable()
+    .aliases(['remove', 'delete'])
+    .action((name: string) =>
+      runCli(host, command, async (cli) => {
+        const { application } = await getSchedule(cli, name);
+        await confirm(cli, `Remove the schedule ${name} with its results?`);
+        const { running } = await cli.client.call(
+          'removeSchedule',
+          { params: { name } },
+          { signal: cli.signal },
         );
-      return undefined;
-    }),
-  );
+        if (isData(cli)) await printData(cli, { name, running });
+        cli.note(`${name} was removed.`);
+        for (const task of running) cli.warn(`Its run continues. To end it: skep task cancel ${task}`);
+        if (application !== undefined)
+          cli.warn(
+            `The next skep up of ${application} adds it again, unless you remove it from the Compose file.`,
+          );
+        return undefined;
+      }),
+    );
   return withGlobals(command);
 }

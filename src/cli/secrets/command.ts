@@ -1,11 +1,12 @@
 /** `skep secret` and `skep file`: content that the cluster keeps in versions and gives to containers. */
-import { Command } from 'commander';
+
 import { behindLines, inUse, usersOfVersion, userText, versionText } from '../../api/secrets/secret-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { type SecretKind, secretNameSchema } from '../../model/secret.ts';
 import { type SecretId, secretText } from '../../model/secret-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import { parseWhole } from '../core/quantity.ts';
@@ -36,6 +37,8 @@ const texts = {
   },
 };
 
+const exampleNames = { secret: 'db-password', file: 'nginx.conf' };
+
 const manual = (kind: SecretKind): string => `
 'skep run', 'skep update' and 'skep task run' take --${kind} NAME[:PATH][,OPTION…]. The
 container gets a read-only file in memory, by default /run/${kind}s/NAME. A new version
@@ -57,7 +60,7 @@ function commandFor(host: Host, kind: SecretKind): Command {
     .summary(texts[kind].summary)
     .description(texts[kind].description)
     .usage('COMMAND [OPTIONS]')
-    .addHelpText('after', manual(kind));
+    .details(manual(kind));
   for (const make of [setCommand, listCommand, historyCommand, rollbackCommand, removeCommand]) {
     command.addCommand(withGlobals(make(host, kind)));
   }
@@ -88,6 +91,7 @@ function setCommand(host: Host, kind: SecretKind): Command {
     .option('--allow-empty', 'store it even if it is empty')
     // The usual refusal would repeat the value.
     .allowExcessArguments()
+    .plannable()
     .action((name: string, flags: SetFlags) =>
       runCli(host, command, (cli) => {
         refuseWords(kind, command.args);
@@ -131,6 +135,8 @@ function rollbackCommand(host: Host, kind: SecretKind): Command {
     .description(`Stores an earlier value as a new version, and updates the LRPs that use the ${kind}.`)
     .argument('<name>', `name of the ${kind}`)
     .argument('[version]', 'its number (default: the one before the newest)', parseVersion)
+    .plannable()
+    .example(exampleNames[kind])
     .action((name: string, version: number | undefined, flags: StoreFlags) =>
       runCli(host, command, async (cli) => {
         const id = { kind, name };
@@ -147,8 +153,10 @@ function rollbackCommand(host: Host, kind: SecretKind): Command {
 
 function listCommand(host: Host, kind: SecretKind): Command {
   const command: Command = new Command('ls')
+    .alias('list')
     .summary(`list the ${kind}s, and who uses them`)
     .description(`Lists the ${kind}s with their newest version, and the LRPs and tasks that use them.`)
+    .watchable()
     .action(() =>
       runCli(host, command, async (cli) => {
         const { rows } = await cli.client.call('listSecrets', { query: { kind } }, { signal: cli.signal });
@@ -175,6 +183,7 @@ function historyCommand(host: Host, kind: SecretKind): Command {
     .summary('list the versions of one')
     .description(`Lists the versions of a ${kind}. Skep keeps the newest 20, and those in use.`)
     .argument('<name>', `name of the ${kind}`)
+    .example(exampleNames[kind])
     .action((name: string) => runCli(host, command, (cli) => history(cli, { kind, name })));
   return command;
 }
@@ -209,9 +218,12 @@ async function history(cli: Cli, id: SecretId): Promise<undefined> {
 
 function removeCommand(host: Host, kind: SecretKind): Command {
   const command: Command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('remove one that nothing uses')
     .description(`Removes a ${kind} with all its versions. Refuses while an LRP or a task uses it.`)
     .argument('<name>', `name of the ${kind}`)
+    .plannable()
+    .example(exampleNames[kind])
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const secret = await findSecret(cli, { kind, name });

@@ -1,8 +1,9 @@
 /** The flags that give secrets and files to an LRP or a task. */
-import type { Command } from 'commander';
+
 import type { SecretKind, SecretUse } from '../../model/secret.ts';
 import type { SecretUser } from '../../model/secret-use.ts';
 import type { Cli } from '../cli.ts';
+import { type Command } from '../command.ts';
 import { parseUse } from '../lrps/secret-flag.ts';
 
 export interface SecretFlags {

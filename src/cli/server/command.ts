@@ -2,13 +2,14 @@
  * `skep server ls|add|remove|auto|defrag`: which hosts are servers. `recover` works without a cluster, so it is in
  * cli/run/server-command.ts.
  */
-import { Command } from 'commander';
+
 import type { ServerRow, Servers } from '../../api/auth/server-shapes.ts';
 import { lastChangeLine, quorumLine } from '../../api/status/status-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import { didYouMean } from '../../base/core/words.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import { parseDurationMs, parseOneOf } from '../core/quantity.ts';
 import type { Column } from '../core/table.ts';
@@ -38,9 +39,11 @@ Example:
 
 function listCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list the servers, and how many the cluster can lose')
     .description('Lists the servers, and which one the cluster will add or remove by itself.')
-    .addHelpText('after', listManual)
+    .details(listManual)
+    .watchable()
     .action(() => runCli(host, command, list));
   return withGlobals(command);
 }
@@ -119,10 +122,12 @@ Example:
 
 function addCommand(host: Host): Command {
   const command = new Command('add')
+    .alias('create')
     .summary('make a host a server')
     .description('Makes a cell a server as well.')
     .argument('<host>', 'its name, as `skep hosts` shows it')
-    .addHelpText('after', addManual)
+    .details(addManual)
+    .plannable()
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const { client, signal } = cli;
@@ -149,11 +154,15 @@ Examples:
 
 function removeCommand(host: Host): Command {
   const command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('make a server only a cell, or remove a dead server')
     .description('Removes a server from the servers of the cluster.')
     .argument('<server>', 'its name, as `skep server ls` shows it')
-    .option('--force', 'remove it even if the cluster then survives fewer losses')
-    .addHelpText('after', removeManual)
+    .addOption(
+      new Option('--anyway', 'remove it even if the cluster then survives fewer losses').formerly('--force'),
+    )
+    .details(removeManual)
+    .plannable()
     .action((name: string, { force = false }: { force?: boolean }) =>
       runCli(host, command, (cli) => remove(cli, name, force)),
     );
@@ -211,7 +220,8 @@ function autoCommand(host: Host): Command {
     .option('--replace-after <time>', 'replace a server that is silent for this long: 10m', (text) =>
       parseDurationMs('--replace-after', text),
     )
-    .addHelpText('after', autoManual)
+    .details(autoManual)
+    .plannable()
     .action((what: string, { replaceAfter }: { replaceAfter?: number }) =>
       runCli(host, command, (cli) => setAuto(cli, what, replaceAfter)),
     );

@@ -1,11 +1,12 @@
 /**
  * `skep server defrag`: makes the servers give unused space in their stores back to their disks, one after the other.
  */
-import { Command } from 'commander';
+
 import type { Defragmented } from '../../api/auth/server-shapes.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
@@ -29,7 +30,8 @@ export function defragCommand(host: Host): Command {
     .summary('give unused space in the stores back to the disks')
     .description('Defragments the store of every server, or of the servers that you name.')
     .argument('[servers...]', 'names of servers, as `skep server ls` shows them')
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((names: string[]) => runCli(host, command, (cli) => defragment(cli, names)));
   return withGlobals(command);
 }

@@ -1,9 +1,10 @@
 /** `skep sink add`: stores a sink, and has each cell test it. */
-import { Command } from 'commander';
+
 import { linesText } from '../../api/sinks/sink-text.ts';
 import { parseSinkUrl } from '../../api/sinks/sink-url.ts';
 import { readCa } from '../ca-flag.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect, inFlags } from '../lrps/spec-flags.ts';
@@ -38,6 +39,7 @@ interface Flags {
 
 export function addCommand(host: Host): Command {
   const command = new Command('add')
+    .alias('create')
     .summary('add a sink, and test it')
     .description('Adds a sink. Each cell sends it a test line.')
     .argument('[url]', 'where the lines go (default: standard input)')
@@ -48,7 +50,8 @@ export function addCommand(host: Host): Command {
     .option('--ca <file>', 'trust the private CA in this file, for this sink only')
     .option('--replace', 'replace the sink that has this --name, with all its options; waiting lines stay')
     .option('--no-test', 'send no test line')
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((_url: unknown, flags: Flags) => runCli(host, command, (cli) => add(cli, command.args, flags)));
   return withGlobals(command);
 }

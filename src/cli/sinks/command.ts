@@ -1,6 +1,7 @@
 /** `skep sink`: where the lines of the logs go. */
-import { Command } from 'commander';
+
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -20,21 +21,23 @@ Examples:
 
 export function sinkCommand(host: Host): Command {
   return new Command('sink')
-    .summary('send logs to syslog or Loki')
     .description("Sends the lines of all or some applications to syslog or to Loki's HTTP API.")
     .usage('COMMAND [OPTIONS]')
     .addCommand(addCommand(host))
     .addCommand(listCommand(host))
     .addCommand(testCommand(host))
     .addCommand(removeCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }
 
 function removeCommand(host: Host): Command {
   const command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('remove a sink')
     .description('Removes a sink with its URL. Lines that still wait are not sent. It asks first.')
     .argument('<name>', 'a sink from `skep sink ls`')
+    .plannable()
+    .example('loki')
     .action((name: string) => runCli(host, command, (cli) => remove(cli, name)));
   return withGlobals(command);
 }

@@ -1,10 +1,11 @@
 /** `skep sink ls`: the sinks, whether they work, and which cell is how far behind. */
-import { Command } from 'commander';
+
 import type { SinkCell, SinkView } from '../../api/sinks/sink-routes.ts';
 import { cellsText, linesText, lossesOf, olderText } from '../../api/sinks/sink-text.ts';
 import { someOf } from '../../base/core/text.ts';
 import { calmSpan } from '../../base/core/words.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
@@ -16,9 +17,11 @@ cell, from 10 s on. Below the table follow the reasons of failures, and the line
 
 export function listCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list the sinks, and how far the cells have got')
     .description('Lists the sinks: whether each works, and which cells are behind.')
-    .addHelpText('after', manual)
+    .details(manual)
+    .watchable()
     .action(() => runCli(host, command, list));
   return withGlobals(command);
 }

@@ -1,9 +1,10 @@
 /** `skep sink test`: has each cell send a test line, and says what happened. */
-import { Command } from 'commander';
+
 import type { RouteOutput } from '../../api/endpoints.ts';
 import { cellsText } from '../../api/sinks/sink-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 

@@ -1,8 +1,9 @@
 /** `skep audit`: shows from the event log who asked for what, and from where. */
-import { Command } from 'commander';
+
 import type { EventRow } from '../../client/feeds.ts';
 import { retried } from '../../client/retry.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { type Line, verbatim } from '../core/escape.ts';
 import { eventLine } from '../core/prose.ts';
 import { parseWhole } from '../core/quantity.ts';
@@ -31,7 +32,6 @@ Examples:
 
 export function auditCommand(host: Host): Command {
   const command = new Command('audit')
-    .summary('show who did what, and from where')
     .description('Shows what people and hosts asked for: who, from where, and what.')
     .option('-f, --follow', 'keep running and show new events')
     .option('--who <text>', 'only people or addresses that contain this text')
@@ -46,7 +46,7 @@ export function auditCommand(host: Host): Command {
       10_000,
     )
     .option('--utc', 'show times in UTC')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((flags: Flags) => runCli(host, command, (cli) => audit(cli, flags), { moreFormats: ['jsonl'] }));
   return withGlobals(command, ['jsonl']);
 }

@@ -1,10 +1,10 @@
 /** `skep debug state`: writes down one server's copy of the state, for a bug report or for the simulator. */
 
-import { Command } from 'commander';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -30,7 +30,7 @@ export function debugStateCommand(host: Host): Command {
     .summary('write down everything that a server knows')
     .description('Writes down everything that a server knows of the cluster.')
     .argument('[file]', 'a new file to write to (default: standard output)')
-    .addHelpText('after', stateManual)
+    .details(stateManual)
     .action((file: string | undefined) => runCli(host, command, (cli) => state(cli, file)));
   return withGlobals(command);
 }
@@ -103,10 +103,9 @@ Example:
 
 export function debugCommand(host: Host): Command {
   return new Command('debug')
-    .summary('write down what an engineer needs for a bug report')
     .description('Writes down what an engineer needs for a bug report.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(debugStateCommand(host))
     .addCommand(debugNewerCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }

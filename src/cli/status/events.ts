@@ -1,12 +1,12 @@
 /** `skep events`: shows the event log of the cluster. */
 
-import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { retried } from '../../client/retry.ts';
 import type { ClusterEvent } from '../../model/event.ts';
 import { sourceOf } from '../../model/event-facts.ts';
 import { membersOf } from '../applications/members.ts';
 import { type Cli, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { type Line, verbatim } from '../core/escape.ts';
 import { formatTime } from '../core/format.ts';
 import { parsePeriod } from '../core/period.ts';
@@ -45,7 +45,6 @@ Examples:
 
 export function eventsCommand(host: Host): Command {
   const command = new Command('events')
-    .summary('show what happened, who did it and why')
     .description('Shows what happened in the cluster, oldest first: who did what, and why.')
     .argument('[name]', 'only events about this LRP, instance, task or cell')
     .option('-f, --follow', 'keep running and show events as they happen')
@@ -56,11 +55,13 @@ export function eventsCommand(host: Host): Command {
     )
     .option('--request <id>', 'only what this request changed, and what followed from it')
     .option('--app <name>', 'only events about this application, and about what belongs to it')
-    .option('--cell <name>', 'only events about this cell, and about what ran on it')
+    .addOption(
+      new Option('--host <name>', 'only events about this cell, and about what ran on it').formerly('--cell'),
+    )
     .option('--since <time>', 'only events from this time on')
     .option('--until <time>', 'only events up to this time')
     .option('--utc', 'show times in UTC')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((subject: string | undefined, flags: Flags) =>
       runCli(host, command, (cli) => showEvents(cli, subject, flags), {
         moreFormats: ['jsonl'],

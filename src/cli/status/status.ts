@@ -1,6 +1,7 @@
 /** `skep status`: shows how the cluster is, problems first. */
-import { Command } from 'commander';
+
 import { isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { painted } from '../core/escape.ts';
 import { statusLines } from '../core/prose.ts';
 import { withGlobals } from '../flags.ts';
@@ -15,9 +16,9 @@ Example:
 
 export function statusCommand(host: Host): Command {
   const command = new Command('status')
-    .summary('show how the cluster is, problems first')
     .description('Shows how the cluster is: problems first, then servers, cells and counts.')
-    .addHelpText('after', manual)
+    .details(manual)
+    .watchable()
     .action(() =>
       runCli(host, command, async (cli) => {
         const status = await cli.client.call('status', {}, { signal: cli.signal });

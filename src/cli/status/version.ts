@@ -1,6 +1,7 @@
 /** `skep version`: shows the version of this program and of the server. */
-import { Command } from 'commander';
+
 import { isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
@@ -12,9 +13,8 @@ Example:
 
 export function versionCommand(host: Host): Command {
   const command = new Command('version')
-    .summary('show the versions of this program and the server')
     .description('Shows the version of this program and of the server that answers.')
-    .addHelpText('after', manual)
+    .details(manual)
     .action(() =>
       runCli(host, command, async (cli) => {
         const own = cli.io.version;

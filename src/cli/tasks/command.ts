@@ -1,5 +1,5 @@
 /** `skep task`: runs images at most once. */
-import { Command } from 'commander';
+import { Command } from '../command.ts';
 import type { Host } from '../io.ts';
 import { taskLogsCommand } from './logs.ts';
 import { taskRunCommand, taskWaitCommand } from './run.ts';
@@ -15,7 +15,6 @@ Example:
 
 export function taskCommand(host: Host): Command {
   return new Command('task')
-    .summary('run an image once, as a task')
     .description('Runs images once, as tasks.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(taskRunCommand(host))
@@ -25,5 +24,5 @@ export function taskCommand(host: Host): Command {
     .addCommand(taskWaitCommand(host))
     .addCommand(taskCancelCommand(host))
     .addCommand(taskRmCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }

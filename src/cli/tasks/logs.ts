@@ -1,7 +1,8 @@
 /** `skep task logs`: prints what a task writes. */
-import { Command } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { endNote } from '../logs/end-note.ts';
@@ -24,7 +25,7 @@ export function taskLogsCommand(host: Host): Command {
     .description('Prints what a task writes to standard output and standard error.')
     .argument('<name>', 'NAME of a task');
   withLogFlags(command)
-    .addHelpText('after', manual)
+    .details(manual)
     .action((name: string, flags: LogFlags) =>
       runCli(host, command, (cli) => printTaskLog(cli, name, flags), { moreFormats: ['jsonl'] }),
     );

@@ -1,6 +1,5 @@
 /** `skep task run` starts a task, and `skep task wait` waits for its end. */
 
-import { Command } from 'commander';
 import { type RouteOutput } from '../../api/endpoints.ts';
 import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -8,6 +7,7 @@ import { neverRan } from '../../model/crash-cause.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import type { Task } from '../../model/task.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { taskReason } from '../core/rows.ts';
@@ -91,10 +91,13 @@ export function taskRunCommand(host: Host): Command {
   withSpecFlags(withUploadFlag(command));
   withPlacementFlags(withReachFlags(command));
   withWaitFlags(command);
-  command.addHelpText('after', runManual).action(() => {
-    const input = inputOf(command);
-    return runCli(host, command, (cli) => run(cli, input));
-  });
+  command
+    .details(runManual)
+    .plannable()
+    .action(() => {
+      const input = inputOf(command);
+      return runCli(host, command, (cli) => run(cli, input));
+    });
   return withGlobals(command);
 }
 
@@ -104,7 +107,7 @@ export function taskWaitCommand(host: Host): Command {
     .description('Waits until a task is over.')
     .argument('<name>', 'NAME of a task');
   withTimeoutFlag(command);
-  command.addHelpText('after', waitManual).action((name: string, flags: Pick<WaitFlags, 'timeout'>) =>
+  command.details(waitManual).action((name: string, flags: Pick<WaitFlags, 'timeout'>) =>
     runCli(host, command, async (cli) => {
       const task = await findTask(cli, name);
       return await awaitTask(cli, task.guid, flags.timeout);

@@ -1,12 +1,12 @@
 /** `skep task ls`, `show`, `cancel` and `rm`. */
 
-import { Command } from 'commander';
 import { stepsText } from '../../api/lrps/steps-text.ts';
 import { formatMb } from '../../base/core/text.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { shownUrl } from '../../model/step-tree.ts';
 import type { Task } from '../../model/task.ts';
 import { isData, printData, printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { escapeLines } from '../core/escape.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import { taskColumns, taskReason, taskState } from '../core/rows.ts';
@@ -32,10 +32,12 @@ Example:
 
 export function taskCancelCommand(host: Host): Command {
   const command = new Command('cancel')
+    .alias('abort')
     .summary('cancel a task')
     .description('Cancels a task that waits or runs.')
     .argument('<name>', 'NAME of a task')
-    .addHelpText('after', cancelManual)
+    .details(cancelManual)
+    .plannable()
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const { guid } = await findTask(cli, name);
@@ -50,10 +52,12 @@ export function taskCancelCommand(host: Host): Command {
 
 export function taskRmCommand(host: Host): Command {
   const command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('remove a task that is over')
     .description('Removes a task that is over, with its result.')
     .argument('<name>', 'NAME of a task')
-    .addHelpText('after', rmManual)
+    .details(rmManual)
+    .plannable()
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const { guid } = await findTask(cli, name);
@@ -78,11 +82,12 @@ Example:
 
 export function taskListCommand(host: Host): Command {
   const command = new Command('ls')
+    .alias('list')
     .summary('list tasks')
     .description('Lists the tasks that wait, that run, and that ended a short while ago.')
     .option('--app <name>', 'only those of this application')
     .option('-w, --watch', 'keep running and show changes as they happen')
-    .addHelpText('after', `\n${listManual.trim()}`)
+    .details(`\n${listManual.trim()}`)
     .action((flags: { watch?: boolean; app?: string }) =>
       runCli(host, command, async (cli) => {
         const nameOf = (task: Task): string => task.guid;
@@ -106,10 +111,11 @@ export function taskListCommand(host: Host): Command {
 
 export function taskShowCommand(host: Host): Command {
   const command = new Command('show')
+    .aliases(['inspect', 'describe'])
     .summary('show everything about a task')
     .description('Shows everything about a task, with its result.')
     .argument('<name>', 'NAME of a task')
-    .addHelpText('after', `\n${showManual.trim()}`)
+    .details(`\n${showManual.trim()}`)
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const task = await findTask(cli, name);

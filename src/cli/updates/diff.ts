@@ -1,7 +1,8 @@
 /** `skep diff`: shows what differs between two definitions of an LRP. */
-import { Command } from 'commander';
+
 import { differencesOf, differenceText } from '../../api/updates/definition-diff.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import {
@@ -24,13 +25,12 @@ Examples:
 
 export function diffCommand(host: Host): Command {
   const command = new Command('diff')
-    .summary('show what an update changed')
     .description('Shows what differs between two definitions of an LRP.')
     .usage('[OPTIONS] NAME [NUMBER] [NUMBER]')
     .argument('<name>', 'NAME of an LRP')
     .argument('[number]', 'from `skep history` (default: the one that should run now)', parseNumber)
     .argument('[other]', 'the one to compare it with (default: the one before)', parseNumber)
-    .addHelpText('after', manual)
+    .details(manual)
     .action((name: string, number: number | undefined, other: number | undefined) =>
       runCli(host, command, (cli) => compare(cli, name, number, other)),
     );

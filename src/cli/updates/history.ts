@@ -1,6 +1,5 @@
 /** `skep history`: lists the definitions of an LRP, or the revisions of an application. */
 
-import { Command } from 'commander';
 import type { LrpView } from '../../api/endpoints.ts';
 import type { DefinitionView } from '../../api/updates/rollout-routes.ts';
 import { containersOf } from '../../model/sidecar-use.ts';
@@ -8,6 +7,7 @@ import { type KindFlags, withKindFlags } from '../applications/find.ts';
 import { meantHere } from '../applications/here.ts';
 import { printRevisions } from '../applications/revisions.ts';
 import { printListing, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { formatAge } from '../core/format.ts';
 import { updateWord } from '../core/rows.ts';
 import type { Column } from '../core/table.ts';
@@ -28,11 +28,10 @@ Examples:
 
 export function historyCommand(host: Host): Command {
   const command = new Command('history')
-    .summary('list what an LRP has run')
     .description('Lists the definitions of an LRP, or the revisions of an application, the newest first.')
     .argument('[name]', 'NAME of an LRP or an application; none for the application of this directory');
   withKindFlags(command)
-    .addHelpText('after', manual)
+    .details(manual)
     .action((typed: string | undefined, flags: KindFlags) =>
       runCli(host, command, async (cli) => {
         const name = await meantHere(cli, typed, flags);

@@ -1,8 +1,8 @@
 /** The flags that say how carefully instances are replaced. `skep update` and `skep rollback` share them. */
 
-import { type Command, Option } from 'commander';
 import { defaults } from '../../model/defaults.ts';
 import { rolloutAtOnceMax } from '../../model/rollout.ts';
+import { type Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, parseWhole } from '../core/quantity.ts';
 import { noSnapshotOption, type SnapshotFlag, waiverOf } from './snapshot-flag.ts';
@@ -21,7 +21,7 @@ export interface PolicyFlags extends SnapshotFlag, UntilFlag {
   readonly detach?: boolean;
 }
 
-export function withPolicyFlags(command: Command): Command {
+export function withPolicyFlags(command: Command, readyFlag = '--ready-within'): Command {
   const time = (name: string, text: string, byDefault: number): Option =>
     new Option(`${name} <duration>`, `${text} (default: ${formatDuration(byDefault)})`).argParser((value) =>
       parseDurationMs(name, value),
@@ -35,7 +35,9 @@ export function withPolicyFlags(command: Command): Command {
       'how many instances to replace at the same time (default: 1; a tenth of more than 10)',
       (text) => parseWhole('--max-parallel', text, 1, rolloutAtOnceMax),
     )
-    .addOption(time('--timeout', 'how long each replacement may take', defaults.updateTimeoutMs))
+    .addOption(
+      time(readyFlag, 'how long each replacement may take', defaults.updateTimeoutMs).formerly('--timeout'),
+    )
     .addOption(
       time(
         '--healthy-for',

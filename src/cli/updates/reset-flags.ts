@@ -1,5 +1,5 @@
 /** `--no-…` of `skep update`: returns what an option of `skep run` sets to its default. */
-import { type Command, Option } from 'commander';
+import { type Command, Option } from '../command.ts';
 import { flagFields } from '../lrps/lrp-flags.ts';
 
 /** The command is no option of `skep run`, but it has a default, too. */
@@ -10,9 +10,10 @@ const fields: Readonly<Record<string, string | readonly string[]>> = {
 
 /** Adds `--no-memory` for `--memory`, and so on. Help describes them in one sentence, because there are many. */
 export function withResetFlags(command: Command): Command {
-  const names = command.options.filter((one) => one.attributeName() in fields).map((one) => one.name());
-  for (const name of [...names, 'command']) {
-    const reset = new Option(`--no-${name}`).hideHelp();
+  const options = command.options.filter((one) => one.attributeName() in fields);
+  for (const { long = '', formerFlag } of [...options, new Option('--command')]) {
+    const reset = new Option(long.replace('--', '--no-')).hideHelp();
+    if (formerFlag !== undefined) reset.formerly(formerFlag.replace('--', '--no-'));
     // Otherwise commander takes it for the same option as the one without `no`, and `--no-env -e A=1` fails.
     reset.negate = false;
     command.addOption(reset);

@@ -1,6 +1,5 @@
 /** `skep restart`: asks the server to replace instances a few at a time, and watches it. */
 
-import { Command } from 'commander';
 import type { LrpView, RouteInput } from '../../api/endpoints.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
@@ -9,10 +8,11 @@ import { instanceName } from '../../model/instance-name.ts';
 import { wholeApplication } from '../applications/here.ts';
 import { servicesOf } from '../applications/services-of.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
-import { parseWhole } from '../core/quantity.ts';
+import { parseDurationMs, parseWhole } from '../core/quantity.ts';
 import { parseTarget } from '../core/target.ts';
-import { withGlobals, withTimeoutFlag } from '../flags.ts';
+import { defaultTimeoutMs, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, listLrps, requireWholeName } from '../lookup.ts';
 import { type PlanFlag, planEnd, printPlans, requireIndex } from '../lrps/plans.ts';
@@ -48,7 +48,6 @@ interface Flags extends PlanFlag {
 
 export function restartCommand(host: Host): Command {
   const command = new Command('restart')
-    .summary('replace instances one after another')
     .description('Replaces instances of LRPs one after another. It waits until each one runs again.')
     .argument('[name...]', 'NAME of an LRP or an application, or NAME/INDEX')
     .option(
@@ -57,9 +56,16 @@ export function restartCommand(host: Host): Command {
       (text) => parseWhole('--max-parallel', text, 1, atOnceMax),
       1,
     )
-    .option('--stop', 'end a restart that has begun');
-  withTimeoutFlag(command)
-    .addHelpText('after', manual)
+    .addOption(
+      new Option('--ready-within <duration>', 'how long each replacement may take to become ready')
+        .formerly('--timeout')
+        .argParser((text) => parseDurationMs('--ready-within', text))
+        .default(defaultTimeoutMs, '5m'),
+    )
+    // Replaced by `skep cancel`.
+    .addOption(new Option('--stop').hideHelp())
+    .details(manual)
+    .plannable()
     .action((names: string[], flags: Flags) =>
       runCli(host, command, async (cli) => {
         const meant = await namesOf(cli, names, flags);
@@ -219,7 +225,7 @@ async function tellEnd(cli: Cli, guid: string, ended: Rollout): Promise<number> 
   return codes[problem.code] ?? exitCodes.failed;
 }
 
-async function stopRestarts(cli: Cli, names: readonly string[]): Promise<number> {
+export async function stopRestarts(cli: Cli, names: readonly string[]): Promise<number> {
   const { client, signal } = cli;
   const guids = new Set<ProcessGuid>();
   for (const name of names) guids.add((await findLrp(cli, name)).desired.guid);

@@ -1,10 +1,11 @@
 /** `skep rollback`: returns an LRP to an earlier definition, or an application to an earlier revision. */
-import { Command } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { type KindFlags, withKindFlags } from '../applications/find.ts';
 import { meantHere } from '../applications/here.ts';
 import { rollBackApplication } from '../applications/revisions.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { formatAge } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -40,14 +41,15 @@ Examples:
 
 export function rollbackCommand(host: Host): Command {
   const command = new Command('rollback')
-    .summary('return to what an LRP ran before')
     .description('Returns an LRP to an earlier definition, or an application to an earlier revision.')
     .usage('[OPTIONS] [NAME [NUMBER]]')
     .argument('[name]', 'NAME of an LRP or an application; . or none for the application of this directory')
     .argument('[number]', 'the definition or revision, from `skep history`', parseNumber)
     .option('--data', 'also return the data of its volumes to the time before the update');
-  withPolicyFlags(withKindFlags(command))
-    .addHelpText('after', manual)
+  // For an application, the flag is an ordinary timeout.
+  withPolicyFlags(withKindFlags(command), '--ready-within, --timeout')
+    .details(manual)
+    .plannable()
     .action((name: string | undefined, number: number | undefined, flags: RollbackFlags) =>
       runCli(host, command, (cli) => rollBack(cli, name, number, flags)),
     );

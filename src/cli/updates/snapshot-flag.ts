@@ -1,6 +1,7 @@
 /** `--no-snapshot` of `skep update`, `skep up` and `skep rollback`. */
-import { Option } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
+import { Option } from '../command.ts';
 
 export interface SnapshotFlag {
   readonly noSnapshot?: boolean;

@@ -1,10 +1,10 @@
 /** `--watch`, `--pause`, `--continue` and `--abort` of an update in progress, from any terminal. */
 
-import { type Command, Option } from 'commander';
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
+import { type Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
 import { skipsWatch, type UntilFlag } from './until-flag.ts';
@@ -17,20 +17,20 @@ export interface SteerFlags extends UntilFlag, Partial<Readonly<Record<Order, bo
   readonly detach?: boolean;
 }
 
-const texts: Readonly<Record<Order, string>> = {
-  watch: 'show how far it is, until it ends',
-  pause: 'replace nothing more until --continue or --abort',
-  continue: 'continue after --canary or a pause',
-  abort: 'return to the old definition',
-};
-
+/** `skep pause`, `resume` and `cancel` have replaced the hidden flags. */
 export function withSteerFlags(command: Command): Command {
-  command.optionsGroup('For an update in progress:');
-  for (const order of orders) {
-    const others = orders.filter((other) => other !== order);
-    command.addOption(new Option(`--${order}`, texts[order]).conflicts(others));
-  }
-  return command;
+  return command
+    .optionsGroup('For an update in progress:')
+    .addOption(
+      new Option('-w, --watch', 'follow its progress until it finishes').conflicts([
+        'pause',
+        'continue',
+        'abort',
+      ]),
+    )
+    .addOption(new Option('--pause').hideHelp().conflicts(['continue', 'abort']))
+    .addOption(new Option('--continue').hideHelp().conflicts('abort'))
+    .addOption(new Option('--abort').hideHelp());
 }
 
 interface Typed {
@@ -60,6 +60,15 @@ export async function steer(
   }
   if (order === 'watch') return await join(cli, guid, flags);
   requireWholeName(name, guid);
+  return await steerUpdate(cli, guid, order, flags);
+}
+
+export async function steerUpdate(
+  cli: Cli,
+  guid: ProcessGuid,
+  order: Exclude<Order, 'watch'>,
+  flags: SteerFlags,
+): Promise<number> {
   const { client, signal } = cli;
   const { rollout, notes = [] } = await client.call('steerUpdate', { params: { guid, order } }, { signal });
   for (const note of notes) cli.warn(note);

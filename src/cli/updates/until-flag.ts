@@ -1,6 +1,7 @@
 /** Whether a command waits while the cluster watches the new instances. */
-import { Option } from 'commander';
+
 import { type Cli, isData } from '../cli.ts';
+import { Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { mayAsk } from '../prompt.ts';
 

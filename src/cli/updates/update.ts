@@ -1,12 +1,12 @@
 /** `skep update`: changes what an LRP runs. The cluster replaces the instances, and this command watches it. */
 
-import { Command, Option } from 'commander';
 import type { RouteInput } from '../../api/endpoints.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { maxInstances } from '../../model/instance-name.ts';
 import { lrpOfSidecar } from '../../model/sidecar-definition.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { parseWhole, wrongValue } from '../core/quantity.ts';
 import { splitSidecar } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
@@ -88,7 +88,6 @@ Examples:
 
 export function updateCommand(host: Host): Command {
   const command = new Command('update')
-    .summary('change what an LRP runs, without an interruption')
     .description('Changes the image, the command or any option of an LRP, and replaces its instances.')
     .usage('[OPTIONS] NAME[:SIDECAR] [-- COMMAND ARGUMENTS…]')
     .argument('<name>', 'NAME of an LRP; with :SIDECAR, the options change that sidecar of it')
@@ -120,7 +119,8 @@ export function updateCommand(host: Host): Command {
       ).argParser(parseScript),
     );
   withSteerFlags(command)
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((target: string, args: string[], flags: Flags) =>
       runCli(host, command, async (cli) => {
         const [typed, typedSidecar] = splitSidecar(target);

@@ -1,8 +1,8 @@
 /** `skep upgrade`: installs another release on the hosts of the cluster, or on this host. */
 
-import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -53,7 +53,6 @@ interface Flags {
 
 export function upgradeCommand(host: Host): Command {
   const command = new Command('upgrade')
-    .summary('upgrade the hosts, one after the other')
     .description('Upgrades the hosts of the cluster, one after the other. Containers run on.')
     .argument('[files...]', 'a release file for each CPU architecture (default: the release of this command)')
     .option(
@@ -62,9 +61,18 @@ export function upgradeCommand(host: Host): Command {
       (text) => parseWhole('--cells', text, 1, maxCellsAtOnce),
       1,
     )
-    .addOption(new Option('--check', 'check whether it would work, and change nothing').conflicts('rollback'))
+    .addOption(
+      new Option('--plan', 'check whether it would work, and change nothing')
+        .formerly('--check')
+        .conflicts('rollback'),
+    )
     .option('--rollback', "take hosts that run the file's version back to their previous release")
-    .option('--force', 'with --rollback: roll back although that release cannot read all records')
+    .addOption(
+      new Option(
+        '--anyway',
+        'with --rollback: roll back although that release cannot read all records',
+      ).formerly('--force'),
+    )
     .option('--local', 'this host only')
     .option(
       '--via <host>',
@@ -76,7 +84,7 @@ export function upgradeCommand(host: Host): Command {
         .argParser((text, before: readonly string[] | undefined) => [...(before ?? []), text])
         .conflicts(['rollback', 'local']),
     )
-    .addHelpText('after', manual)
+    .details(manual)
     .action((files: string[], flags: Flags) => runCli(host, command, (cli) => upgrade(cli, files, flags)));
   return withGlobals(command);
 }

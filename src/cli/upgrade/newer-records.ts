@@ -1,11 +1,11 @@
 /** What a rollback would break: the records that only this release can read. */
 
-import { Command, Option } from 'commander';
 import type { NewerRecords } from '../../api/auth/server-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { formatBefore } from '../../model/capabilities.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
@@ -93,7 +93,7 @@ export function debugNewerCommand(host: Host): Command {
         .choices([...formatBefore.keys()])
         .default('0.2.0'),
     )
-    .addHelpText('after', manual)
+    .details(manual)
     .action(({ before }: { before: string }) =>
       runCli(host, command, async (cli) => {
         const records = await recordsSince(cli, before);

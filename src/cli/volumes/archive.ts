@@ -2,7 +2,6 @@
 
 import { open } from 'node:fs/promises';
 import { json } from 'node:stream/consumers';
-import { Command } from 'commander';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { dataOf, silenceMaxMs } from '../../api/volumes/backup-asks.ts';
 import type { ExportQuery, ImportQuery } from '../../api/volumes/backup-routes.ts';
@@ -16,6 +15,7 @@ import { runProgram } from '../../base/run-program.ts';
 import type { Socket } from '../../base/socket.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -68,8 +68,7 @@ export function volumeExportCommand(host: Host): Command {
       'fail rather than pause for longer (default: as for its backups, or 15s)',
       parsePauseLimit,
     )
-    .addHelpText(
-      'after',
+    .details(
       '\nExamples:\n  $ skep volume export data data.tar\n  $ skep volume export data | gzip > data.tar.gz',
     )
     .action((text: string, file: string, flags: { pauseLimit?: number }) =>
@@ -134,10 +133,14 @@ export function volumeImportCommand(host: Host): Command {
     )
     .argument(...volumeArgument)
     .argument('[file]', 'the archive (default: standard input)', '-')
-    .option('--cell <name>', 'the cell that gets the data and becomes the home (default: the home)')
+    .addOption(
+      new Option(
+        '--host <name>',
+        'the cell that gets the data and becomes the home (default: the home)',
+      ).formerly('--cell'),
+    )
     .option(...allowMissingOption)
-    .addHelpText(
-      'after',
+    .details(
       '\nExamples:\n  $ skep volume import data data.tar.gz\n  $ tar -C /srv/old -c . | skep volume import data --yes',
     )
     .action((text: string, file: string, flags: ImportFlags) =>

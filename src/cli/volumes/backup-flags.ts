@@ -1,9 +1,10 @@
 /** Reads the flags that name a repository, open it, and say which backups stay. */
-import type { Command } from 'commander';
+
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { backupTargetSchema, parseTarget } from '../../model/backup-target.ts';
 import type { BackupKeys, Repository, Retention } from '../../model/volume-backup.ts';
 import type { Cli } from '../cli.ts';
+import { type Command } from '../command.ts';
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
 import { readPassword } from '../prompt.ts';
 

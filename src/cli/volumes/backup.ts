@@ -1,6 +1,5 @@
 /** `skep volume backup` and `skep volume backups`. */
 
-import { Command } from 'commander';
 import type { RouteOutput } from '../../api/endpoints.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
@@ -9,6 +8,7 @@ import { targetKey } from '../../model/backup-target.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { Backup } from '../../model/volume-backup.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import { whileAnswering } from '../feeds.ts';
@@ -80,7 +80,8 @@ export function volumeBackupCommand(host: Host): Command {
     .option('--off', 'make no more backups, and forget its own target with the password')
     .option('--on', "take it into the backups of 'skep backup to' again")
     .option('-d, --detach', 'do not wait for the backup')
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((text: string, flags: BackupFlags) => runCli(host, command, (cli) => backup(cli, text, flags)));
   return withGlobals(command);
 }
@@ -196,7 +197,12 @@ export function volumeBackupsCommand(host: Host): Command {
     .summary('list the backups of a volume')
     .description('Lists the backups in the repository of a volume, the newest first.')
     .argument(...volumeArgument)
-    .option('--cell <name>', 'the cell that reads the repository (default: the home)')
+    .addOption(
+      new Option('--host <name>', 'the cell that reads the repository (default: the home)').formerly(
+        '--cell',
+      ),
+    )
+    .example('shop/data')
     .action((text: string, flags: SourceFlags) => runCli(host, command, (cli) => list(cli, text, flags)));
   return withGlobals(command);
 }

@@ -1,6 +1,6 @@
 /** `skep volume`: data that outlives containers. */
 
-import { Command } from 'commander';
+import { Command } from '../command.ts';
 import type { Host } from '../io.ts';
 import { volumeExportCommand, volumeImportCommand } from './archive.ts';
 import { volumeBackupCommand, volumeBackupsCommand } from './backup.ts';
@@ -35,10 +35,9 @@ Examples:
 
 export function volumeCommand(host: Host): Command {
   return new Command('volume')
-    .summary('keep data that outlives containers')
     .description('Manages volumes: data that outlives containers.')
     .usage('COMMAND [OPTIONS]')
-    .addCommand(volumeListCommand(host, 'ls'))
+    .addCommand(volumeListCommand(host, 'ls').alias('list'))
     .addCommand(volumeShowCommand(host))
     .addCommand(volumeCreateCommand(host))
     .addCommand(volumeRemoveCommand(host))
@@ -54,5 +53,5 @@ export function volumeCommand(host: Host): Command {
     .addCommand(volumeRestoreCommand(host))
     .addCommand(volumeExportCommand(host))
     .addCommand(volumeImportCommand(host))
-    .addHelpText('after', manual);
+    .details(manual);
 }

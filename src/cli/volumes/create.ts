@@ -1,7 +1,8 @@
 /** `skep volume create`: for a chosen home or a driver. Other volumes are created when they are first used. */
-import { Command, Option } from 'commander';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect, inFlags } from '../lrps/spec-flags.ts';
@@ -26,17 +27,19 @@ Examples:
 
 export function volumeCreateCommand(host: Host): Command {
   const command: Command = new Command('add')
+    .alias('create')
     .summary('create a volume on a chosen cell, or with a driver')
     .description('Creates a volume. It changes nothing when the volume exists like this.')
     .argument(...volumeArgument)
-    .option('--cell <name>', 'its home (default: where it is first used)')
+    .addOption(new Option('--host <name>', 'its home (default: where it is first used)').formerly('--cell'))
     .option('--driver <name>', 'a volume driver of the container engine (default with --opt: local)')
     .option('--opt <name=value>', 'an option of the driver; may be repeated', collect)
     .addOption(new Option('--standby', 'keep a copy on another cell').conflicts(['driver', 'opt']))
     .addOption(
       new Option('--empty', 'start empty, although data of its name is known').conflicts(['driver', 'opt']),
     )
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((text: string, flags: Flags) => runCli(host, command, (cli) => create(cli, text, flags)));
   return withGlobals(command);
 }

@@ -1,10 +1,11 @@
 /** Watches the job of a volume until it ends. The leader does the work, so it continues when this command ends. */
-import { Command } from 'commander';
+
 import { progressText } from '../../api/volumes/volume-copy-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { JobEnd } from '../../model/volume-job.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import { follow } from '../follow.ts';
@@ -56,11 +57,14 @@ export async function followJob(cli: Cli, id: VolumeId, jobId: string): Promise<
 
 export function volumeCancelCommand(host: Host): Command {
   const command: Command = new Command('cancel')
+    .alias('abort')
     .summary('end the move, copy or other job of a volume')
     .description(
       'Ends the job that runs on a volume. Its data stays where it was, and its instances run again. A volume that still waits for its lost data begins empty.',
     )
     .argument(...volumeArgument)
+    .plannable()
+    .example('shop/data')
     .action((text: string) => runCli(host, command, (cli) => cancel(cli, parseVolume(text))));
   return withGlobals(command);
 }

@@ -1,10 +1,11 @@
 /** `skep volume kept`: the data that containers have left in a `VOLUME` of their image. */
-import { Command, Option } from 'commander';
+
 import type { KeptData } from '../../api/volumes/kept-data.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { keptDays } from '../../model/image-data.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { formatAge } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -34,7 +35,8 @@ export function volumeKeptCommand(host: Host): Command {
     .argument('[id]', 'the id from the list, or its beginning')
     .option('--to <volume>', 'make this new volume of it: NAME or APPLICATION/NAME')
     .addOption(new Option('--rm', 'delete it now').conflicts('to'))
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((id: string | undefined, flags: Flags) =>
       runCli(host, command, (cli) => kept(cli, id ?? '', flags)),
     );

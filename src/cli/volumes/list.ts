@@ -1,10 +1,10 @@
 /** `skep volume ls` and `skep volume show`. */
 
-import { Command } from 'commander';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName, setText, volumeFacts } from '../../api/volumes/volume-text.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { escapeText, painted } from '../core/escape.ts';
 import { formatAge, type Paint } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
@@ -21,7 +21,8 @@ export function volumeListCommand(host: Host, name = 'volumes'): Command {
     .summary('list volumes: homes, sizes, copies and users')
     .description('Lists volumes with their home, their size, the free space there, and who uses them.')
     .option('--app <name>', 'only those of this application')
-    .option('--cell <name>', 'only those whose home is this cell')
+    .addOption(new Option('--host <name>', 'only those whose home is this cell').formerly('--cell'))
+    .watchable()
     .action((flags: ListFlags) => runCli(host, command, (cli) => list(cli, flags)));
   return withGlobals(command);
 }
@@ -58,6 +59,7 @@ async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefin
 
 export function volumeShowCommand(host: Host): Command {
   const command: Command = new Command('show')
+    .aliases(['inspect', 'describe'])
     .summary('show everything about one volume')
     .description('Shows one volume: its home, its users, and its other copies.')
     .argument(...volumeArgument)

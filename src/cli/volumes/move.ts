@@ -1,8 +1,8 @@
 /** `skep volume move`. */
 
-import { Command } from 'commander';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -35,7 +35,8 @@ export function volumeMoveCommand(host: Host): Command {
     .argument('<cell>', 'its new home')
     .option('-d, --detach', 'return at once instead of waiting')
     .option('--delete-data', 'agree that its instances lose the data in a VOLUME of their image')
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((text: string, cell: string, flags: Flags) =>
       runCli(host, command, async (cli) => {
         const params = parseVolume(text);

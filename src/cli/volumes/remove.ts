@@ -1,10 +1,11 @@
 /** `skep volume rm`: the only command that deletes data which has counted. */
-import { Command } from 'commander';
+
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { inUse, removalLines, setName, setText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -24,11 +25,13 @@ Examples:
 
 export function volumeRemoveCommand(host: Host): Command {
   const command: Command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('delete volumes with their data, or older data of one')
     .description('Removes volumes with their data. You cannot undo it.')
     .argument('<volume...>', 'NAME, APPLICATION/NAME, or one of them with @EPOCH')
     .option('--lost', 'its home is gone for good: remove it although it is used')
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((texts: string[], { lost = false }: { readonly lost?: boolean }) =>
       runCli(host, command, (cli) => remove(cli, texts, lost)),
     );

@@ -1,7 +1,8 @@
 /** `skep volume rename`. It asks nothing, because a second rename undoes it. */
-import { Command } from 'commander';
+
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { parseVolume, volumeArgument } from './find.ts';
@@ -21,7 +22,8 @@ export function volumeRenameCommand(host: Host): Command {
     .description('Gives a volume another name, also in another application.')
     .argument(...volumeArgument)
     .argument('<new-name>', volumeArgument[1])
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((from: string, to: string) => runCli(host, command, (cli) => rename(cli, from, to)));
   return withGlobals(command);
 }

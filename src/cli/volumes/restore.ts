@@ -1,10 +1,10 @@
 /** `skep volume restore`. */
 
-import { Command } from 'commander';
 import { chosenBackup, imageWarnings, oldCopyText, refuseOlderCell } from '../../api/volumes/backup-text.ts';
 import { withoutJob } from '../../api/volumes/volume-jobs.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import { whileAnswering } from '../feeds.ts';
@@ -46,10 +46,16 @@ export function volumeRestoreCommand(host: Host): Command {
     )
     .argument(...volumeArgument)
     .argument('[backup]', "its id, as 'skep volume backups' lists it (default: the newest)")
-    .option('--cell <name>', 'the cell that gets the data and becomes the home (default: the home)')
+    .addOption(
+      new Option(
+        '--host <name>',
+        'the cell that gets the data and becomes the home (default: the home)',
+      ).formerly('--cell'),
+    )
     .option(...allowMissingOption)
     .option('-d, --detach', 'do not wait for the restore')
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((text: string, id: string | undefined, flags: RestoreFlags) =>
       runCli(host, command, (cli) => restore(cli, text, id, flags)),
     );

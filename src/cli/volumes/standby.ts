@@ -1,6 +1,5 @@
 /** `skep volume standby` and `skep volume takeover`. */
 
-import { Command, Option } from 'commander';
 import { standbyCopyOf, whyNoStandby } from '../../api/volumes/standby.ts';
 import { takeoverLines } from '../../api/volumes/takeover-text.ts';
 import { copyAtLength } from '../../api/volumes/volume-copy-text.ts';
@@ -9,6 +8,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { type Mounting, type VolumeId, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatTime } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
@@ -60,7 +60,7 @@ export function volumeStandbyCommand(host: Host): Command {
     .addOption(
       duration('--pause-limit', 'pauseLimitMs', 'give a refresh up rather than pause longer (default: 5s)'),
     )
-    .option('--cell <name>', 'keep the copy on this cell while it is there')
+    .addOption(new Option('--host <name>', 'keep the copy on this cell while it is there').formerly('--cell'))
     .addOption(new Option('--any-cell', 'let Skep choose the cell again').conflicts('cell'))
     .option('--now', 'refresh the copy now, and wait for it')
     .addOption(
@@ -72,7 +72,8 @@ export function volumeStandbyCommand(host: Host): Command {
         'now',
       ]),
     )
-    .addHelpText('after', standbyManual)
+    .details(standbyManual)
+    .plannable()
     .action((text: string, flags: StandbyFlags) =>
       runCli(host, command, (cli) => (flags.off === true ? turnOff : turnOn)(cli, parseVolume(text), flags)),
     );
@@ -176,7 +177,8 @@ export function volumeTakeoverCommand(host: Host): Command {
       'Makes the standby copy of a volume count, because its home is lost. Its instances start there.',
     )
     .argument(...volumeArgument)
-    .addHelpText('after', takeoverManual)
+    .details(takeoverManual)
+    .plannable()
     .action((text: string) => runCli(host, command, (cli) => takeOver(cli, parseVolume(text))));
   return withGlobals(command);
 }

@@ -1,10 +1,10 @@
 /** `skep volume use`: lists the sets of a volume's data, and makes another one count. */
 
-import { Command } from 'commander';
 import type { SetRow } from '../../api/volumes/undo-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { Command } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -29,7 +29,8 @@ export function volumeUseCommand(host: Host): Command {
     .description('Chooses the active copy of a volume.')
     .argument(...volumeArgument)
     .argument('[id]', 'the id of the copy, from the list')
-    .addHelpText('after', manual)
+    .details(manual)
+    .plannable()
     .action((text: string, set: string | undefined) =>
       runCli(host, command, (cli) => use(cli, parseVolume(text), set)),
     );

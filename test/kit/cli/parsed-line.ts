@@ -1,7 +1,6 @@
 /** Reads a command line as `skep` does, and runs nothing. */
 
-import type { Command } from 'commander';
-import { Instead } from '../../../src/cli/grammar/instead.ts';
+import { type Command } from '../../../src/cli/command.ts';
 import type { Host } from '../../../src/cli/io.ts';
 import { verbs } from '../../../src/cli/run/all-verbs.ts';
 import { buildProgram, checkVerb, sortWords } from '../../../src/cli/run/program.ts';
@@ -39,8 +38,6 @@ export async function parsedLine(argv: readonly string[]) {
     command.action(() => {
       acting = command;
     });
-  await program.parseAsync(words, { from: 'user' }).catch((error: unknown) => {
-    if (!(error instanceof Instead)) throw error;
-  });
+  await program.parseAsync(words, { from: 'user' });
   return { command: wordsOf(acting), args: acting.processedArgs as unknown[], flags: acting.opts() };
 }

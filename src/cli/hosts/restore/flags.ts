@@ -1,8 +1,9 @@
 /** The flags of `skep host add` that belong to `--restore`. */
-import { type Command, Option } from 'commander';
+
 import { SkepError } from '../../../base/core/errors.ts';
 import { backupIdSchema } from '../../../model/volume-backup.ts';
 import type { Cli } from '../../cli.ts';
+import { type Command, Option } from '../../command.ts';
 import { parseTime } from '../../core/period.ts';
 import { type PassphraseFlags, readPassphrase } from '../../passphrase.ts';
 import { checkedTarget, type KeyFlags, keysOf, withKeyFlags } from '../../volumes/backup-flags.ts';

@@ -1,9 +1,10 @@
 /** `skep host wipe`: removes a drill from its hosts. It touches no host of a real cluster. */
-import { Command } from 'commander';
+
 import { SkepError } from '../../../base/core/errors.ts';
 import { plural, shellWord, someOf } from '../../../base/core/text.ts';
 import { isDrill } from '../../../model/recovery.ts';
 import { type Cli, runCli } from '../../cli.ts';
+import { Command } from '../../command.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
 import { withGlobals } from '../../flags.ts';
 import type { Host } from '../../io.ts';
@@ -31,7 +32,7 @@ export function hostWipeCommand(host: Host): Command {
     .description('Removes a drill from its hosts over SSH, with all its data.')
     .argument('<hosts...>', 'USER@HOST, ssh://USER@HOST:PORT, or a name from ~/.ssh/config')
     .option('--plan', 'show what would happen, and change nothing')
-    .addHelpText('after', manual)
+    .details(manual)
     .action((hosts: string[], { plan }: { readonly plan?: boolean }) =>
       runCli(host, command, (cli) =>
         withVisits(cli, async (visits) => {

@@ -1,10 +1,10 @@
 /** `skep https`: the certificates that clients of routes see. */
 
-import { Command } from 'commander';
 import { certificateText, type RouteCertificateView } from '../../../api/routes/certificate-view.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../../cli.ts';
+import { Command, Option } from '../../command.ts';
 import { withGlobals } from '../../flags.ts';
 import { edgeInForce } from '../../in-force.ts';
 import type { Host } from '../../io.ts';
@@ -26,16 +26,22 @@ Examples:
 
 export function httpsCommand(host: Host): Command {
   const ls: Command = new Command('ls')
+    .alias('list')
     .summary('list the certificates')
     .description('Lists the certificates of routes, the worst first, and says why one is missing.')
+    .watchable()
     .action(() => runCli(host, ls, list));
   const add: Command = new Command('add')
+    .alias('create')
     .summary('add or replace your own certificate')
     .description(
       'Saves your own certificate. It serves all routes whose host it names. Skep cannot renew it.',
     )
     .argument('<files...>', 'certificate, chain and key, as PEM or DER, in any order')
-    .option('--force', 'replace the old one even if the new one lacks a host')
+    .addOption(
+      new Option('--anyway', 'replace the old one even if the new one lacks a host').formerly('--force'),
+    )
+    .plannable()
     .action((files: string[], { force = false }: { force?: boolean }) =>
       runCli(host, add, (cli) => save(cli, files, force)),
     );
@@ -43,17 +49,21 @@ export function httpsCommand(host: Host): Command {
     .summary('ask for a new certificate now')
     .description('Asks for a new certificate now, also while Skep waits after a failure.')
     .argument('<name>', 'as in "skep https ls"', asciiName)
+    .plannable()
+    .example('shop.example.com')
     .action((name: string) => runCli(host, renew, (cli) => askAgain(cli, name)));
   const rm: Command = new Command('rm')
+    .aliases(['remove', 'delete'])
     .summary('delete a certificate')
     .description('Deletes a certificate and its key. Skep gets a new one if a route needs it.')
     .argument('<name>', 'as in "skep https ls"', asciiName)
+    .plannable()
+    .example('shop.example.com')
     .action((name: string) => runCli(host, rm, (cli) => remove(cli, name)));
   const command = new Command('https')
-    .summary('manage the certificates of routes')
     .description('Manages the certificates that clients of routes see.')
     .usage('COMMAND [OPTIONS]')
-    .addHelpText('after', manual);
+    .details(manual);
   for (const each of [ls, add, renew, rm]) command.addCommand(withGlobals(each));
   for (const make of [importCommand, setCommand, dnsCommand, rootCommand]) command.addCommand(make(host));
   return command;

@@ -1,8 +1,9 @@
 /** `skep https dns`: the DNS provider that proves wildcards. */
-import { Command } from 'commander';
+
 import type { DnsProvider } from '../../../api/routes/dns-provider.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../../cli.ts';
+import { Command } from '../../command.ts';
 import { withGlobals } from '../../flags.ts';
 import type { Host } from '../../io.ts';
 import { confirm, mayAsk, readPassword } from '../../prompt.ts';
@@ -39,9 +40,10 @@ export function dnsCommand(host: Host): Command {
       'do not ask the name servers of the zone for the record, if servers cannot reach them',
     )
     .option('--off', 'delete the provider and its variables')
-    .addHelpText('after', manual)
+    .details(manual)
     // The usual refusal would repeat a token.
     .allowExcessArguments()
+    .plannable()
     .action((name: string | undefined, flags: Flags) =>
       runCli(host, command, async (cli) => {
         if (command.args.length > 1 || name?.includes('='))

@@ -1,8 +1,8 @@
 /** `skep https import`: takes over the certificates of Traefik. */
 
-import { Command } from 'commander';
 import { SkepError } from '../../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../../cli.ts';
+import { Command } from '../../command.ts';
 import { withGlobals } from '../../flags.ts';
 import { edgeInForce } from '../../in-force.ts';
 import type { Host } from '../../io.ts';
@@ -15,6 +15,7 @@ export function importCommand(host: Host): Command {
       'Saves the certificates of an acme.json, so that HTTPS works before the DNS points to Skep. Skep renews them. A newer certificate stays.',
     )
     .argument('<file>', 'the acme.json of Traefik 1, 2 or 3')
+    .plannable()
     .action((path: string) => runCli(host, command, (cli) => importFile(cli, path)));
   return withGlobals(command);
 }

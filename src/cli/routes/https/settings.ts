@@ -1,9 +1,9 @@
 /** `skep https set` and `skep https root`: where the certificates of routes come from. */
 import { domainToASCII } from 'node:url';
-import { Command } from 'commander';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { HttpsSettings } from '../../../model/route-certificate.ts';
 import { type Cli, isData, printData, runCli } from '../../cli.ts';
+import { Command } from '../../command.ts';
 import { escapeLines, verbatim } from '../../core/escape.ts';
 import { withGlobals } from '../../flags.ts';
 import type { Host } from '../../io.ts';
@@ -36,6 +36,7 @@ export function setCommand(host: Host): Command {
     .option('--no-internal-for', 'for none')
     .option('--nat-address <address>', 'it forwards to edge hosts, but only from outside', more)
     .option('--no-nat-address', 'none does')
+    .plannable()
     .action((flags: Flags) => runCli(host, command, (cli) => set(cli, flags)));
   return withGlobals(command);
 }
@@ -83,6 +84,7 @@ export function rootCommand(host: Host): Command {
     .summary('print the root certificate for internal names')
     .description("Prints the certificate of Skep's CA for internal names. Browsers must trust it.")
     .option('--replace', 'make a new CA, because the key of this one is lost or stolen')
+    .plannable()
     .action(({ replace }: { replace?: boolean }) => runCli(host, command, replace ? replaceRoot : printRoot));
   return withGlobals(command);
 }

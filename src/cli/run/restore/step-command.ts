@@ -3,12 +3,12 @@
  * A restore starts it several times, so only the steps that need etcd or the engine load their code.
  */
 import { text } from 'node:stream/consumers';
-import { Command } from 'commander';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import type { AgentConfig } from '../../../daemon/core/agent-config.ts';
 import { type Cli, runCli } from '../../cli.ts';
+import { Command } from '../../command.ts';
 import { verbatim } from '../../core/escape.ts';
 import { withGlobals } from '../../flags.ts';
 import { type Step, stepSchema } from '../../hosts/restore/core/steps.ts';
@@ -27,7 +27,7 @@ export function stepCommand(host: Host): Command {
   const command = new Command('step')
     .summary('do a step of host add --restore on this host')
     .description("Does a step of 'skep host add --restore' on this host. Only that command needs it.")
-    .addHelpText('after', '\nExample:\n  $ skep backup step < step.json')
+    .details('\nExample:\n  $ skep backup step < step.json')
     .action(() => runCli(host, command, runStep));
   return withGlobals(command);
 }
