@@ -15,10 +15,13 @@ export async function readPassphrase(
 ): Promise<string | undefined> {
   if (passphraseFile === undefined)
     return mayAsk(cli) ? oneLine(await readPassword(cli, question)) : undefined;
-  const field = '--passphrase-file';
+  return readPassphraseFile(cli, '--passphrase-file', passphraseFile);
+}
+
+export function readPassphraseFile(cli: Cli, field: string, path: string): string {
   let text: string;
   try {
-    text = cli.io.readFile(passphraseFile);
+    text = cli.io.readFile(path);
   } catch (cause) {
     throw new SkepError('InvalidRequest', `${field}: ${messageOf(cause)}`, { field, cause });
   }

@@ -1,7 +1,7 @@
 /**
  * The layout of the target of `skep backup to`. Each part is a restic repository:
  *
- *     TARGET/store        the passphrase opens it. One snapshot for each backup, and one for each owner
+ *     TARGET/store        the passphrase opens it. One snapshot for each backup, owner and note
  *     TARGET/volumes/ID   one for each volume
  *     TARGET/images       one snapshot for each image, with a tar for `docker load`
  *

@@ -125,10 +125,10 @@ async function step(
       await checkOwner(context, call, target);
       return { next: 'volumes' };
     case 'store':
-      return { next: 'tidy', facts: { last: await writeBackup(context, call, target, run) } };
+      return { next: 'tidy', facts: await writeBackup(context, call, target, run) };
     case 'tidy': {
       const mustCheck = isCheckDue(backup, clock.now());
-      const faults = mustCheck ? await checkNewest(context, target, call.signal) : undefined;
+      const faults = mustCheck ? await checkNewest(context, call, target) : undefined;
       // The older backups may be the only whole ones.
       if (!faults?.length) await removeOld(context, call, target, backup.keep, mustCheck);
       return { facts: faults === undefined ? {} : { checked: { at: clock.now(), faults } } };

@@ -1,14 +1,24 @@
 /** One passphrase opens the target of the cluster and the secrets in its backups. Servers see it, and store it nowhere. */
 
+import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
-import { repositoryAt, storePath } from '../../model/backup-manifest.ts';
-import type { PassphraseLock } from '../../model/keyring.ts';
+import type { FileRepository } from '../../base/file-repository.ts';
+import { repositoryAt, storePath, type Tagged } from '../../model/backup-manifest.ts';
+import { type PassphraseLock, passphraseLockSchema } from '../../model/keyring.ts';
 import type { Put } from '../../store/bbs.ts';
 import type { ApiContext, Call, Handler } from '../context.ts';
 import { readKeyring } from '../secrets/keyring.ts';
 import type { BackupLock } from '../vault.ts';
 import { latestState, putEvent } from '../write.ts';
-import { checkOwner, repositoryIn, snapshotsAt, storedTarget, withRepository } from './target.ts';
+import { noteIn, writeNote } from './notes.ts';
+import {
+  checkOwner,
+  repositoryIn,
+  snapshotsAt,
+  storedTarget,
+  type Target,
+  withRepository,
+} from './target.ts';
 
 function locksOf({ backupLock, server }: ApiContext): BackupLock {
   if (backupLock !== undefined) return backupLock;
@@ -72,20 +82,71 @@ export const setBackupPassphrase: Handler<'setBackupPassphrase'> = async (contex
         field: 'passphrase',
       },
     );
-  else await replaceKey(context, call, passphrase, setLock);
+  else await replaceKey(context, call, { passphrase, lock }, setLock);
   return {};
 };
 
 /** The old keys go last, so a passphrase opens the target wherever this is interrupted. */
-async function replaceKey(context: ApiContext, call: Call, passphrase: string, setLock: () => Promise<void>) {
+async function replaceKey(
+  context: ApiContext,
+  call: Call,
+  { passphrase, lock }: { passphrase: string; lock: PassphraseLock },
+  setLock: () => Promise<void>,
+) {
   const { signal } = call;
   const target = await storedTarget(context, signal);
-  await checkOwner(context, call, target);
+  const snapshots = await checkOwner(context, call, target);
   await withRepository(context, repositoryIn(target, storePath), signal, async (store) => {
     const oldKeys = await store.otherKeys();
     await store.addPassword(passphrase);
     await snapshotsAt(context, repositoryAt(target.target, storePath, target.login, passphrase), signal);
     await setLock();
     for (const id of oldKeys) await store.removeKey(id);
+    await recordLock(store, lock, snapshots);
+  });
+}
+
+/** The lock that matches the target's passphrase. It is valid for as long as these restic keys exist. */
+const lockNote = {
+  tag: 'skep-lock',
+  schema: z.object({ lock: passphraseLockSchema, keys: z.array(z.string()) }),
+};
+
+export async function recordLock(
+  store: FileRepository,
+  lock: PassphraseLock,
+  snapshots: readonly Tagged[],
+): Promise<void> {
+  await writeNote(store, lockNote, { lock, keys: (await store.otherKeys()).sort() }, snapshots);
+}
+
+export const unconfirmedLock =
+  "the store was restored, so the target's passphrase may not decrypt the secrets. Set it again: skep backup passphrase";
+
+/**
+ * A store restore reverts the keyring's lock, but not the target's key. This locks the secrets with the target's
+ * passphrase again. Returns false if Skep cannot tell which lock matches it.
+ */
+export function syncLock(
+  context: ApiContext,
+  call: Call,
+  target: Target,
+  snapshots: readonly Tagged[],
+): Promise<boolean> {
+  return withRepository(context, repositoryIn(target, storePath), call.signal, async (store) => {
+    const keys = (await store.otherKeys()).sort();
+    const { passphrase: lock } = await readKeyring(context, call);
+    const note = noteIn(lockNote, snapshots);
+    if (note?.keys.every((id) => keys.includes(id))) {
+      if (note.lock.publicKey !== lock?.publicKey)
+        await locksOf(context).setPassphrase(note.lock, passphraseLine(context, call, 'set'), call);
+      return true;
+    }
+
+    // An older release set the passphrase. A restore on new hosts has verified it, but a store restore has not.
+    const { restored, recovery } = context.replica.state;
+    if (restored !== undefined && restored.value.at !== recovery?.value.at) return false;
+    if (lock !== undefined && keys.length > 0) await writeNote(store, lockNote, { lock, keys }, snapshots);
+    return true;
   });
 }

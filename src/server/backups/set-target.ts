@@ -34,7 +34,7 @@ import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { coveredVolumes, lastingGaps } from './core/coverage.ts';
 import { hostsOf } from './core/manifest.ts';
 import { neededImages, ownImages, shortName } from './images.ts';
-import { lockToSet, passphraseLine } from './passphrase.ts';
+import { lockToSet, passphraseLine, recordLock } from './passphrase.ts';
 import {
   derive,
   ensureRepository,
@@ -254,9 +254,11 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
 
   const keys = await makeKeys(context, call, found, options.passphrase);
   const target = { ...keys, target: options.target };
-  await withRepository(context, repositoryIn(target, storePath), signal, (store) =>
-    claimTarget(store, { id: owner, clusterId }, snapshots),
-  );
+  await withRepository(context, repositoryIn(target, storePath), signal, async (store) => {
+    await claimTarget(store, { id: owner, clusterId }, snapshots);
+    const verified = options.passphrase && (lock ?? (await readKeyring(context, call)).passphrase);
+    if (verified) await recordLock(store, verified, snapshots);
+  });
   await ensureRepository(context, repositoryIn(target, imagesPath), signal);
   if (lock !== undefined)
     await context.backupLock?.setPassphrase(lock, passphraseLine(context, call, 'set'), call);

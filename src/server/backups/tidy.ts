@@ -23,6 +23,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { askAboutBackups } from '../volumes/backups/repository.ts';
 import { shortName } from './images.ts';
+import { syncLock, unconfirmedLock } from './passphrase.ts';
 import {
   checkOwner,
   namedSnapshots,
@@ -68,11 +69,8 @@ const readPercent = { store: 100, images: 10, volume: 0 };
 const faultsMax = 20;
 
 /** Returns what a restore would miss. Beyond the store, it uses only what the manifest says. */
-export async function checkNewest(
-  context: ApiContext,
-  target: Target,
-  signal: AbortSignal,
-): Promise<string[]> {
+export async function checkNewest(context: ApiContext, call: Call, target: Target): Promise<string[]> {
+  const { signal } = call;
   const faults: string[] = [];
   const attempt = <T>(what: string, check: () => Promise<T>): Promise<T | undefined> =>
     check().catch((error: unknown) => {
@@ -82,6 +80,10 @@ export async function checkNewest(
     });
   const manifest = await attempt('the store', () => checkStore(context, target, signal));
   if (manifest === undefined) return faults;
+  await attempt('the secrets', async () => {
+    if (!(await syncLock(context, call, target, await checkOwner(context, call, target))))
+      throw new SkepError('InvalidStateTransition', unconfirmedLock);
+  });
   for (const volume of manifest.volumes) {
     const repository = repositoryOfVolume(target.target, target.login, volume);
     await attempt(`volume ${volumeText(volume)}`, () => checkVolume(context, repository, volume, signal));

@@ -23,11 +23,15 @@ import { latestState } from '../write.ts';
 import { coveredVolumes, lastingGaps } from './core/coverage.ts';
 import { type Contents, hostsOf, summaryOf, tagsOf, volumePart } from './core/manifest.ts';
 import { backUpImages, neededImages, ownImages } from './images.ts';
+import { syncLock, unconfirmedLock } from './passphrase.ts';
 import { checkOwner, readManifest, repositoryIn, type Target, withRepository } from './target.ts';
 
 export async function writeBackup(context: ApiContext, call: Call, target: Target, run: BackupRun) {
   const { signal } = call;
-  const [newest] = backupsIn(await checkOwner(context, call, target));
+  const snapshots = await checkOwner(context, call, target);
+  const [newest] = backupsIn(snapshots);
+  const isLockConfirmed = await syncLock(context, call, target, snapshots);
+
   // The store comes first, so the manifest knows every volume and image that it names.
   const at = context.clock.now();
   const store = await buffer(backupsOf(context).stream({ signal, at }));
@@ -56,7 +60,11 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
   const id = await withRepository(context, repositoryIn(target, storePath), signal, (open) =>
     open.write(files, tagsOf(contents)),
   );
-  return summaryOf(id, contents);
+  // A fault makes the check due, which then reports it and keeps the old backups.
+  return {
+    last: summaryOf(id, contents),
+    ...(!isLockConfirmed && { checked: { at, faults: [unconfirmedLock] } }),
+  };
 }
 
 async function volumeEntries(context: ApiContext, target: Target, run: BackupRun, signal: AbortSignal) {

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { repositoryAt, repositoryOfVolume } from '../../../src/model/backup-manifest.ts';
 import { lossOf } from '../../../src/server/backups/core/problems.ts';
-import { desiredKey, pushedImageKey } from '../../../src/store/core/keys.ts';
+import { desiredKey, pushedImageKey, restoredKey } from '../../../src/store/core/keys.ts';
 import { buildDesired } from '../builders.ts';
 import { BackupWorld, login, target } from './backup-world.ts';
 import { mountOf } from './volume-play.ts';
@@ -69,4 +69,13 @@ export async function expectWhole(world: BackupWorld): Promise<void> {
     const found = await world.target.open(repositoryAt(target, 'images', login, imagesPassword)).snapshots();
     expect(found.map(({ id }) => id)).toEqual(expect.arrayContaining(images.map(({ snapshot }) => snapshot)));
   }
+}
+
+export const markRestored = (world: BackupWorld): Promise<void> =>
+  world.put(restoredKey, { v: 1, from: 'backup', at: world.clock.now(), asOf: 1, revision: 1, keepUntil: 0 });
+
+/** Makes the target look as release 0.3.0 leaves it. */
+export function removeNotes(world: BackupWorld): void {
+  const stored = world.target.all.get(store) ?? expect.unreachable();
+  stored.snapshots = stored.snapshots.filter(({ files }) => !('note.json' in files));
 }

@@ -30,7 +30,7 @@ import { CellImageLookup } from '../../../src/server/images/images.ts';
 import { backupJob } from '../../../src/server/volumes/backups/backup-job.ts';
 import { volumeJobs } from '../../../src/server/volumes/jobs.ts';
 import { put } from '../../../src/server/write.ts';
-import { leaderKey, presenceKey, volumeKey } from '../../../src/store/core/keys.ts';
+import { keyringKey, leaderKey, presenceKey, volumeKey } from '../../../src/store/core/keys.ts';
 import { volumeOf } from '../../../src/store/core/volumes.ts';
 import { knowingCell } from '../applications/application-world.ts';
 import { CellRequests } from '../cells/cell-requests.ts';
@@ -42,6 +42,11 @@ import { buildVolume } from './volume-play.ts';
 export const target = 's3:backups.test/all';
 export const login = { s3: { keyId: 'the-key-id', secret: 'the-secret' } };
 export const passphrase = 'five or more random words';
+
+export const fakeLock = (text: string) => ({
+  publicKey: text.replaceAll(' ', '-').padEnd(43, '_'),
+  salt: 's'.repeat(22),
+});
 
 export class BackupWorld {
   readonly server = new CellRequests();
@@ -67,6 +72,13 @@ export class BackupWorld {
       replica,
       dispatcher: { openStream, isConnected: () => true },
       ...this.target.serverParts(),
+      backupLock: {
+        lockFor: async (text: string) => fakeLock(text),
+        setPassphrase: async (lock: unknown) => {
+          const value = JSON.stringify({ v: 1, keys: [], passphrase: lock });
+          bbs.store.commit([{ compare: [], puts: [{ key: keyringKey, value }], deletes: [] }], undefined);
+        },
+      },
     };
     const context = { ...tools, ...parts, server: 'a', clusterId, version: '9.9.9' } as unknown as ApiContext;
     this.context = { ...context, images: new CellImageLookup(context) };

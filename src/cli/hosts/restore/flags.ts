@@ -5,7 +5,7 @@ import { backupIdSchema } from '../../../model/volume-backup.ts';
 import type { Cli } from '../../cli.ts';
 import { type Command, Option } from '../../command.ts';
 import { parseTime } from '../../core/period.ts';
-import { type PassphraseFlags, readPassphrase } from '../../passphrase.ts';
+import { type PassphraseFlags, readPassphrase, readPassphraseFile } from '../../passphrase.ts';
 import { checkedTarget, type KeyFlags, keysOf, withKeyFlags } from '../../volumes/backup-flags.ts';
 import type { AddOptions } from '../survey.ts';
 import type { Moment, Source } from './core/saved.ts';
@@ -16,6 +16,7 @@ export interface RestoreFlags extends KeyFlags, PassphraseFlags {
   readonly drill?: boolean;
   readonly at?: string;
   readonly map?: readonly string[];
+  readonly oldPassphraseFile?: string;
   readonly withoutSecrets?: boolean;
 }
 
@@ -40,6 +41,7 @@ export const withRestoreFlags = (command: Command): Command =>
         '--passphrase-file <file>',
         'take the passphrase of the backup from this file instead of asking',
       )
+      .option('--old-passphrase-file <file>', 'also try this earlier passphrase on the secrets in a target')
       .option('--without-secrets', 'restore even if nothing opens the secrets'),
   );
 
@@ -48,14 +50,19 @@ export function refuseWithoutRestore({
   at,
   map,
   passphraseFile,
+  oldPassphraseFile,
   withoutSecrets,
   sshKey,
   hostKey,
 }: RestoreFlags): void {
-  if ((drill ?? at ?? map ?? passphraseFile ?? withoutSecrets ?? sshKey ?? hostKey) === undefined) return;
+  if (
+    (drill ?? at ?? map ?? passphraseFile ?? oldPassphraseFile ?? withoutSecrets ?? sshKey ?? hostKey) ===
+    undefined
+  )
+    return;
   throw new SkepError(
     'InvalidRequest',
-    '--drill, --at, --map, --passphrase-file, --without-secrets, --ssh-key and --host-key need --restore',
+    '--drill, --at, --map, --passphrase-file, --old-passphrase-file, --without-secrets, --ssh-key and --host-key need --restore',
   );
 }
 
@@ -95,6 +102,8 @@ export function restoreOptionsOf(
     moment: flags.at === undefined ? undefined : momentOf(cli, flags.at),
     maps: (flags.map ?? []).map(mapOf),
     withoutSecrets,
+    oldPassphrase:
+      flags.oldPassphraseFile && readPassphraseFile(cli, '--old-passphrase-file', flags.oldPassphraseFile),
     passphrase() {
       asked ??= isSkipped ? Promise.resolve(undefined) : readPassphrase(cli, flags);
       return asked;

@@ -23,6 +23,8 @@ export interface Reading {
   readonly scratch: string;
   /** Undefined: nobody gives one. */
   passphrase(): Promise<string | undefined>;
+  /** For secrets that were encrypted with another passphrase than the target's. */
+  readonly oldPassphrase?: string | undefined;
   /** Called as soon as the store is read. The other parts are looked for afterwards. */
   readonly onStore: (cluster: OldCluster) => void;
   readonly signal: AbortSignal;

@@ -26,6 +26,7 @@ export interface RestoreOptions extends AddOptions, Pick<PlanInput, 'maps' | 'is
   readonly source: Source;
   readonly moment: Moment | undefined;
   readonly withoutSecrets: boolean;
+  readonly oldPassphrase?: string | undefined;
   /** It asks only once. */
   passphrase(): Promise<string | undefined>;
 }
@@ -62,6 +63,7 @@ export async function prepare(
     host: remote,
     scratch,
     passphrase,
+    oldPassphrase: options.oldPassphrase,
     onStore(old) {
       if (begun !== undefined || isDrill) return;
       const installed = hosts.filter(isMember).map((host) => probeFrom(cli, host.remote, old));
@@ -150,7 +152,7 @@ function refuseClosedSecrets({ closedSecrets }: Saved, { withoutSecrets }: Resto
     'InvalidRequest',
     `nothing opens ${closedSecrets.slice(0, 10).join(', ')} in this backup`,
     {
-      hint: 'give its passphrase with --passphrase-file FILE. If it has none, add --without-secrets, and set them again afterwards',
+      hint: 'give its passphrase with --passphrase-file FILE, or an earlier one with --old-passphrase-file FILE. If it has none, add --without-secrets, and set them again afterwards',
     },
   );
 }

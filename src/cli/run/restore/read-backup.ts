@@ -183,10 +183,10 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
     });
   // The passphrase may have changed since. The newest backup has the older keys too.
   const newest = all[0]?.id ?? snapshot;
-  const ring = await secretsIn(
-    newest === snapshot ? records.file : await inspectBackup(await fetch(newest, storeFile)),
-  );
-  const keys = keysOfAny([ring, await secretsIn(records.file)], store.keys.password);
+  const rings = [await secretsIn(records.file)];
+  if (newest !== snapshot) rings.push(await secretsIn(await inspectBackup(await fetch(newest, storeFile))));
+  const passphrases = [store.keys.password, reading.oldPassphrase];
+  const keys = new Map(rings.flatMap((ring) => passphrases.flatMap((one) => [...keysIfUnlocked(ring, one)])));
   return {
     records,
     keys,
@@ -212,16 +212,13 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
 }
 
 /** The passphrase has opened the target, so a keyring with another one is no reason to stop. */
-function keysOfAny(rings: readonly (BackupSecrets | undefined)[], passphrase: string): Keys {
-  for (const ring of rings) {
-    try {
-      const keys = keysIn(ring, passphrase);
-      if (keys.size > 0) return keys;
-    } catch (error) {
-      if (!(error instanceof SkepError)) throw error;
-    }
+function keysIfUnlocked(ring: BackupSecrets | undefined, passphrase: string | undefined): Keys {
+  try {
+    return keysIn(ring, passphrase);
+  } catch (error) {
+    if (error instanceof SkepError) return new Map();
+    throw error;
   }
-  return new Map();
 }
 
 async function storeOf({ target, login }: Target, reading: Reading): Promise<Repository> {
