@@ -179,6 +179,12 @@ export const capabilities = {
       event: ['type=backup.changed', 'type=backup.ended'],
     },
   },
+  skippedBackups: {
+    servers: 'skipped-backups',
+    what: 'backups that a restore skipped',
+    format: 5,
+    fields: { volume: ['skippedBackups'] },
+  },
   // The record of the recovery keeps older releases away.
   recoveries: { what: 'restores on new hosts', format: 1, fields: { authorities: ['recoveredAt'] } },
   // An older server refuses their certificates, and would let a name that they have pushed mean another image.

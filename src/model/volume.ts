@@ -128,6 +128,8 @@ export const volumeSchema = z.object({
   backup: volumeBackupSchema.optional(),
   /** `true`: the backups of the cluster leave it out. */
   noBackup: z.boolean().optional(),
+  /** Backups that a cluster restore skipped in favour of an older one. Retention never deletes them. */
+  skippedBackups: z.array(z.string()).optional(),
   /** When drills of its backups begin by themselves. `since`: when somebody set that. */
   drill: z.object({ schedule: z.string(), timeZone: z.string(), since: z.number() }).optional(),
   /** `rehearsal` has the report. Absent: the drill could not begin. */

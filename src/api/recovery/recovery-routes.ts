@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { cellIdSchema, domainNameSchema } from '../../model/ids.ts';
 import { recoverySchema } from '../../model/recovery.ts';
 import { volumeNameSchema } from '../../model/volume.ts';
-import { backupSchema, repositorySchema } from '../../model/volume-backup.ts';
+import { backupIdSchema, backupSchema, repositorySchema } from '../../model/volume-backup.ts';
 import { paths } from '../paths.ts';
 
 const volumeOrderSchema = z.strictObject({
@@ -12,6 +12,8 @@ const volumeOrderSchema = z.strictObject({
   cell: cellIdSchema,
   from: repositorySchema,
   backup: backupSchema,
+  /** Newer backups of the volume, which retention must keep. */
+  skipped: z.array(backupIdSchema).max(10_000).optional(),
 });
 export type VolumeOrder = z.infer<typeof volumeOrderSchema>;
 

@@ -213,6 +213,19 @@ describe('old backups', () => {
     expect(world.target.all.get('/own/data')?.snapshots).toHaveLength(4);
   });
 
+  test.each([true, false])('stay if a restore skipped them (cluster target: %s)', async (hasTarget) => {
+    const world = hasTarget ? await backedUp() : await shop();
+    if (!hasTarget) await ownTarget(world);
+    await backUpVolume(world);
+    const volume = world.volume('data');
+    const skipped = volume?.backup?.last?.id ?? '';
+    await world.addVolume('data', 'a', { ...volume, skippedBackups: [skipped] });
+
+    for (let run = 0; run < 4; run++) await backUpVolume(world);
+    const { rows } = await world.call('listVolumeBackups', { params: data, body: {} });
+    expect(rows.map(({ id }) => id)).toContain(skipped);
+  });
+
   test('stay while the target of the cluster does not answer, and a target of its own still gets new ones', async () => {
     const world = await backedUp();
     await ownTarget(world, { keep: { last: 1 } });

@@ -36,7 +36,7 @@ async function begin(records: ClusterRecords) {
   const order = (name: string, start = false) => {
     const backup = { id: 'abcd1234', at: 1, volume: name, bytes: 1, writers: [] };
     const from = { target: '/var/backups/skep/x', keys: { password: 'p' } };
-    const volumes = [{ ...volumeIdOf(name), cell: 'a' as CellId, from, backup }];
+    const volumes = [{ ...volumeIdOf(name), cell: 'a' as CellId, from, backup, skipped: ['beef0001'] }];
     return server.client.call('continueRecovery', { body: { volumes, start } }, limits());
   };
   return {
@@ -53,7 +53,8 @@ test('an order restores a volume that waits, once, and never one that has data o
   });
   await order('data');
   await expect.poll(() => volume('data').job).toMatchObject({ kind: 'restore', to: 'a', isForeign: true });
-  const { job } = volume('data');
+  const { job, skippedBackups } = volume('data');
+  expect(skippedBackups).toEqual(['beef0001']);
   await client.call('cancelVolumeJob', { params: volumeIdOf('queue') }, limits());
   for (const name of ['data', 'back', 'queue']) await order(name, true);
   await expect.poll(async () => (await show()).recovery?.startedAt).toBeDefined();

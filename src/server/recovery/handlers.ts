@@ -5,6 +5,7 @@ import type { RecoveryView, VolumeOrder } from '../../api/recovery/recovery-rout
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp, wantedIndexes } from '../../model/desired-lrp.ts';
 import { noOwner } from '../../model/recovery.ts';
 import { isHeldBack } from '../../model/refusal-cause.ts';
@@ -12,6 +13,7 @@ import { rehearsalLimits } from '../../model/rehearsal.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumesOf, volumeText } from '../../model/volume-use.ts';
 import { backupKeysKey, recoveryKey } from '../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { awaitedService, isOnItsWay } from '../../store/core/recovery.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
@@ -19,6 +21,7 @@ import { serviceHealth } from '../applications/service-health.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { sealedPut } from '../routes/https/sealed.ts';
 import { beginNewData, receivingCell } from '../volumes/backups/restore-job.ts';
+import { changeVolumes } from '../volumes/change.ts';
 import { decodeRecord, latestState, put, write } from '../write.ts';
 
 const shownMax = 1_000;
@@ -76,10 +79,26 @@ const showRecovery: Handler<'showRecovery'> = async (context, _input, call) => {
   };
 };
 
+/** The skipped backups hold writes that no later backup will have. */
+async function protectSkipped(context: ApiContext, order: VolumeOrder, call: Call): Promise<void> {
+  const { skipped = [] } = order;
+  if (skipped.length === 0) return;
+
+  refuseOlderHosts(context.replica.state, capabilities.skippedBackups);
+  await changeVolumes(context, call, [order], {
+    change: (volume) => ({
+      ...volume,
+      skippedBackups: [...new Set([...(volume.skippedBackups ?? []), ...skipped])],
+    }),
+  });
+}
+
 async function orderRestore(context: ApiContext, order: VolumeOrder, call: Call): Promise<void> {
   const { state } = context.replica;
   const volume = volumeOf(state, order);
   if (volume === undefined || volumeView(state, volume).state !== 'waiting') return;
+  await protectSkipped(context, order, call);
+
   const job = {
     kind: 'restore',
     id: randomName(context.rng),

@@ -1,4 +1,5 @@
 /** What `skep host add --restore` chooses from a target, with real restic. */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,6 +21,7 @@ import { writeBackupFile } from '../../../src/store/backup-file.ts';
 import { backupBytes } from '../../../src/store/backup-writer.ts';
 import { caSetKey, clusterBackupKeysKey, keyringKey } from '../../../src/store/core/keys.ts';
 import { cheapPassword, cheapRepository } from '../../kit/volumes/restic.ts';
+import { buildVolume, volumeTexts } from '../../kit/volumes/volume-play.ts';
 
 const target = '/var/backups/skep/all';
 const { signal } = new AbortController();
@@ -83,4 +85,42 @@ test('a second passphrase decrypts secrets that the passphrase of the target doe
 
   expect((await open()).closedSecrets).toHaveLength(1);
   expect((await open({ oldPassphrase: 'the old one' })).closedSecrets).toEqual([]);
+});
+
+test('a volume gets its newest consistent backup, and newer ones are listed as skipped', async () => {
+  fs.mkdirSync(join(root, 'data'));
+  const entries = Object.entries({ ledger: [], db: ['wal'], wal: ['db'] }).map(([name, mountedWith]) => {
+    const { id, domain } = buildVolume(name, 'a');
+    const path = `volumes/${id}`;
+    const hours = { ledger: [1, 2, 3], db: [1, 2] }[name] ?? [1];
+    const [first = ''] = hours.map((at) =>
+      writeSnapshot(path, hour(at), [`--tag=skep-backup,volume=${name}`, 'data']),
+    );
+    const backup = { id: first, at: hour(1), volume: name, bytes: 0, writers: [] };
+    return {
+      id,
+      domain,
+      name,
+      home: 'a',
+      repository: { path, password: cheapPassword },
+      backup,
+      mountedWith,
+    };
+  });
+  const id = await writeClusterBackup(
+    volumeTexts(...entries.map(({ name }) => buildVolume(name, 'a'))),
+    entries,
+  );
+  const hourOf = ({ at }: { at: number }) => new Date(at).getUTCHours();
+  const choices = async (moment: Reading['moment']) =>
+    (await open({ moment })).volumes.map(({ name, data }) =>
+      'lack' in data
+        ? data.lack
+        : `${name} ${hourOf(data.backup)} [${(data.skipped ?? []).map(hourOf).join()}]`,
+    );
+
+  expect(await choices(undefined)).toEqual(['db 1 [2]', 'ledger 3 []', 'wal 1 []']);
+  expect(await choices({ until: hour(2) })).toContain('ledger 2 [3]');
+  expect(await choices({ id })).toContain('ledger 1 [3,2]');
+  expect(await choices({ id, isResumed: true })).toContain('ledger 3 []');
 });

@@ -37,7 +37,7 @@ export const hiddenFields = words({
 export const shownFields = words({
   rebootHost: 'hostBoot',
   continueRecovery:
-    'volumes.backup.id volumes.backup.volume volumes.backup.writers.guid volumes.backup.writers.image',
+    'volumes.skipped volumes.backup.id volumes.backup.volume volumes.backup.writers.guid volumes.backup.writers.image',
   changeGrants: grantKinds.flatMap((kind) => [`add.${kind}`, `remove.${kind}`]).join(' '),
   work: `image action.dir action.user env.name secrets.path secrets.mode
     secrets.env secrets.ref files.path files.mode files.env files.ref mounts.subpath mounts.path

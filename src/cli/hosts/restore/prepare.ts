@@ -13,7 +13,7 @@ import { awaitInstaller } from '../install.ts';
 import type { Visited, Visits } from '../members.ts';
 import { type AddOptions, forHosts, type Survey, stopAt, survey } from '../survey.ts';
 import { type NewHost, type PlanInput, planRestore, type RestorePlan } from './core/plan.ts';
-import { missingOf, momentText, partsOf } from './core/prose.ts';
+import { missingOf, momentText, partsOf, skippedOf } from './core/prose.ts';
 import type { Moment, Saved, Source } from './core/saved.ts';
 import { roomScript, setsScript } from './core/scripts.ts';
 import { refuseLiving, refuseOtherPurpose } from './core/steps.ts';
@@ -53,7 +53,7 @@ export async function prepare(
   const backups = await cli.io.backups();
   cli.note('Reading the backup…');
   const earlier = begun?.recovery?.snapshot;
-  const moment = options.moment ?? (earlier === undefined ? undefined : { id: earlier });
+  const moment = options.moment ?? (earlier === undefined ? undefined : { id: earlier, isResumed: true });
   const { remote } = hosts[0] as Visited;
   // A host that is off stays silent for seconds. So the reading and the survey go on meanwhile.
   let isOff: Promise<unknown> | undefined;
@@ -222,6 +222,7 @@ export function planData({ backup: { saved }, found, plan }: Prepared) {
     })),
     parts: partsOf(saved, plan),
     missing: missingOf(saved, plan),
+    skipped: skippedOf(plan),
     misfits: plan.misfits,
     ...(plan.move.drillOf === undefined ? { users: saved.users } : { notTried: saved.drillLacks }),
   };

@@ -108,8 +108,12 @@ async function dataOf(
   if (isOutside(from.target))
     return { lack: `its backups are in ${from.target}, which is not below ${backupFolder}` };
   try {
-    const backup = choose(backupsAmong(snapshotsIn(await restic.snapshots(from))));
-    return backup === undefined ? { lack: `its backup is not in ${from.target}` } : { from, backup };
+    const all = backupsAmong(snapshotsIn(await restic.snapshots(from)));
+    const backup = choose(all);
+    if (backup === undefined) return { lack: `its backup is not in ${from.target}` };
+
+    const skipped = all.filter(({ volume, at }) => volume === backup.volume && at > backup.at);
+    return { from, backup, ...(skipped.length > 0 && { skipped }) };
   } catch (error) {
     const isGone = error instanceof SkepError && error.code === 'ResourceNotFound';
     return { lack: isGone ? `${from.target} holds no repository` : messageOf(error) };
@@ -198,10 +202,11 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
       const gap = manifest.gaps.find(({ name }) => name === volumeText(volume));
       if (entry === undefined) return gap?.kind === 'off' ? 'its backup was turned off' : 'it has no backup';
       const from = repositoryOfVolume(target, login, entry);
-      // A target of its own may have a later backup. Volumes that are mounted together stay of one moment.
-      const isFree = 'target' in entry.repository && entry.mountedWith.length === 0;
-      const until =
-        moment !== undefined && snapshot !== newest ? Math.max(manifest.at, entry.backup.at) : Infinity;
+      // Only the manifest's backups are consistent across volumes that are mounted together.
+      const isFree = !manifest.volumes.some(
+        ({ domain, name }) => domain === entry.domain && entry.mountedWith.includes(name),
+      );
+      const until = Math.max(entry.backup.at, cutoffOf(moment, manifest, snapshot === newest));
       const named = (one: Backup): boolean => one.id === entry.backup.id;
       return {
         from,
@@ -209,6 +214,14 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
       };
     },
   };
+}
+
+/** The time of the newest volume backup that the restore may use. */
+function cutoffOf(moment: Moment | undefined, manifest: Manifest, isNewest: boolean): number {
+  if (moment === undefined) return Infinity;
+  // --at has whole seconds.
+  if ('until' in moment) return moment.until + 999;
+  return moment.isResumed === true && isNewest ? Infinity : manifest.at;
 }
 
 /** The passphrase has opened the target, so a keyring with another one is no reason to stop. */

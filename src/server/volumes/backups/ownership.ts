@@ -42,16 +42,20 @@ export async function requireOwnership(job: Job): Promise<void> {
   if (job.context.replica.state.clusterBackup !== undefined) await whileOwner(job, () => Promise.resolve());
 }
 
-/** The backups of the volume that backups of the cluster name, or that the next one will. Undefined: that is not known. */
+/**
+ * The volume's backups that retention must keep: those in a cluster backup (or the next one), and those that a restore
+ * skipped. Undefined: that is not known.
+ */
 export async function sparedBackups(job: Job, volume: Volume): Promise<string[] | undefined> {
   const { context, signal } = job;
   const { state } = context.replica;
-  if (state.clusterBackup === undefined) return volume.backup?.ofCluster === undefined ? [] : undefined;
+  const skipped = volume.skippedBackups ?? [];
+  if (state.clusterBackup === undefined) return volume.backup?.ofCluster === undefined ? skipped : undefined;
   // A run whose backup of it has failed names the one that was the last before this job.
   const next = volumeOf(state, volume)?.backup?.forCluster ?? volume.backup?.last;
   return await whileOwner(job, async (target, snapshots) => {
     const { volumes } = await namedSnapshots(context, target, snapshots, signal);
     const named = volumes.flatMap(({ volumeId, id }) => (volumeId === volume.id ? id : []));
-    return [...new Set([...named, ...(next ? [next.id] : [])])];
+    return [...new Set([...named, ...skipped, ...(next ? [next.id] : [])])];
   });
 }

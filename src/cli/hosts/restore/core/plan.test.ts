@@ -268,3 +268,11 @@ test('a drill and a real restore never continue each other', () => {
   expect(() => refuseOtherPurpose(begun('skep-1'), true)).not.toThrow();
   expect(() => refuseOtherPurpose(begun(), false)).not.toThrow();
 });
+
+test('the plan names skipped backups, and the order protects them', () => {
+  const backup = { id: 'abcd1234', at: hour, volume: 'data', bytes: 1, writers: [] };
+  const skipped = [{ ...backup, id: 'beef0001', at: 3 * hour }];
+  const made = plan({ volumes: [volume('data', 1, { data: { from, backup, skipped } })] });
+  expect(made.text).toContain('volume data: beef0001 (1970-01-01 03:00:00 UTC)');
+  expect(ordersOf(made)).toMatchObject([{ skipped: ['beef0001'] }]);
+});

@@ -285,6 +285,6 @@ function takeRoom(hosts: readonly NewHost[], volumes: readonly SavedVolume[], fr
 export const ordersOf = ({ volumes }: RestorePlan): VolumeOrder[] =>
   volumes.flatMap(({ domain, name, home, data, state }) =>
     state === 'waiting' && 'backup' in data && home !== undefined
-      ? { domain, name, cell: home as CellId, ...data }
+      ? { domain, name, cell: home as CellId, ...data, skipped: data.skipped?.map(({ id }) => id) }
       : [],
   );

@@ -67,6 +67,29 @@ export function missingOf(saved: Saved, { volumes }: RestorePlan): string[] {
   ];
 }
 
+/** The volume backups that are newer than the ones being restored. */
+export const skippedOf = ({ volumes }: RestorePlan) =>
+  volumes.flatMap(({ data, ...volume }) =>
+    'backup' in data && data.skipped !== undefined
+      ? { volume: volumeText(volume), backups: data.skipped.map(({ id, at }) => ({ id, at })) }
+      : [],
+  );
+
+function skippedLines(plan: RestorePlan): string[] {
+  const lines = skippedOf(plan).map(({ volume, backups }) => {
+    const names = backups.map(({ id, at }) => `${id} (${momentText(at)})`);
+    return `  volume ${volume}: ${someOf(names, 3)}`;
+  });
+  if (lines.length === 0) return [];
+  return [
+    'Warning: newer backups are skipped, because of --at or to keep volumes that are mounted together consistent:',
+    ...lines,
+    ...(plan.move.drillOf === undefined
+      ? ['Retention keeps them. To restore one later: skep volume restore VOLUME ID']
+      : []),
+  ];
+}
+
 function misfitText({ work, rule, oldHost }: Misfit, example: string): string {
   const way =
     oldHost === undefined ? '' : ` To let a new host take that place, add --map ${oldHost}=${example}`;
@@ -102,6 +125,7 @@ export function restoreLines(saved: Saved, plan: RestorePlan, example: string, n
     ...renderTable(columns, partsOf(saved, plan), { headers: true, wide: false }).map((line) => `  ${line}`),
     'Missing afterwards:',
     ...missingOf(saved, plan).map((text) => `  ${text}`),
+    ...skippedLines(plan),
     ...notes,
   ];
 }

@@ -5,8 +5,8 @@ import type { Backup, Repository } from '../../../../model/volume-backup.ts';
 /** The backups of `skep backup to`, or a file of `skep backup save`. */
 export type Source = { readonly target: string; readonly login: TargetLogin } | { readonly file: string };
 
-/** A backup by its id, or the newest one up to a time. */
-export type Moment = { readonly id: string } | { readonly until: number };
+/** A backup by its id, or the newest one up to a time. `isResumed`: an interrupted restore chose the id, not the user. */
+export type Moment = { readonly id: string; readonly isResumed?: boolean } | { readonly until: number };
 
 /** An LRP, or a schedule with an image of its own. */
 export interface SavedWork {
@@ -25,8 +25,10 @@ export interface SavedVolume {
   readonly home: string | undefined;
   /** `true`: its name ends with that of its home, because its LRP runs on every cell. */
   readonly isOfHost: boolean;
-  /** Where its data is, or why it is nowhere. */
-  readonly data: { readonly from: Repository; readonly backup: Backup } | { readonly lack: string };
+  /** Where its data is, or why it is nowhere. `skipped`: its newer backups, the newest first. */
+  readonly data:
+    | { readonly from: Repository; readonly backup: Backup; readonly skipped?: readonly Backup[] }
+    | { readonly lack: string };
 }
 
 export interface Saved {
