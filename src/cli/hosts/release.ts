@@ -42,7 +42,7 @@ export interface Release {
 const manifestSchema = z.object({
   version: z.string(),
   // Releases before this field had these.
-  linux: z.object({ node: z.string(), pty: z.string() }).default({ node: '24.24.0', pty: '1.1.0' }),
+  linux: z.object({ node: z.string(), pty: z.string() }).default({ node: '24.21.0', pty: '1.1.0' }),
 });
 
 function programOf(files: Files): Program {
