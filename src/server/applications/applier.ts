@@ -1,6 +1,6 @@
 /**
- * Carries out every apply in progress. It runs on the leader and decides from records alone, so the next leader continues
- * where this one died.
+ * Runs the deployments in progress. It runs on the leader and keeps all progress in the store, so a new leader resumes
+ * where the previous one stopped.
  */
 
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -24,12 +24,12 @@ import { nextSteps } from './steps.ts';
 import { settleCovers } from './volumes.ts';
 import { hasReturned } from './watched.ts';
 
-/** Time alone ends some steps. */
+/** Some steps finish after a delay, without any change that would wake the loop. */
 const tickMs = 500;
-/** The record has a text for each step, and must stay small. */
+/** Keeps the application record small: it stores a message for each step. */
 const textMax = 400;
 
-/** By the id of the apply. */
+/** A cache, keyed by deployment ID. */
 type Revisions = Map<string, Revision>;
 
 export const applier = leaderLoop({
@@ -49,19 +49,20 @@ export const applier = leaderLoop({
   },
 });
 
-/** One application that fails holds up no other. The error makes the loop try again. */
+/** A failing application does not block the others. Its error is rethrown so that the loop retries. */
 async function advanceAll(context: ApiContext, revisions: Revisions, call: Call): Promise<void> {
-  const going = [...context.replica.state.applications.values()].filter(({ value }) => isApplying(value));
+  const active = [...context.replica.state.applications.values()].filter(({ value }) => isApplying(value));
   for (const id of revisions.keys())
-    if (!going.some(({ value }) => value.apply.id === id)) revisions.delete(id);
+    if (!active.some(({ value }) => value.apply.id === id)) revisions.delete(id);
+
   const outcomes = await Promise.allSettled(
-    going.map(async (record) => {
+    active.map(async (record) => {
       const { apply, history } = record.value;
       const revision =
         revisions.get(apply.id) ??
         (await readRevision(context, record.value, history[0].number, call.signal));
       revisions.set(apply.id, revision);
-      // Nothing is written when another command has taken over.
+      // Reject our writes if another deployment has superseded this one.
       const guards = [{ key: record.key, revision: record.revision }];
       const requestId = context.replica.state.requests.of(
         'application',
@@ -74,6 +75,7 @@ async function advanceAll(context: ApiContext, revisions: Revisions, call: Call)
   for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
 }
 
+/** One pass over one deployment: starts the steps that are due, and records the progress. */
 async function advance(
   context: ApiContext,
   { value: application }: Versioned<Application>,
@@ -81,57 +83,82 @@ async function advance(
   call: Call,
 ): Promise<void> {
   const { replica, clock } = context;
-  const applying = (): Applying => ({ state: replica.state, application, revision, now: clock.now() });
-  const { steps, due, recalls } = nextSteps(applying());
+  const deployment = (): Applying => ({ state: replica.state, application, revision, now: clock.now() });
+  const { steps, due, recalls } = nextSteps(deployment());
+
+  // React to the steps that failed or finished since the last pass.
   for (const { rollout, cause } of recalls)
     await recallUpdate(context, rollout, `it depends on ${cause}, whose update has failed`, call);
-  for (const [place, step] of steps.entries()) {
-    const hasEnded = step.state === 'done' && application.apply.steps[place]?.state === 'going';
-    if (hasEnded && step.action === 'create')
-      steps[place] = await withDataWarning(context, application, step, call);
+  for (const [index, step] of steps.entries()) {
+    const justFinished = step.state === 'done' && application.apply.steps[index]?.state === 'going';
+    if (justFinished && step.action === 'create')
+      steps[index] = await withDataWarning(context, application, step, call);
   }
-  const refused = new Map<number, unknown>();
-  const later = steps.filter((step) => step.state === 'waiting' && !due.includes(step));
-  if (due.length > 0) {
-    await guardEarly(context, applying(), later, call);
-    await announceVolumes(context, applying(), later, call);
-  }
-  const { route: routes = [], service: services = [] } = Object.groupBy(due, ({ kind }) => kind);
-  for (const step of services) {
-    const place = steps.indexOf(step);
-    try {
-      steps[place] = await beginStep(context, applying(), step, call);
-    } catch (error) {
-      call.signal.throwIfAborted();
-      refused.set(place, error);
-    }
-  }
-  const failures = await changeRoutes(context, applying(), routes, call);
-  for (const step of routes) {
-    const { text: _refusal, ...rest } = step;
-    if (failures.has(step)) refused.set(steps.indexOf(step), failures.get(step));
-    else steps[steps.indexOf(step)] = { ...rest, state: 'done', since: clock.now() };
-  }
-  const mayFree = steps.some(({ state }) => state === 'going');
-  for (const [place, error] of refused)
-    steps[place] = afterRefusal(steps[place] as Step, error, mayFree, clock.now());
-  const short = (await applySchedules(context, application, revision, steps, call)).map((step) =>
-    step.text && step.text.length > textMax ? { ...step, text: `${step.text.slice(0, textMax - 1)}…` } : step,
-  );
-  const returned = short.filter((step) => hasReturned(applying(), step));
-  const next = afterSteps(afterReturns(application, returned), short, clock.now());
+
+  const started = await startDueSteps(context, deployment, steps, due, call);
+  const progress = (await applySchedules(context, application, revision, started, call)).map(truncateText);
+
+  const rolledBack = progress.filter((step) => hasReturned(deployment(), step));
+  const next = afterSteps(afterReturns(application, rolledBack), progress, clock.now());
+
   if (!isApplying(next)) {
-    await coverNewVolumes(context, next, revision, call);
-    await end(context, next, call);
-  } else if (JSON.stringify(next) !== JSON.stringify(application))
+    await configureVolumeBackups(context, next, revision, call);
+    await finishDeployment(context, next, call);
+  } else if (JSON.stringify(next) !== JSON.stringify(application)) {
     await write(context, call, [], () => ({
       puts: [put(applicationKey(next.name), next)],
       result: undefined,
     }));
+  }
 }
 
-/** The brain has created them meanwhile. One that refuses must not keep the apply open: the next plan names it. */
-async function coverNewVolumes(
+/** Returns all `steps`, with the new state of those that were `due`. */
+async function startDueSteps(
+  context: ApiContext,
+  deployment: () => Applying,
+  steps: readonly Step[],
+  due: readonly Step[],
+  call: Call,
+): Promise<Step[]> {
+  // Access rules and volumes of later steps must be in place before the first service starts.
+  if (due.length > 0) {
+    const later = steps.filter((step) => step.state === 'waiting' && !due.includes(step));
+    await guardEarly(context, deployment(), later, call);
+    await announceVolumes(context, deployment(), later, call);
+  }
+
+  const { route: routes = [], service: services = [] } = Object.groupBy(due, ({ kind }) => kind);
+  const started = new Map<Step, Step>();
+  const errors = new Map<Step, unknown>();
+  for (const step of services) {
+    try {
+      started.set(step, await beginStep(context, deployment(), step, call));
+    } catch (error) {
+      call.signal.throwIfAborted();
+      errors.set(step, error);
+    }
+  }
+
+  const routeErrors = await changeRoutes(context, deployment(), routes, call);
+  const now = context.clock.now();
+  for (const step of routes) {
+    const { text: _previousError, ...rest } = step;
+    if (routeErrors.has(step)) errors.set(step, routeErrors.get(step));
+    else started.set(step, { ...rest, state: 'done', since: now });
+  }
+
+  const updated = steps.map((step) => started.get(step) ?? step);
+  const mayFree = updated.some(({ state }) => state === 'going');
+  return updated.map((step) =>
+    errors.has(step) ? afterRefusal(step, errors.get(step), mayFree, now) : step,
+  );
+}
+
+const truncateText = (step: Step): Step =>
+  step.text && step.text.length > textMax ? { ...step, text: `${step.text.slice(0, textMax - 1)}…` } : step;
+
+/** Runs last, once the scheduler has created the volumes. A rejected setting shows up in the next plan. */
+async function configureVolumeBackups(
   context: ApiContext,
   { apply }: Application,
   revision: Revision,
@@ -143,7 +170,7 @@ async function coverNewVolumes(
   });
 }
 
-/** A `VOLUME` of the image has got no volume if no cell had the image when the plan was made. */
+/** The plan cannot add a volume for an image's `VOLUME` if no cell had pulled the image yet, so warn now. */
 async function withDataWarning(
   context: ApiContext,
   application: Application,
@@ -170,24 +197,27 @@ function afterRefusal(step: Step, error: unknown, mayFree: boolean, now: number)
   return { ...step, state, since, text: messageOf(error) };
 }
 
-/** Deletes the secrets that no kept revision names, and with `forget` everything. */
-async function end(context: ApiContext, application: Application, call: Call): Promise<void> {
+/** Records the outcome and deletes secrets that no retained revision uses. With `forget`, deletes the application. */
+async function finishDeployment(context: ApiContext, application: Application, call: Call): Promise<void> {
   const { name, apply, history } = application;
   const failure = failureOf(apply.steps);
   const forgets = apply.forget === true && failure === undefined;
+
   const oldest = forgets ? Infinity : Math.min(...history.map(({ number }) => number));
   const secrets: Application['secrets'] = [];
   for (const secret of application.secrets) {
-    if (secret.revision >= oldest || !(await isRemoved(context, secret, call))) secrets.push(secret);
+    if (secret.revision >= oldest || !(await removeUnusedSecret(context, secret, call))) secrets.push(secret);
   }
+
   const what = apply.kind === 'down' ? 'taking it down' : `revision ${history[0].number}`;
-  const well =
+  const success =
     apply.kind !== 'down'
       ? `${what} runs`
       : forgets
         ? 'it is down and forgotten; its volumes stay'
         : 'it is down';
-  const message = failure === undefined ? well : `${what} failed: ${failure}`;
+  const message = failure === undefined ? success : `${what} failed: ${failure}`;
+
   const key = applicationKey(name);
   // Older releases can read the record again without the waiver.
   const { noSnapshot: _used, ...ended } = apply;
@@ -201,8 +231,8 @@ async function end(context: ApiContext, application: Application, call: Call): P
   }));
 }
 
-/** False: another LRP still uses it. */
-async function isRemoved(
+/** Returns false if another LRP still uses the secret. */
+async function removeUnusedSecret(
   context: ApiContext,
   { kind, name }: Application['secrets'][number],
   call: Call,
