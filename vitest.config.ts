@@ -5,12 +5,13 @@ import { fileURLToPath } from 'node:url';
 import { defaultExclude, defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { filesOfThisRun } from './test/kit/test-files.ts';
+import { waitTimeoutMs } from './test/kit/wait.ts';
 
 // Much of the work of a process that a test starts is compiling: Node does it once for all of them.
 process.env['NODE_COMPILE_CACHE'] ??= fileURLToPath(new URL('node_modules/.cache/compile', import.meta.url));
 
-/** How long anything may take: it ends what hangs, and judges nothing. A busy machine is twenty times as slow. */
-const limitMs = 180_000;
+/** Longer than a wait, so that a wait that fails can report what it was waiting for. */
+const limitMs = Math.max(180_000, waitTimeoutMs + 60_000);
 
 const { elsewhere, skipped } = filesOfThisRun();
 const exclude = [...defaultExclude, ...elsewhere, ...skipped.map(({ path }) => path)];
@@ -28,7 +29,7 @@ function project(name: string, include: string[], { groupOrder, ...rest }: Extra
       setupFiles: ['test/kit/seed.ts'],
       testTimeout: limitMs,
       hookTimeout: limitMs,
-      expect: { poll: { timeout: limitMs / 3 } },
+      expect: { poll: { timeout: waitTimeoutMs } },
       // Node runs the sources itself, as in `bin/skep`. Through Vite they take a fifth more CPU time.
       experimental: { viteModuleRunner: false, nodeLoader: false },
       sequence: { groupOrder },

@@ -5,8 +5,9 @@
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually, testImage } from '../test/kit/e2e-cluster.ts';
+import { testImage } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
+import { eventually } from '../test/kit/wait.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere, rootOf } from './hosts/rig.ts';
 import type { BenchOptions, Measured, Measurements } from './report.ts';
 
@@ -43,7 +44,7 @@ async function fill(): Promise<void> {
   const features = ['--expose', '80', '--secret', 'word', '-v', 'data:/data', '--route', 'idle.test'];
   const size = ['-n', String(containers), '-m', '16', '--disk', '16', '--detach'];
   await cluster.insist(['run', 'idle', testImage, ...size, ...features, '--', 'httpd', '-f', '-h', '/www']);
-  await eventually(`${containers} containers run`, 180_000, async () => {
+  await eventually(`${containers} containers run`, async () => {
     await sleep(1_000);
     const { lrps } = await cluster.api().call('status', {}, { signal: AbortSignal.timeout(20_000) });
     if (lrps.instancesRunning < containers) throw new Error(`${lrps.instancesRunning} do`);

@@ -3,7 +3,8 @@
  * `docker ps`, in turns, with ten LRPs of one container each. Beside the time that the shell saw, the processor time of both,
  * which other work on the machine disturbs least.
  */
-import { e2eCluster, eventually, run, testImage } from '../test/kit/e2e-cluster.ts';
+import { e2eCluster, run, testImage } from '../test/kit/e2e-cluster.ts';
+import { eventually } from '../test/kit/wait.ts';
 import { buildBundle } from './bundle.ts';
 import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 
@@ -29,7 +30,7 @@ export async function measure({ quick }: BenchOptions): Promise<Measured> {
       const body = { guid: `bench-${index}`, image: testImage, memoryMb: 16, action, stopGraceMs: 0 };
       await cluster.client().call('desireLrp', { body }, call());
     }
-    await eventually('all run', 60_000, async () => {
+    await eventually('all run', async () => {
       const { lrps } = await cluster.client().call('status', {}, call());
       if (lrps.instancesRunning < 10) throw new Error(`${lrps.instancesRunning} do`);
     });

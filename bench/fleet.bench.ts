@@ -17,8 +17,8 @@ import { type Client, createClient } from '../src/client/client.ts';
 import { encode } from '../src/store/core/codec.ts';
 import { desiredKey } from '../src/store/core/keys.ts';
 import { etcdBbs } from '../src/store/etcd/etcd-bbs.ts';
-import { eventually } from '../test/kit/e2e-cluster.ts';
 import { freePorts } from '../test/kit/ports.ts';
+import { eventually } from '../test/kit/wait.ts';
 import { buildBundle } from './bundle.ts';
 import { type Fleet, startFleet } from './fleet/child.ts';
 import { metricsCost } from './fleet/metrics.ts';
@@ -45,7 +45,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   const fleet = startFleet(say);
   try {
     const client = createClient({ baseUrl: `http://${server.agent.api}`, dial: wsDial, clock: systemClock });
-    await eventually('somebody leads', 60_000, async () => {
+    await eventually('somebody leads', async () => {
       const { leader } = await client.call('status', {}, { signal: AbortSignal.timeout(5_000) });
       if (leader === undefined) throw new Error('nobody does');
     });

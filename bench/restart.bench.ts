@@ -5,7 +5,8 @@
  * makes the third crash wait.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type E2eCluster, e2eCluster, eventually } from '../test/kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster } from '../test/kit/e2e-cluster.ts';
+import { eventually } from '../test/kit/wait.ts';
 import { buildBundle } from './bundle.ts';
 import {
   containersNamed,
@@ -66,7 +67,7 @@ async function desire(cluster: E2eCluster, count: number): Promise<void> {
     const body = { ...sleeper, guid: lrpName(index) };
     await cluster.client().call('desireLrp', { body }, call());
   }
-  await eventually('all run', 60_000, async () => {
+  await eventually('all run', async () => {
     const { rows } = await cluster.client().call('listInstances', { query: {} }, call());
     if (rows.filter((row) => row.state === 'RUNNING').length < count) throw new Error('not yet');
   });

@@ -4,8 +4,8 @@
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { eventually } from '../test/kit/e2e-cluster.ts';
 import type { HostCluster } from '../test/kit/host-cluster.ts';
+import { eventually } from '../test/kit/wait.ts';
 import { rigHere } from './hosts/rig.ts';
 import { type BenchOptions, type Measurements, median } from './report.ts';
 
@@ -50,7 +50,7 @@ export async function compareProxies(
   await cluster.insist(['route', 'add', host, web.guid, '--https', 'off']);
   const ask = (name: keyof typeof ports) => turn(`http://${rig.addressOf(web.edge)}:${ports[name]}/`);
   await ask('haproxy');
-  await eventually('the route answers', 30_000, () => ask('skep'));
+  await eventually('the route answers', () => ask('skep'));
   // Without systemd, Skep's HAProxy inherits the priority of the agent. All must have the same.
   await rig.must(web.edge, 'for pid in $(pidof haproxy); do renice 0 -p $(ls /proc/$pid/task); done');
   const turns: Record<keyof typeof ports, Turn[]> = { skep: [], haproxy: [] };

@@ -3,10 +3,10 @@
  * up by hand. Both tunnels have the same driver and the same MTU, and they take turns of a second.
  */
 import { meshMtu } from '../src/model/mesh.ts';
-import { eventually } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
 import { spotsOf } from '../test/kit/services/spots.ts';
 import { idler } from '../test/kit/services/web-lrps.ts';
+import { eventually } from '../test/kit/wait.ts';
 import { programOnHosts, rigHere } from './hosts/rig.ts';
 import { type BenchOptions, type Measurements, median } from './report.ts';
 
@@ -48,7 +48,7 @@ export async function compareTunnels(
   await plainTunnel(hosts);
   await cluster.insist(['cell', 'cordon', near]);
   await cluster.api().call('desireLrp', { body: { guid: 'stream', expose: [{ port }], ...idler } }, limits());
-  const service = await eventually('the service is ready', 60_000, async () => {
+  const service = await eventually('the service is ready', async () => {
     const [row] = (await cluster.api().call('listServices', { query: {} }, limits())).rows;
     if (row?.instances[0]?.ready !== true) throw new Error('it is not');
     return row.address;
@@ -57,7 +57,7 @@ export async function compareTunnels(
     [{ host: far, in: 'stream' }, far].map((spot) => spots.start(spot, 'stream-talk', 'serve', String(port))),
   );
   for (const address of [service, plainAddress(1)])
-    await eventually(address, 60_000, () =>
+    await eventually(address, () =>
       rig.must(near, `echo p | busybox nc -w 2 ${address} ${port} | grep -q !`),
     );
   const turns: { mesh: number; plain: number }[] = [];

@@ -13,10 +13,11 @@ import { connect as connectPlain } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import { WebSocket } from 'ws';
-import { eventually, testImage } from '../test/kit/e2e-cluster.ts';
+import { testImage } from '../test/kit/e2e-cluster.ts';
 import { foundCluster, type HostCluster } from '../test/kit/host-cluster.ts';
 import { spotsOf } from '../test/kit/services/spots.ts';
 import { idler } from '../test/kit/services/web-lrps.ts';
+import { eventually } from '../test/kit/wait.ts';
 import { addressOf, programOnHosts, rigHere, rootOf } from './hosts/rig.ts';
 import type { BenchOptions, Measurements } from './report.ts';
 
@@ -64,12 +65,12 @@ async function measureUp(host: string, routes: number, say: BenchOptions['say'])
     worst ||= code ?? 1;
   }
   const upSeconds = (performance.now() - began) / 1_000;
-  const ca = await eventually('there is a CA', patienceMs, async () => {
+  const ca = await eventually('there is a CA', async () => {
     const { root } = await cluster.api().call('getHttpsSettings', {}, limits());
     if (root === undefined) throw new Error('there is none');
     return root;
   });
-  for (const name of names) await eventually(`${name} answers`, patienceMs, () => visit(host, name, ca));
+  for (const name of names) await eventually(`${name} answers`, () => visit(host, name, ca));
   const [after, seconds] = [await countersOf(host), (performance.now() - began) / 1_000];
   return {
     routes,
@@ -95,11 +96,11 @@ async function openChat(cluster: HostCluster, host: string): Promise<{ close(): 
   await cluster
     .api()
     .call('desireLrp', { body: { guid: 'chat', expose: [{ port: 80 }], ...idler } }, limits());
-  const server = await eventually('the container runs', 60_000, () =>
+  const server = await eventually('the container runs', () =>
     spotsOf(rigHere()).start({ host, in: 'chat' }, 'socket-echo', '80'),
   );
   await cluster.insist(['route', 'add', 'chat.test', 'chat', '--https', 'off']);
-  const socket = await eventually('the WebSocket opens', 60_000, async () => {
+  const socket = await eventually('the WebSocket opens', async () => {
     const opening = new WebSocket(`ws://${addressOf(host)}/`, { headers: { host: 'chat.test' } });
     await once(opening, 'open');
     return opening.on('error', () => undefined);
@@ -146,7 +147,7 @@ async function countersOf(host: string) {
       )
       .reduce((all, one) => all + Number(one), 0);
   // The master hangs up while it reloads, and an old worker may end at any time.
-  return await eventually('the counters are read', 60_000, async () => {
+  return await eventually('the counters are read', async () => {
     const found = await rigHere().must(host, 'cat /run/agent.pid; pidof etcd; pidof haproxy');
     const [agent = '', etcd = '', proxies = ''] = found.split('\n');
     const master = connectPlain(`${root}/var/lib/skep/proxy/master.sock`);

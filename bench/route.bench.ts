@@ -10,11 +10,11 @@
 import { messageOf } from '../src/base/core/errors.ts';
 import type { DesiredLrpInput } from '../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../src/model/ids.ts';
-import { eventually } from '../test/kit/e2e-cluster.ts';
 import { foundCluster, type HostCluster } from '../test/kit/host-cluster.ts';
 import { type Spots, spotsOf } from '../test/kit/services/spots.ts';
 import type { Way } from '../test/kit/services/stream-talk.ts';
 import { idler, webServer } from '../test/kit/services/web-lrps.ts';
+import { eventually } from '../test/kit/wait.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere } from './hosts/rig.ts';
 import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 import { compareProxies } from './route-http.ts';
@@ -82,7 +82,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
 }
 
 async function ready({ cluster }: Bench, guid: string, count: number) {
-  return eventually(`${count} instances of ${guid} are ready`, 60_000, async () => {
+  return eventually(`${count} instances of ${guid} are ready`, async () => {
     const query = { guid: guid as ProcessGuid };
     const { rows } = await cluster.api().call('listInstances', { query }, limits());
     const good = rows.filter(({ state, routable }) => state === 'RUNNING' && routable);

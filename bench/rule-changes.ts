@@ -16,8 +16,8 @@ import { linuxKernel } from '../src/router/kernel/linux-kernel.ts';
 import { keepServiceList } from '../src/router/list.ts';
 import type { Router } from '../src/router/ports.ts';
 import { startRouter } from '../src/router/router.ts';
-import { eventually } from '../test/kit/e2e-cluster.ts';
 import { listedInstance, listedService, RouterWorld } from '../test/kit/services/router-world.ts';
+import { eventually } from '../test/kit/wait.ts';
 
 const services = 5_000;
 const cells = 100;
@@ -87,7 +87,7 @@ function service(at: number, instances: number): ListedService {
 
 async function follow(router: Router, next: ServicesMessage): Promise<void> {
   router.take('server', next);
-  await eventually(`revision ${next.revision} is in force`, 120_000, async () => {
+  await eventually(`revision ${next.revision} is in force`, async () => {
     if (router.routing.revision !== next.revision) throw new Error(`${router.routing.revision} is`);
   });
 }

@@ -3,8 +3,9 @@
  * The cluster has ten LRPs and three servers, or one with --quick.
  * `ps_ms`: both share a connection that is open. `login_ms`: both log in.
  */
-import { eventually, testImage } from '../test/kit/e2e-cluster.ts';
+import { testImage } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
+import { eventually } from '../test/kit/wait.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rig, rigHere } from './hosts/rig.ts';
 import { sshBetween } from './hosts/ssh.ts';
 import { type BenchOptions, type Measured, median } from './report.ts';
@@ -46,7 +47,7 @@ async function setUp(skep: string, hosts: readonly string[]): Promise<void> {
     const body = { guid: `bench-${index}`, image: testImage, memoryMb: 16, action, stopGraceMs: 0 };
     await cluster.api().call('desireLrp', { body }, limits);
   }
-  await eventually('all run', 120_000, async () => {
+  await eventually('all run', async () => {
     const running = (await cluster.api().call('status', {}, limits)).lrps.instancesRunning;
     if (running < lrps) throw new Error(`${running} do`);
   });

@@ -7,8 +7,9 @@
  * container. `swarm_default_bridge` is a service without a network, whose containers find nobody by name.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually, testImage } from '../test/kit/e2e-cluster.ts';
+import { testImage } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
+import { eventually } from '../test/kit/wait.ts';
 import {
   containersNamed,
   type EngineEvents,
@@ -92,7 +93,7 @@ async function takeTurn(
   say(`${contender.who}: ${count} in ${seconds.toFixed(2)} s; CPU seconds: ${cpu()}`);
   // Nobody pays for what the one before has left.
   await contender.down();
-  await eventually('the containers are gone', 120_000, async () => {
+  await eventually('the containers are gone', async () => {
     await sleep(500);
     const left = await containersNamed(name);
     if (left.length > 0) throw new Error(`${left.length} are left`);

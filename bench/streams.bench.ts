@@ -14,9 +14,10 @@ import { writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { ensureTestImage, eventually, run, testImage } from '../test/kit/e2e-cluster.ts';
+import { ensureTestImage, run, testImage } from '../test/kit/e2e-cluster.ts';
 import { freePorts } from '../test/kit/ports.ts';
 import { type TlsCluster, tlsCluster } from '../test/kit/tls-cluster.ts';
+import { eventually } from '../test/kit/wait.ts';
 import { buildBundle } from './bundle.ts';
 import { makeSshKeys, runSshd } from './hosts/ssh.ts';
 import { type BenchOptions, type Measured, median } from './report.ts';
@@ -116,7 +117,7 @@ async function startSkep(
   await must(`${plain} user add bench --role operator --console --file ${user} --server ${folder}/a/s.sock`);
   await must(`${plain} ctx add --name bench ${user}`);
   const serve = `nc -ll -p ${sinkPort} -e sh -c "dd of=/dev/null bs=1M iflag=fullblock 2>&1" & nc -ll -p ${sourcePort} -e sh -c "read mb; dd if=/dev/zero bs=1M count=\\$mb 2>/dev/null"`;
-  await eventually('the cell has joined', 60_000, () => must(skep('cell show b')));
+  await eventually('the cell has joined', () => must(skep('cell show b')));
   await must(
     `${plain} --context bench run box ${testImage} -m 256 --constraint node.hostname==b -- sh -c '${serve}'`,
   );
@@ -137,7 +138,7 @@ async function startSsh(folder: string, address: string): Promise<{ sshd: ChildP
   await must(makeSshKeys(folder));
   const sshd = spawn('sh', ['-c', runSshd(folder, `127.0.0.1:${port}`)], { stdio: 'ignore' });
   const ssh = `ssh -F ${folder}/config -p ${port} 127.0.0.1`;
-  await eventually('sshd answers', 20_000, () => must(`${ssh} true`));
+  await eventually('sshd answers', () => must(`${ssh} true`));
   return {
     sshd,
     ssh: {
@@ -219,7 +220,7 @@ async function timeUntilEnd(ended: Promise<unknown[]>): Promise<number> {
 
 /** Returns how many milliseconds the bytes took. Throws when some are missing. */
 async function through(port: number, mb: number, isIn: boolean): Promise<number> {
-  const socket = await eventually('the port is forwarded', 30_000, async () => {
+  const socket = await eventually('the port is forwarded', async () => {
     const tried = connect({ host: '127.0.0.1', port, allowHalfOpen: true });
     await once(tried, 'connect');
     return tried;

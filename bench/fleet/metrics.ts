@@ -8,7 +8,7 @@ import type { ViewQuery } from '../../src/api/views/view-shapes.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import type { Client } from '../../src/client/client.ts';
 import { defaults } from '../../src/model/defaults.ts';
-import { eventually } from '../../test/kit/e2e-cluster.ts';
+import { within } from '../../test/kit/wait.ts';
 import { fullUnits } from '../mix.ts';
 import { type BenchOptions, type Measurements, median } from '../report.ts';
 import type { Fleet } from './child.ts';
@@ -62,7 +62,7 @@ export async function metricsCost(measuring: Measuring): Promise<Measurements> {
 
 /** After a change, the server works out for minutes which losses the cluster would survive. That must not count. */
 async function untilQuiet(client: Client, changedAt: number): Promise<void> {
-  await eventually('the server comes to rest', quietDeadlineMs, async () => {
+  await within(quietDeadlineMs, 'the server comes to rest', async () => {
     await pause(settleMs);
     const { survives } = await client.call('status', {}, { signal: AbortSignal.timeout(60_000) });
     if ((survives?.revision ?? 0) < changedAt)

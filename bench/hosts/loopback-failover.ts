@@ -9,7 +9,8 @@ import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import { etcdBbs } from '../../src/store/etcd/etcd-bbs.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../test/kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../test/kit/e2e-cluster.ts';
+import { eventually } from '../../test/kit/wait.ts';
 import { type BenchOptions, type Measured, median } from '../report.ts';
 
 export async function measureOnLoopback({ quick, say }: BenchOptions): Promise<Measured> {
@@ -77,7 +78,7 @@ async function desire(cluster: E2eCluster, agent: LocalAgent, guid: string): Pro
     memoryMb: 16,
     action: { kind: 'run' as const, args: ['sleep', '100000'] },
   };
-  await eventually('the new LRP is acknowledged', 60_000, async () => {
+  await eventually('the new LRP is acknowledged', async () => {
     try {
       await cluster.client(agent).call('desireLrp', { body }, call(1_000));
     } catch (error) {
@@ -94,7 +95,7 @@ async function leaderFirst(cluster: E2eCluster): Promise<[LocalAgent, ...LocalAg
 }
 
 async function untilWhole(cluster: E2eCluster): Promise<void> {
-  await eventually('all servers vote and all cells are present', 60_000, async () => {
+  await eventually('all servers vote and all cells are present', async () => {
     for (const agent of cluster.agents) {
       const status = await cluster.client(agent).call('status', {}, call(2_000));
       const voters = status.servers.filter(

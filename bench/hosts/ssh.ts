@@ -1,6 +1,6 @@
 /** A real sshd for the peers of benchmarks, with keys of its own and the default ciphers. */
-import { eventually } from '../../test/kit/e2e-cluster.ts';
 import type { Rig } from '../../test/kit/rig.ts';
+import { eventually } from '../../test/kit/wait.ts';
 
 /** A shell command. It writes the keys into the folder, and a `config` with which the client trusts only them. */
 export const makeSshKeys = (folder: string): string => `mkdir -p ${folder} && cd ${folder} &&
@@ -21,6 +21,6 @@ export async function sshBetween(rig: Rig, from: string, to: readonly string[]):
   for (const host of to) {
     await rig.must(host, `mkdir -p ${folder} && echo ${keys} | base64 -d | tar -C ${folder} -xz`);
     await rig.run(['spawn', host, 'sshd', 'sh', '-c', runSshd(folder, rig.addressOf(host))]);
-    await eventually(`the sshd of ${host} answers`, 60_000, () => rig.must(from, `ssh ${host} true`));
+    await eventually(`the sshd of ${host} answers`, () => rig.must(from, `ssh ${host} true`));
   }
 }

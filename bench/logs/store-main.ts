@@ -10,7 +10,7 @@ import { hiderOf } from '../../src/agent/secrets/core/hide-secrets.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { paceCollections } from '../../src/base/node/own-process.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
-import { eventually } from '../../test/kit/e2e-cluster.ts';
+import { eventually } from '../../test/kit/wait.ts';
 
 const [folder = ''] = process.argv.slice(2);
 const hide = hiderOf([{ kind: 'secret', name: 'db', text: 'not-in-any-line' }]);
@@ -46,7 +46,7 @@ const store = new CellLogs({
 });
 try {
   store.observe(running);
-  const all = await eventually('all lines are stored', 120_000, async () => {
+  const all = await eventually('all lines are stored', async () => {
     const found = await store.list();
     if (found.filter(({ isEnded }) => isEnded).length < running.length) throw new Error('some logs are open');
     await store.flush(found.map(({ key }) => key));

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { eventually } from '../../test/kit/e2e-cluster.ts';
+import { eventually } from '../../test/kit/wait.ts';
 
 export interface Stored {
   readonly cpuMs: number;
@@ -56,7 +56,7 @@ export async function storeInJournald(folder: string, logs: readonly string[][])
   let usedMs: number;
   try {
     const input = join(run, sockets, 'stdout');
-    await eventually('journald listens', 20_000, () => send(input, 'start', []));
+    await eventually('journald listens', () => send(input, 'start', []));
     const before = cpuMs();
     await Promise.all(logs.map((lines) => send(input, 'web', lines)));
     usedMs = cpuMs() - before;

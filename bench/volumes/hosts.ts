@@ -1,8 +1,8 @@
 /** The cluster of `bench volume`: one server, and two more cells whose volumes lie on XFS and on ext4. */
 import type { Volume } from '../../src/model/volume.ts';
-import { eventually } from '../../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../../test/kit/host-cluster.ts';
 import type { Rig } from '../../test/kit/rig.ts';
+import { within } from '../../test/kit/wait.ts';
 import { programOnHosts, rigHere } from '../hosts/rig.ts';
 import { sshBetween } from '../hosts/ssh.ts';
 import type { Measurements } from '../report.ts';
@@ -17,7 +17,7 @@ truncate -s 30G /var/lib/volumes.img && mkfs.xfs -q /var/lib/volumes.img && mkdi
 mount -o loop /var/lib/volumes.img ${volumeFolder} && losetup --direct-io=on $(findmnt -no SOURCE ${volumeFolder})`;
 
 export const until = (rig: Rig, host: string, command: string): Promise<string> =>
-  eventually(`${host}: ${command}`, longMs, () => rig.must(host, `sleep 0.5; ${command}`));
+  within(longMs, `${host}: ${command}`, () => rig.must(host, `sleep 0.5; ${command}`));
 
 export type VolumeHosts = Awaited<ReturnType<typeof volumeHosts>>;
 

@@ -1,10 +1,11 @@
 /** Commands that change the network end with 0 only when the hosts, which the test plays, have put the change in force. */
 
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../test/kit/api-server.ts';
 import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../test/kit/builders.ts';
 import { runningPut } from '../../test/kit/cli/cli-fixture.ts';
 import { runCli } from '../../test/kit/cli/cli-run.ts';
+import { until } from '../../test/kit/wait.ts';
 import { edgeLacks } from '../api/status/in-force.ts';
 import type { Clock } from '../base/clock.ts';
 import { systemClock } from '../base/node/system-clock.ts';
@@ -114,7 +115,7 @@ test('a closed route fails its own command, and no other', async () => {
 test('skep up fails when a route of the application is closed', async () => {
   const file = 'services: { web: { image: "web:1", expose: [80], x-skep: { routes: [":5432"] } } }';
   const up = skep('up -f - shop --yes', file);
-  const stored = await vi.waitUntil(() => api.replica.state.applications.get('shop')?.value, 60_000);
+  const stored = await until(() => api.replica.state.applications.get('shop')?.value);
   // The test plays the leader, which makes the route and ends the apply.
   await skep('route add :5432 web');
   report = () => ({ ...well, gaps: [{ port: 5_432, reason: 'port 5432 belongs to postgres' }] });
@@ -132,7 +133,7 @@ test.each([
   const routes = `[{ name: ${name}, allowFrom: [10.9.9.9] }]`;
   const file = `services: { web: { image: "web:1", expose: [80], x-skep: { routes: ${routes} } } }`;
   const up = skep('up -f - shop --yes', file);
-  const stored = await vi.waitUntil(() => api.replica.state.applications.get('shop')?.value, 60_000);
+  const stored = await until(() => api.replica.state.applications.get('shop')?.value);
   await skep(`route add ${name} web --allow-from 10.9.9.9`);
   const apply = { ...stored.apply, steps: [], endedAt: stored.apply.at };
   await api.seed({ puts: [put(applicationKey('shop'), { ...stored, apply })] });

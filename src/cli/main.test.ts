@@ -1,7 +1,8 @@
 /** The CLI as a whole, in this process: usage, what is listed, and the cluster. */
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildTask } from '../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../test/kit/cli/cli-fixture.ts';
+import { eventually } from '../../test/kit/wait.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../model/ids.ts';
 import { encode } from '../store/core/codec.ts';
 import { actualKey, desiredKey, presenceKey, taskKey } from '../store/core/keys.ts';
@@ -9,7 +10,6 @@ import { withSize } from './main.ts';
 
 const fixture = cliFixture();
 const { start, skep, seedLrp } = fixture;
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 describe('usage', () => {
   test.each([
@@ -153,9 +153,9 @@ describe('ps', () => {
   test('-w prints what changes until Ctrl-C', async () => {
     await seedLrp('web', 1);
     const run = start(['ps', '-w', 'web', '--no-headers']);
-    await until(() => expect(run.out.text).toMatch(/web\/0 +running/));
+    await eventually(() => expect(run.out.text).toMatch(/web\/0 +running/));
     await fixture.api.seed({ puts: [runningPut('web', 0, { routable: false })] });
-    await until(() => expect(run.out.text).toMatch(/web\/0 +not ready/));
+    await eventually(() => expect(run.out.text).toMatch(/web\/0 +not ready/));
     run.signal('SIGINT');
     expect(await run.code).toBe(130);
   });
@@ -185,14 +185,11 @@ describe('the cluster', () => {
   test('events -f goes on until Ctrl-C', async () => {
     await seedLrp('web', 1);
     const run = start(['events', '-f', '-o', 'jsonl']);
-    await until(() => expect(fixture.api.replica.state.events.size).toBe(0));
-    await vi.waitFor(
-      async () => {
-        await skep(['scale', 'web', '2', '-d']);
-        expect(run.out.text).toMatch(/"lrp.changed"/);
-      },
-      { timeout: 60_000, interval: 100 },
-    );
+    await eventually(() => expect(fixture.api.replica.state.events.size).toBe(0));
+    await eventually(async () => {
+      await skep(['scale', 'web', '2', '-d']);
+      expect(run.out.text).toMatch(/"lrp.changed"/);
+    });
     run.signal('SIGTERM');
     expect(await run.code).toBe(143);
   });

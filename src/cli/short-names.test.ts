@@ -1,9 +1,10 @@
 /** What a user of Compose types every day, in the directory of an application. No leader runs, so nothing waits. */
-import { beforeEach, expect, test, vi } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { knowingCell } from '../../test/kit/applications/application-world.ts';
 import { buildCell, buildDesired, buildTask } from '../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../test/kit/cli/cli-fixture.ts';
 import { inDirectory } from '../../test/kit/cli/in-directory.ts';
+import { eventually } from '../../test/kit/wait.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import { sidecarsSchema } from '../model/sidecar.ts';
 import { encode } from '../store/core/codec.ts';
@@ -43,7 +44,7 @@ beforeEach(async () => {
 
 async function execRequest(line: string, terminal = false) {
   const run = fixture.start(line.split(' '), { terminal, env: { FROM_SHELL: 'x=y' } });
-  await vi.waitFor(() => expect(fixture.api.opened, run.err.text).toHaveLength(1), { timeout: 20_000 });
+  await eventually(() => expect(fixture.api.opened, run.err.text).toHaveLength(1));
   const { request, cell } = fixture.api.opened.pop()!;
   cell.close(1011, 'over');
   await run.code;
@@ -225,7 +226,7 @@ test('restart without a name begins one for each service, and --stop ends them',
   const run = fixture.start(['restart']);
   const open = () =>
     [...fixture.api.replica.state.rollouts.values()].filter(({ value }) => value.ended === undefined);
-  await vi.waitFor(() => expect(open(), run.err.text).toHaveLength(2), { timeout: 20_000 });
+  await eventually(() => expect(open(), run.err.text).toHaveLength(2));
   run.signal('SIGINT');
   await run.code;
   expect((await skep('restart --stop')).err).toMatch(/shop_db has stopped.*shop_web has stopped/s);
@@ -233,16 +234,12 @@ test('restart without a name begins one for each service, and --stop ends them',
 
 test.each(['logs', 'logs shop', 'logs .'])('skep %s reads the whole application', async (line) => {
   const run = fixture.start(line.split(' '));
-  await vi.waitFor(
-    () => {
-      // A name may also be that of a removed LRP, so the command first searches the stored logs.
-      for (const { request, cell } of fixture.api.opened)
-        if (request.kind !== 'logs') cell.close(1011, 'none');
-      const logs = fixture.api.opened.filter(({ request }) => request.kind === 'logs');
-      expect(logs, run.err.text).toHaveLength(3);
-    },
-    { timeout: 20_000 },
-  );
+  await eventually(() => {
+    // A name may also be that of a removed LRP, so the command first searches the stored logs.
+    for (const { request, cell } of fixture.api.opened) if (request.kind !== 'logs') cell.close(1011, 'none');
+    const logs = fixture.api.opened.filter(({ request }) => request.kind === 'logs');
+    expect(logs, run.err.text).toHaveLength(3);
+  });
   for (const { cell } of fixture.api.opened) cell.close(1011, 'over');
   await run.code;
   expect(run.err.text).not.toContain('alone');

@@ -1,7 +1,8 @@
 /** `skep exec`, `attach` and `logs`, in this process, with cells in the test's hands. */
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { buildActual, buildDesired, buildTask } from '../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../test/kit/cli/cli-fixture.ts';
+import { eventually } from '../../test/kit/wait.ts';
 import { channels, packFrame } from '../api/cells/stream-frames.ts';
 import type { Socket } from '../base/socket.ts';
 import type { ProcessGuid } from '../model/ids.ts';
@@ -10,7 +11,6 @@ import { actualKey } from '../store/core/keys.ts';
 
 const fixture = cliFixture();
 const { start, skep, seedLrp } = fixture;
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 describe('streams', () => {
   const control = (payload: object): Uint8Array => packFrame('control', Buffer.from(JSON.stringify(payload)));
@@ -20,7 +20,7 @@ describe('streams', () => {
     text('stdout', JSON.stringify({ at, text: line }));
 
   async function opened(count: number): Promise<Socket[]> {
-    await until(() => expect(fixture.api.opened.length).toBeGreaterThanOrEqual(count));
+    await eventually(() => expect(fixture.api.opened.length).toBeGreaterThanOrEqual(count));
     return fixture.api.opened.map(({ cell }) => cell);
   }
 
@@ -50,7 +50,7 @@ describe('streams', () => {
     await cell!.send(control({ kind: 'opened' }));
     run.stdin.type('hello\n');
     run.stdin.type(undefined);
-    await until(() => expect(frames.map((f) => f.channel)).toEqual([channels.stdin, channels.control]));
+    await eventually(() => expect(frames.map((f) => f.channel)).toEqual([channels.stdin, channels.control]));
     expect(frames.map((f) => f.text)).toEqual(['hello\n', '{"kind":"endInput"}']);
     await cell!.send(text('stdout', 'out'));
     await cell!.send(text('stderr', 'err'));
@@ -126,9 +126,11 @@ describe('streams', () => {
       size: { columns: 120, rows: 40 },
     });
     const frames = received(cell!);
-    await until(() => expect(run.stdin.rawModes).toEqual([true]));
+    await eventually(() => expect(run.stdin.rawModes).toEqual([true]));
     run.signal('SIGWINCH');
-    await until(() => expect(frames.at(-1)?.text).toBe('{"kind":"resize","size":{"columns":120,"rows":40}}'));
+    await eventually(() =>
+      expect(frames.at(-1)?.text).toBe('{"kind":"resize","size":{"columns":120,"rows":40}}'),
+    );
     cell!.close(1011, 'gone');
     expect(await run.code).toBe(255);
     expect(run.err.text).toMatch(/the connection to web\/0 was lost/);
@@ -141,9 +143,9 @@ describe('streams', () => {
     const [cell] = await opened(1);
     const frames = received(cell!);
     await cell!.send(text('stdout', 'x'));
-    await until(() => expect(run.out.text).toBe('x'));
+    await eventually(() => expect(run.out.text).toBe('x'));
     run.signal('SIGINT');
-    await until(() => expect(frames.at(-1)?.text).toBe('{"kind":"signal","name":"SIGINT"}'));
+    await eventually(() => expect(frames.at(-1)?.text).toBe('{"kind":"signal","name":"SIGINT"}'));
     await cell!.send(control({ kind: 'exit', code: 130 }));
     expect(await run.code).toBe(130);
   });
@@ -153,7 +155,7 @@ describe('streams', () => {
     const run = start(['exec', 'web', '--', 'sleep', '9']);
     const [cell] = await opened(1);
     await cell!.send(text('stdout', 'x'));
-    await until(() => expect(run.out.text).toBe('x'));
+    await eventually(() => expect(run.out.text).toBe('x'));
     for (let i = 0; i < 3; i++) run.signal('SIGINT');
     expect(await run.code).toBe(130);
   });
@@ -183,7 +185,7 @@ describe('streams', () => {
     expect(fixture.api.opened[0]?.request).toMatchObject({ kind: 'exec', args: ['sh', '-c', script] });
     const frames = received(cell!);
     run.stdin.type('typed');
-    await until(() => expect(frames[0]?.text).toBe('typed'));
+    await eventually(() => expect(frames[0]?.text).toBe('typed'));
     await cell!.send(control({ kind: 'exit', code: 4 }));
     expect(await run.code).toBe(4);
   });
@@ -210,7 +212,7 @@ describe('streams', () => {
     const run = start(['attach', '-i', 'web/0']);
     const [cell] = await opened(1);
     await cell!.send(text('stdout', 'tick\n'));
-    await until(() => expect(run.out.text).toBe('tick\n'));
+    await eventually(() => expect(run.out.text).toBe('tick\n'));
     run.stdin.type('\u001d\n');
     expect(await run.code).toBe(0);
   });
@@ -260,20 +262,20 @@ describe('streams', () => {
     const [cell] = await opened(1);
     await cell!.send(control({ kind: 'opened' }));
     await cell!.send(logLine(1, 'before'));
-    await until(() => expect(run.out.text).toBe('before\n'));
+    await eventually(() => expect(run.out.text).toBe('before\n'));
     await fixture.api.seed({
       puts: [
         runningPut('web', 0, { instanceGuid: 'next', crashReason: 'Exited with status 137 (out of memory)' }),
       ],
     });
     // The record comes by another way than the end of the log: what it says is known once the next one has joined.
-    await until(() => expect(run.err.text).toMatch(/-- new instance: web\/0 on c-1 --/));
+    await eventually(() => expect(run.err.text).toMatch(/-- new instance: web\/0 on c-1 --/));
     await cell!.send(control({ kind: 'exit', code: 137 }));
-    await until(() => expect(run.err.text).toMatch(/-- web\/0 exit 137 \(out of memory\) on c-1 --/));
+    await eventually(() => expect(run.err.text).toMatch(/-- web\/0 exit 137 \(out of memory\) on c-1 --/));
     const [, next] = await opened(2);
     await next!.send(control({ kind: 'opened' }));
     await next!.send(logLine(2, 'after'));
-    await until(() => expect(run.out.text).toBe('before\nafter\n'));
+    await eventually(() => expect(run.out.text).toBe('before\nafter\n'));
     run.signal('SIGINT');
     expect(await run.code).toBe(130);
   });
@@ -284,13 +286,13 @@ describe('streams', () => {
     const [cell] = await opened(1);
     await cell!.send(logLine(1_000, 'a'));
     await cell!.send(logLine(2_000, 'b'));
-    await until(() => expect(run.out.text.split('\n')).toHaveLength(3));
+    await eventually(() => expect(run.out.text.split('\n')).toHaveLength(3));
     cell!.close(1011, 'lost');
     const [, again] = await opened(2);
     expect(fixture.api.opened[1]?.request).toMatchObject({ since: 2_000 });
     await again!.send(logLine(2_000, 'b'));
     await again!.send(logLine(2_000, 'c'));
-    await until(() => expect(run.out.text.split('\n')).toHaveLength(4));
+    await eventually(() => expect(run.out.text.split('\n')).toHaveLength(4));
     expect(
       run.out.text
         .split('\n')

@@ -1,8 +1,9 @@
 /** Of several servers: those that refuse, and those that take a connection and hang, are passed over. */
 import { createServer, type Server, type Socket } from 'node:net';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../test/kit/api-server.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
+import { eventually } from '../../test/kit/wait.ts';
 import { wsDial } from '../base/node/ws-socket.ts';
 import { type Client, createClient } from './client.ts';
 
@@ -31,8 +32,7 @@ const hungAddress = (): string => {
   return typeof address === 'object' && address !== null ? `127.0.0.1:${address.port}` : '';
 };
 const clientOf = (...servers: string[]): Client => createClient({ servers, dial: wsDial, clock });
-const connections = (count: number): Promise<void> =>
-  vi.waitFor(() => expect(held).toHaveLength(count), { timeout: 60_000, interval: 5 });
+const connections = (count: number): Promise<void> => eventually(() => expect(held).toHaveLength(count));
 
 test('one that hangs is passed over after two seconds, and not asked by the next call', async () => {
   const client = clientOf(hungAddress(), good.tcpClient.address);

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { silentLog } from '../base/log.ts';
 import { etcdTurnKey } from '../store/core/keys.ts';
-import { memoryBbs } from '../store/memory/memory-bbs.ts';
 import { inTurn } from './etcd-turn.ts';
 
 const { signal } = new AbortController();

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../test/kit/builders.ts';
 import { socketPair } from '../../test/kit/socket-pair.ts';
+import { memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { stateReplica } from '../../test/kit/store/state-replica.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
 import { Links } from '../agent/links/links.ts';
@@ -11,7 +12,6 @@ import { serviceAddresses } from '../model/cell.ts';
 import type { CellId, ProcessGuid } from '../model/ids.ts';
 import { createDispatcher } from '../server/dispatcher/dispatcher.ts';
 import { actualKey, desiredKey, serviceKey } from '../store/core/keys.ts';
-import { memoryBbs } from '../store/memory/memory-bbs.ts';
 import type { KnownServices, ListChange } from './core/list.ts';
 import { keepServiceList } from './list.ts';
 import { type AskHost, watchNeighbours } from './watch.ts';

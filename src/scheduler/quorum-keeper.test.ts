@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { buildCell } from '../../test/kit/builders.ts';
 import { type FakeMembers, fakeMembers } from '../../test/kit/store/fake-members.ts';
+import { type MemoryBbs, memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { seededRng } from '../base/core/rng.ts';
@@ -10,7 +11,6 @@ import { emptyQuorum } from '../model/quorum.ts';
 import { encode, encodeAt, type RecordValue } from '../store/core/codec.ts';
 import { leaderKey, presenceKey, quorumKey, revokedKey, serverKey, settingsKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
-import { type MemoryBbs, memoryBbs } from '../store/memory/memory-bbs.ts';
 import type { Replica } from '../store/replica.ts';
 import { keepQuorum, type ServerCertificates } from './quorum-keeper.ts';
 

@@ -1,6 +1,7 @@
 /** The watch over survivable losses: follows the state, and no more often than it may. */
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, clusterRecords } from '../../test/kit/builders.ts';
+import { memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { seededRng } from '../base/core/rng.ts';
 import { silentLog } from '../base/log.ts';
@@ -8,7 +9,6 @@ import { defaults } from '../model/defaults.ts';
 import type { CellId } from '../model/ids.ts';
 import { presenceKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
-import { memoryBbs } from '../store/memory/memory-bbs.ts';
 import { createSurvivalWatch } from './survival-watch.ts';
 
 test('tells what holds now, again when a cell goes, and ends with its signal', async () => {

@@ -1,12 +1,12 @@
 import { expect, test, vi } from 'vitest';
 import { buildState } from '../../test/kit/builders.ts';
+import { memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { seededRng } from '../base/core/rng.ts';
 import type { ClusterEvent } from '../model/event.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import { encode } from '../store/core/codec.ts';
 import { eventPrefix, leaderKey, restoredKey, strayEndKey, strayPrefix } from '../store/core/keys.ts';
-import { memoryBbs } from '../store/memory/memory-bbs.ts';
 import { TermWriter } from './term-writer.ts';
 
 const { signal } = new AbortController();

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { type MemoryBbs, memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
 import { seededRng } from '../base/core/rng.ts';
 import { silentLog } from '../base/log.ts';
@@ -7,7 +8,6 @@ import type { Bbs } from '../store/bbs.ts';
 import { StoreFailure } from '../store/core/failure.ts';
 import { serverKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
-import { type MemoryBbs, memoryBbs } from '../store/memory/memory-bbs.ts';
 import type { ApiContext } from './context.ts';
 import { put, putEvent, write } from './write.ts';
 

@@ -1,12 +1,12 @@
 /** When a replica says that it is current: on a virtual clock, over a store whose reads and watch fail apart. */
 import { afterEach, expect, test } from 'vitest';
+import { type MemoryBbs, memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import type { Clock } from '../base/clock.ts';
 import { silentLog } from '../base/log.ts';
 import type { Bbs, BbsObserver } from './bbs.ts';
 import { markKey } from './core/keys.ts';
 import { createReplica } from './follow-replica.ts';
-import { type MemoryBbs, memoryBbs } from './memory/memory-bbs.ts';
 
 const end = new Set<AbortController>();
 afterEach(() => {

@@ -1,11 +1,11 @@
 import { afterEach, expect, test } from 'vitest';
+import { type MemoryBbs, memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
 import type { Log } from '../base/log.ts';
 import { silentLog } from '../base/log.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import type { Touched } from './core/state.ts';
 import { createReplica } from './follow-replica.ts';
-import { type MemoryBbs, memoryBbs } from './memory/memory-bbs.ts';
 import type { Replica } from './replica.ts';
 
 const forever = new AbortController().signal;

@@ -4,7 +4,7 @@
  */
 import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { cellLinkPath, cellProtocolVersion } from '../../src/api/cells/cell-protocol.ts';
 import type { WatchMessage } from '../../src/api/endpoints.ts';
 import type { Log, LogFields } from '../../src/base/log.ts';
@@ -12,6 +12,7 @@ import { wsDial } from '../../src/base/node/ws-socket.ts';
 import type { Role } from '../../src/model/identity.ts';
 import { type RawAnswer, rawHttp } from '../kit/raw-http.ts';
 import { type Holder, holderOf, startTlsServer, type TlsServer, testCaSet } from '../kit/tls-server.ts';
+import { eventually } from '../kit/wait.ts';
 
 const { signal } = new AbortController();
 const limits = { signal };
@@ -266,6 +267,6 @@ test.each([
   await socket.send('x'.repeat(size)).catch(() => undefined);
   expect((await socket.closed).code).toBe(1009);
   // This end hears of it a moment later.
-  await vi.waitFor(() => expectTold('InvalidRequest', /payload/i), 60_000);
+  await eventually(() => expectTold('InvalidRequest', /payload/i));
   await expectUndisturbed();
 });

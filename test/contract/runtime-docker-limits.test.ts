@@ -1,7 +1,7 @@
 /** What a real container is really given: limits, rights, ports, environment; and images from a registry. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import type { Runtime } from '../../src/agent/runtime.ts';
 import { silentLog } from '../../src/base/log.ts';
@@ -17,8 +17,8 @@ import {
 } from '../kit/cells/docker.ts';
 import { type Registry, startRegistry } from '../kit/images/registry.ts';
 import { because } from '../kit/skips.ts';
+import { eventually } from '../kit/wait.ts';
 
-const waiting = { timeout: 60_000, interval: 20 };
 const { signal } = new AbortController();
 const runtime: Runtime = dockerRuntime({ clock: systemClock, log: silentLog });
 let containers: Containers;
@@ -56,7 +56,7 @@ test('a container that somebody pauses says so, and its cell hears of it', async
   await docker('pause', id);
   expect(await runtime.inspect(id, { signal })).toMatchObject({ state: 'running', isPaused: true });
   await docker('unpause', id);
-  await vi.waitFor(() => expect(heard).toEqual(['paused', 'resumed']), waiting);
+  await eventually(() => expect(heard).toEqual(['paused', 'resumed']));
   expect(await runtime.inspect(id, { signal })).not.toHaveProperty('isPaused');
   stop.abort();
   await following;
@@ -201,10 +201,10 @@ describe('ports', () => {
     const hostPort = await freePort();
     const ports = [{ containerPort: 8080, hostPort }];
     const id = await containers.run(['httpd', '-f', '-p', '8080', '-h', '/www'], { ports });
-    await vi.waitFor(async () => {
+    await eventually(async () => {
       const answer = await fetch(`http://127.0.0.1:${hostPort}/`);
       expect(await answer.text()).toContain('It works.');
-    }, waiting);
+    });
     const container = await runtime.inspect(id, { signal });
     expect(container?.ports).toEqual(ports);
     expect(container?.ipAddress).toMatch(/^\d+\.\d+\.\d+\.\d+$/);

@@ -14,6 +14,7 @@ import { imageOf, oldLayout, tarOf } from '../kit/images/image-files.ts';
 import { startRegistry } from '../kit/images/registry.ts';
 import { because } from '../kit/skips.ts';
 import { virtualClock } from '../kit/virtual-clock.ts';
+import { eventually } from '../kit/wait.ts';
 import { imageEngineContract } from './images/image-engine.contract.ts';
 
 const { signal } = new AbortController();
@@ -69,7 +70,7 @@ test('a pull that stalls ends', async () => {
   dockerRuntime({ ...tools, clock })
     .ensureImage(image, { signal: stop.signal, onProgress: (progress) => void ({ layers } = progress) })
     .catch((error: unknown) => void (failure = error));
-  await vi.waitFor(() => expect(layers).toBeGreaterThan(0), 60_000);
+  await eventually(() => expect(layers).toBeGreaterThan(0));
   // An engine that repeats itself does so several times in each of these steps.
   for (let step = 0; step < 60 && failure === undefined; step++) {
     await systemClock.sleep(400, signal);

@@ -1,15 +1,15 @@
 /** What a real container writes, reads and is asked: logs, exec and attach through the Docker adapter. */
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import type { ExecOptions, LogLine, LogOptions, ProcessStream, Runtime } from '../../src/agent/runtime.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { type Containers, dockerContainers, notOn } from '../kit/cells/docker.ts';
 import { because } from '../kit/skips.ts';
+import { eventually } from '../kit/wait.ts';
 
 const dockerTest = test.skipIf(because(notOn('podman')));
 const notPodman4 = test.skipIf(because(notOn('podman-4')));
-const waiting = { timeout: 60_000, interval: 20 };
 const { signal } = new AbortController();
 const runtime: Runtime = dockerRuntime({ clock: systemClock, log: silentLog });
 let containers: Containers;
@@ -206,9 +206,9 @@ describe('exec', () => {
         seen += Buffer.from(data).toString();
       }
     })();
-    await vi.waitFor(() => expect(seen).toContain('43 132'), waiting);
+    await eventually(() => expect(seen).toContain('43 132'));
     await process.resize({ columns: 100, rows: 30 });
-    await vi.waitFor(() => expect(seen).toContain('30 100'), waiting);
+    await eventually(() => expect(seen).toContain('30 100'));
     await process.write(Buffer.from('\u0003'));
     await reading;
     expect(await process.exitCode).toBe(130);
@@ -262,12 +262,12 @@ describe('exec', () => {
     const stop = new AbortController();
     const process = await exec(idle, ['sleep', '4242'], { signal: stop.signal });
     const sleepers = async () => (await outputOf(await exec(idle, ['ps', '-o', 'args']))).stdout;
-    await vi.waitFor(async () => expect(await sleepers()).toContain('sleep 4242'), waiting);
+    await eventually(async () => expect(await sleepers()).toContain('sleep 4242'));
     const reading = outputOf(process);
     stop.abort(new Error('enough'));
     expect(await reading).toEqual({ stdout: '', stderr: '' });
     expect(await process.exitCode).toBeUndefined();
-    await vi.waitFor(async () => expect(await sleepers()).not.toContain('sleep 4242'), waiting);
+    await eventually(async () => expect(await sleepers()).not.toContain('sleep 4242'));
   });
 });
 
@@ -278,10 +278,10 @@ describe('a command that is ended', () => {
   test('leaves nothing that it has begun, nor a zombie', async () => {
     const stop = new AbortController();
     const reading = outputOf(await exec(idle, sh('sleep 4243; true'), { signal: stop.signal }));
-    await vi.waitFor(async () => expect(await processes()).toMatch(/\d sleep 4243|S +sleep 4243/), waiting);
+    await eventually(async () => expect(await processes()).toMatch(/\d sleep 4243|S +sleep 4243/));
     stop.abort(new Error('it took too long'));
     await reading;
-    await vi.waitFor(async () => expect(await processes()).not.toMatch(/sleep 4243|\[s(h|leep)\]/), waiting);
+    await eventually(async () => expect(await processes()).not.toMatch(/sleep 4243|\[s(h|leep)\]/));
   });
 
   dockerTest('leaves nothing in the background, also when it has ended itself', async () => {
@@ -289,7 +289,7 @@ describe('a command that is ended', () => {
     expect(await outputOf(process)).toEqual({ stdout: 'begun\n', stderr: '' });
     expect(await processes()).toContain('sleep 4244');
     await process.kill('SIGKILL');
-    await vi.waitFor(async () => expect(await processes()).not.toContain('sleep 4244'), waiting);
+    await eventually(async () => expect(await processes()).not.toContain('sleep 4244'));
   });
 });
 
@@ -315,9 +315,9 @@ describe('a terminal', () => {
     const reading = (async () => {
       for await (const { data } of process.output) seen += Buffer.from(data).toString();
     })();
-    await vi.waitFor(() => expect(seen).toContain('ready'), waiting);
+    await eventually(() => expect(seen).toContain('ready'));
     await process.write(Buffer.of(0x10));
-    await vi.waitFor(() => expect(seen).toContain('020'), waiting);
+    await eventually(() => expect(seen).toContain('020'));
     await process.write(Buffer.of(0x11));
     await reading;
     expect(seen).toContain('021');
@@ -379,10 +379,10 @@ describe('attach', () => {
     const process = await runtime.attach(id, { stdin: false, signal });
     // Sent again until the shell has set its trap; before that the kernel drops it.
     const ending = statusOf(process);
-    await vi.waitFor(async () => {
+    await eventually(async () => {
       await process.kill('SIGUSR1').catch(() => undefined);
       expect((await runtime.inspect(id, { signal }))?.state).toBe('exited');
-    }, waiting);
+    });
     expect(await ending).toBe(9);
   });
 

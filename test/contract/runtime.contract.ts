@@ -2,10 +2,11 @@
  * What every runtime promises, fake and real alike: the life of a container, its labels, ports, events and
  * refusals. What only a real engine can show (limits, streams, files) is in runtime-docker.test.ts.
  */
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { ContainerIdentity, ContainerSpec, Runtime, RuntimeEvent } from '../../src/agent/runtime.ts';
 import { fullImageName } from '../../src/model/image-name.ts';
 import { buildContainerSpec } from '../kit/cells/container-spec.ts';
+import { eventually } from '../kit/wait.ts';
 
 export interface RuntimeFixture {
   readonly runtime: Runtime;
@@ -28,7 +29,6 @@ export interface RuntimeFixture {
   close(): Promise<void>;
 }
 
-const waiting = { timeout: 60_000, interval: 20 };
 const cellId = 'cell-1';
 
 export function runtimeContract(name: string, open: () => Promise<RuntimeFixture>): void {
@@ -69,11 +69,11 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
     }
     const inspect = (id: string) => runtime.inspect(id, { signal });
     const exited = (id: string) =>
-      vi.waitFor(async () => {
+      eventually(async () => {
         const container = await inspect(id);
         expect(container?.state).toBe('exited');
         return container;
-      }, waiting);
+      });
 
     test('a paused container says so, and to continue one is never an error', async () => {
       const volumes = [{ volumeId: 'v-1', setId: 's-1', epoch: 2, isReadOnly: true }];
@@ -190,10 +190,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       const id = await running(fixture.programs.exits(1), { identity: who });
       await exited(id);
       await runtime.remove(id, { signal });
-      await vi.waitFor(
-        () => expect(seen.map(({ kind }) => kind)).toEqual(['started', 'died', 'gone']),
-        waiting,
-      );
+      await eventually(() => expect(seen.map(({ kind }) => kind)).toEqual(['started', 'died', 'gone']));
       expect(seen.every((event) => event.id === id)).toBe(true);
       expect(seen[0]?.identity).toEqual(who);
       stop.abort(new Error('enough'));

@@ -5,8 +5,8 @@
 import { connect as connectTcp, type Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { expect, test } from 'vitest';
-import { eventually } from '../kit/e2e-cluster.ts';
 import { startTlsServer } from '../kit/tls-server.ts';
+import { eventually } from '../kit/wait.ts';
 
 /** The beginning of a TLS record that announces more than ever comes. */
 const halfHandshake = Buffer.from('1603010200010001fc0303', 'hex');
@@ -56,7 +56,7 @@ test('slow clients of every kind are let go, and others are answered meanwhile',
     expect(opened).toBe(150);
     const limits = { signal: new AbortController().signal };
     expect(await server.client(holder).call('version', {}, limits)).toMatchObject({ server: 'host-a' });
-    await eventually('all are let go', 75_000, async () => {
+    await eventually('all are let go', async () => {
       await server.client(holder).call('version', {}, limits);
       if (slow.size > 0) throw new Error(`${slow.size} of ${opened} are open`);
     });
@@ -65,7 +65,7 @@ test('slow clients of every kind are let go, and others are answered meanwhile',
     for (const socket of slow) socket.destroy();
     await server.close();
   }
-}, 120_000);
+});
 
 test('thousands of connections that prove nothing take no place from others', async () => {
   const server = await startTlsServer();
@@ -87,7 +87,7 @@ test('thousands of connections that prove nothing take no place from others', as
     const limits = { signal: new AbortController().signal };
     const holder = await server.holder('oscar', ['operator']);
     expect(await server.client(holder).call('status', {}, limits)).toMatchObject({ server: 'host-a' });
-    await eventually('no more than 1,024 are left', 10_000, async () => {
+    await eventually('no more than 1,024 are left', async () => {
       if (idle.size > 1_024) throw new Error(`${idle.size}`);
     });
     expect(idle.size).toBeGreaterThan(900);
@@ -95,4 +95,4 @@ test('thousands of connections that prove nothing take no place from others', as
     for (const socket of idle) socket.destroy();
     await server.close();
   }
-}, 60_000);
+});

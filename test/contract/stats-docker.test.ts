@@ -1,5 +1,5 @@
 /** What containers use, read from the kernel of this machine while one of them is busy. */
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ContainerReading } from '../../src/agent/core/stats-rates.ts';
 import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import { procMeter } from '../../src/agent/host/proc-meter.ts';
@@ -7,8 +7,8 @@ import type { Container, Runtime } from '../../src/agent/runtime.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { type Containers, dockerContainers } from '../kit/cells/docker.ts';
+import { eventually } from '../kit/wait.ts';
 
-const waiting = { timeout: 30_000, interval: 100 };
 const { signal } = new AbortController();
 const runtime: Runtime = dockerRuntime({ clock: systemClock, log: silentLog });
 const meter = procMeter({ clock: systemClock });
@@ -45,7 +45,7 @@ test('a container that works shows it, and an idle one does not', async () => {
   ].join('\n');
   const busy = await run('sh', '-c', script);
   const first = await read(busy);
-  await vi.waitFor(async () => {
+  await eventually(async () => {
     const reading = await read(busy);
     expect(reading.cpuMs).toBeGreaterThan(first.cpuMs + 20);
     expect(reading.memoryBytes).toBeGreaterThan(40_000_000);
@@ -53,7 +53,7 @@ test('a container that works shows it, and an idle one does not', async () => {
     expect(reading.txBytes).toBeGreaterThan(0);
     // Kernels from 6.10 count none in control groups of version 1, and that is said.
     if (countsDisk(reading)) expect(reading.writtenBytes).toBeGreaterThanOrEqual(8 * 2 ** 20);
-  }, waiting);
+  });
   const reading = await read(busy);
   expect(reading).toMatchObject({ memoryLimitBytes: 128 * 2 ** 20 });
   const quiet = await read(idle);
@@ -72,16 +72,16 @@ test('a container that wakes up shows its new memory at the next look', async ()
   const memoryBytes = async (): Promise<number> =>
     (await meter.usage([sleeper])).get(sleeper.id)?.memoryBytes ?? 0;
   expect(await memoryBytes()).toBeLessThan(20_000_000);
-  await vi.waitFor(async () => expect(await memoryBytes()).toBeGreaterThan(40_000_000), waiting);
+  await eventually(async () => expect(await memoryBytes()).toBeGreaterThan(40_000_000));
 });
 
 test('a container that has ended is simply not there', async () => {
   const brief = await run('sleep', '3600');
   await read(brief);
   await runtime.stop(brief.id, { graceMs: 0, signal });
-  await vi.waitFor(async () => {
+  await eventually(async () => {
     expect((await meter.containers([{ id: brief.id, pid: brief.pid }])).size).toBe(0);
-  }, waiting);
+  });
 });
 
 test('the host is read whole', async () => {

@@ -8,9 +8,10 @@ import { besideSwarm } from '../../src/agent/docker/swarm-share.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { ownEngine } from '../kit/cells/own-engine.ts';
-import { eventually, run, testImage } from '../kit/e2e-cluster.ts';
+import { run, testImage } from '../kit/e2e-cluster.ts';
 import { noNamespaces } from '../kit/services/namespaces.ts';
 import { because } from '../kit/skips.ts';
+import { eventually } from '../kit/wait.ts';
 
 test.skipIf(because(noNamespaces()))(
   'it counts the memory and names the ports of Swarm, until the host leaves',
@@ -39,7 +40,7 @@ test.skipIf(because(noNamespaces()))(
     await service('--name web --limit-memory 256m -p mode=host,published=8080,target=80');
     await service('--name free');
     await service('--name dns --replicas 0 -p 5353:53/udp');
-    await eventually('the reservation, the limit and the use count', 120_000, async () => {
+    await eventually('the reservation, the limit and the use count', async () => {
       expect(await engine.running()).toHaveLength(3);
       expect(await swarm()).toEqual({ memoryMb: 128 + 256 + 64 });
     });
@@ -48,7 +49,7 @@ test.skipIf(because(noNamespaces()))(
     expect(await ports()).toEqual(new Set(['web 8080/tcp', 'dns 5353/udp']));
 
     await docker('service scale -d web=0');
-    await eventually('a stopped service takes nothing', 120_000, async () => {
+    await eventually('a stopped service takes nothing', async () => {
       expect([await swarm(), await ports()]).toEqual([{ memoryMb: 192 }, new Set(['dns 5353/udp'])]);
     });
     await docker('swarm leave --force');

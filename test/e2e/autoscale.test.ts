@@ -1,11 +1,11 @@
 /** An LRP behind a real HAProxy sleeps, wakes and follows the load, on one host. */
 import { afterAll, expect, test } from 'vitest';
 import type { ProcessGuid } from '../../src/model/ids.ts';
-import { eventually } from '../kit/e2e-cluster.ts';
 import { whyNoHosts } from '../kit/rig.ts';
 import { type NetworkHosts, networkHosts } from '../kit/services/network-hosts.ts';
 import { webServer } from '../kit/services/web-lrps.ts';
 import { because } from '../kit/skips.ts';
+import { eventually } from '../kit/wait.ts';
 
 const hostTest = test.skipIf(because(await whyNoHosts()));
 const guid = 'web' as ProcessGuid;
@@ -22,7 +22,7 @@ const visit = (everyMs: number) =>
   });
 
 const has = (count: number) =>
-  eventually(`web has ${count} instances`, 60_000, async () => {
+  eventually(`web has ${count} instances`, async () => {
     const { desired, counts } = await net.api().call('getLrp', { params: { guid } }, limits);
     expect([desired.instances, counts.ready, counts.stopping]).toEqual([count, count, 0]);
   });

@@ -11,18 +11,12 @@ import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import { etcdBbs } from '../../src/store/etcd/etcd-bbs.ts';
-import {
-  type CliResult,
-  type E2eCluster,
-  e2eCluster,
-  eventually,
-  run,
-  testImage,
-} from '../kit/e2e-cluster.ts';
+import { type CliResult, type E2eCluster, e2eCluster, run, testImage } from '../kit/e2e-cluster.ts';
 import { longTest } from '../kit/long-run.ts';
 import { freePorts } from '../kit/ports.ts';
 import { skepProgram } from '../kit/program.ts';
 import { dockerSocket, unixProxy } from '../kit/unix-proxy.ts';
+import { eventually } from '../kit/wait.ts';
 
 let cluster: E2eCluster;
 let agent: LocalAgent;
@@ -39,8 +33,8 @@ const openStore = () => {
 beforeAll(async () => {
   cluster = await e2eCluster({ cells: 1, servers: 1 });
   agent = cluster.agents[0] as LocalAgent;
-}, 120_000);
-afterAll(() => cluster?.stop(), 60_000);
+});
+afterAll(() => cluster?.stop());
 
 describe('the CLI refuses', () => {
   it.each([
@@ -107,7 +101,7 @@ describe('the cluster says why', () => {
     await cluster
       .client()
       .call('desireLrp', { body: { guid: 'noimage', image: '127.0.0.1:1/none:1' } }, call());
-    await eventually('the reason is shown', 60_000, async () => {
+    await eventually('the reason is shown', async () => {
       const why = await skep('why', 'noimage');
       expect(why.stdout).toMatch(/failed to create container: .*127\.0\.0\.1:1\/none:1/);
       expect(why.stdout).toMatch(/refused|connect/i);
@@ -120,11 +114,11 @@ describe('the cluster says why', () => {
     const body = { guid: 'unready', image: testImage, checks: [check], startTimeoutMs: 600_000 };
     const action = { kind: 'run' as const, args: ['sleep', '100000'] };
     await cluster.client().call('desireLrp', { body: { ...body, action } }, call());
-    await eventually('the cell tells it', 60_000, async () => {
+    await eventually('the cell tells it', async () => {
       const why = await skep('why', 'unready/0');
       expect(why.stdout).toMatch(/has not passed cmd:sh -c .* yet, failed \d+ times, last: .*no database/);
     });
-    await eventually('programs are told it too', 60_000, async () => {
+    await eventually('programs are told it too', async () => {
       const { instances } = JSON.parse((await skep('why', 'unready', '-o', 'json')).stdout) as Why;
       expect(instances[0]).toMatchObject({
         actual: { state: 'CLAIMED', crashCount: 0 },
@@ -132,7 +126,7 @@ describe('the cluster says why', () => {
       });
     });
     expect((await skep('rm', 'unready', '--yes')).code).toBe(0);
-  }, 120_000);
+  });
 
   it('an image whose registry says nothing is told as being pulled, since when', async () => {
     const sockets = new Set<Socket>();
@@ -141,7 +135,7 @@ describe('the cluster says why', () => {
     try {
       const image = `127.0.0.1:${(registry.address() as AddressInfo).port}/slow:1`;
       await cluster.client().call('desireLrp', { body: { guid: 'pulled', image } }, call());
-      await eventually('the cell tells it', 60_000, async () => {
+      await eventually('the cell tells it', async () => {
         expect((await skep('why', 'pulled')).stdout).toContain(
           `the cell has been pulling image ${image} since `,
         );
@@ -151,13 +145,13 @@ describe('the cluster says why', () => {
       for (const socket of sockets) socket.destroy();
       registry.close();
     }
-  }, 120_000);
+  });
 
   it('exec into a crashed instance: what it is, and why', async () => {
     const action = { kind: 'run' as const, args: ['sh', '-c', 'echo broken config; exit 17'] };
     await cluster.client().call('desireLrp', { body: { guid: 'crashy', image: testImage, action } }, call());
     // Three containers, by an engine that may be busy with many others.
-    await eventually('it is CRASHED', 150_000, async () => {
+    await eventually('it is CRASHED', async () => {
       const { rows } = await cluster.client().call('listInstances', { query: { guid: 'crashy' } }, call());
       expect(rows[0]).toMatchObject({ state: 'CRASHED', crashCount: 3 });
       expect(rows[0]?.crashReason).toMatch(/Exited with status 17[\s\S]*broken config/);
@@ -167,41 +161,37 @@ describe('the cluster says why', () => {
     expect(result.stderr).toMatch(/does not run now: it crashed/);
     expect(result.stderr).toMatch(/17/);
     expect((await skep('rm', 'crashy', '--yes')).code).toBe(0);
-  }, 300_000);
+  });
 
-  longTest(
-    'a stored record that no engine takes fails alone, and can be removed',
-    async () => {
-      const { pid } = agent.process ?? {};
-      const body = { guid: 'stored', image: testImage, instances: 0, action: sleeping };
-      await cluster.client().call('desireLrp', { body }, call());
-      const bbs = openStore();
-      const stored = (await bbs.read(['/skep/v1/desired/stored'], call())).records[0]?.value ?? '{}';
-      // Each was accepted by an earlier release.
-      const odd = {
-        url: { image: 'http://127.0.0.1:1/x:1' },
-        path: { image: 'x/../../info' },
-        zero: { env: [{ name: 'A', value: 'x\0y' }] },
-        half: { labels: { half: '\ud800' }, action: { ...sleeping, dir: '/\ud800\0' } },
-      };
-      const puts = Object.entries(odd).map(([guid, change]) => ({
-        key: `/skep/v1/desired/${guid}`,
-        value: JSON.stringify({ ...JSON.parse(stored), guid, instances: 1, ...change }),
-      }));
-      await bbs.commit([{ compare: [], puts }], call());
-      bbs.close();
-      for (const guid of Object.keys(odd)) {
-        await eventually(`${guid} has crashed`, 60_000, async () => {
-          expect((await skep('why', guid)).stdout).toMatch(/failed to (create|run) container/);
-        });
-        expect((await skep('rm', guid, '--yes')).code).toBe(0);
-      }
-      expect((await skep('run', 'beside', testImage, ...sleeper)).code).toBe(0);
-      for (const name of ['stored', 'beside']) expect((await skep('rm', name, '--yes')).code).toBe(0);
-      expect(agent.process).toMatchObject({ pid, exitCode: null });
-    },
-    300_000,
-  );
+  longTest('a stored record that no engine takes fails alone, and can be removed', async () => {
+    const { pid } = agent.process ?? {};
+    const body = { guid: 'stored', image: testImage, instances: 0, action: sleeping };
+    await cluster.client().call('desireLrp', { body }, call());
+    const bbs = openStore();
+    const stored = (await bbs.read(['/skep/v1/desired/stored'], call())).records[0]?.value ?? '{}';
+    // Each was accepted by an earlier release.
+    const odd = {
+      url: { image: 'http://127.0.0.1:1/x:1' },
+      path: { image: 'x/../../info' },
+      zero: { env: [{ name: 'A', value: 'x\0y' }] },
+      half: { labels: { half: '\ud800' }, action: { ...sleeping, dir: '/\ud800\0' } },
+    };
+    const puts = Object.entries(odd).map(([guid, change]) => ({
+      key: `/skep/v1/desired/${guid}`,
+      value: JSON.stringify({ ...JSON.parse(stored), guid, instances: 1, ...change }),
+    }));
+    await bbs.commit([{ compare: [], puts }], call());
+    bbs.close();
+    for (const guid of Object.keys(odd)) {
+      await eventually(`${guid} has crashed`, async () => {
+        expect((await skep('why', guid)).stdout).toMatch(/failed to (create|run) container/);
+      });
+      expect((await skep('rm', guid, '--yes')).code).toBe(0);
+    }
+    expect((await skep('run', 'beside', testImage, ...sleeper)).code).toBe(0);
+    for (const name of ['stored', 'beside']) expect((await skep('rm', name, '--yes')).code).toBe(0);
+    expect(agent.process).toMatchObject({ pid, exitCode: null });
+  });
 
   it('a corrupt record is skipped and reported, its containers stay, the rest goes on', async () => {
     expect((await skep('run', 'spoiled', testImage, ...sleeper)).code).toBe(0);
@@ -217,12 +207,12 @@ describe('the cluster says why', () => {
     expect(running).toHaveLength(1);
     await write(before);
     bbs.close();
-    await eventually('it counts again', 60_000, async () => {
+    await eventually('it counts again', async () => {
       expect((await skep('status')).stdout).not.toContain(key);
     });
     expect((await cluster.containers()).filter((one) => one.instance === 'spoiled/0')).toEqual(running);
     for (const name of ['spoiled', 'healthy']) expect((await skep('rm', name, '--yes')).code).toBe(0);
-  }, 300_000);
+  });
 });
 
 describe('an agent refuses to start', () => {
@@ -291,20 +281,18 @@ describe('Docker', () => {
       (await other.client().call('status', {}, call())).cells.engineDown;
     try {
       await other.client().call('desireLrp', { body: lrp('waits') }, call());
-      await eventually('the reason is shown', 30_000, async () => {
+      await eventually('the reason is shown', async () => {
         expect((await other.skep(['status'])).stdout).toMatch(/cell-1/);
         expect((await other.skep(['why', 'waits'])).stdout).toMatch(/engine|Docker/i);
       });
       await engine.open();
-      await eventually('it runs', 60_000, async () => expect(await stateOf(other, 'waits')).toBe('RUNNING'));
+      await eventually('it runs', async () => expect(await stateOf(other, 'waits')).toBe('RUNNING'));
       const before = await other.containers();
       await engine.close();
-      await eventually('the cell is seen without its engine', 60_000, async () =>
-        expect(await engineDown()).toBe(1),
-      );
+      await eventually('the cell is seen without its engine', async () => expect(await engineDown()).toBe(1));
       expect(await stateOf(other, 'waits')).toBe('RUNNING');
       await engine.open();
-      await eventually('the engine is back', 60_000, async () => expect(await engineDown()).toBe(0));
+      await eventually('the engine is back', async () => expect(await engineDown()).toBe(0));
       expect(await other.containers()).toEqual(before);
     } finally {
       await engine.close();

@@ -9,8 +9,9 @@ import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import { etcdBbs } from '../../src/store/etcd/etcd-bbs.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
 import { type ClaimsChecker, claimsChecker } from '../kit/scheduler/claims-checker.ts';
+import { eventually } from '../kit/wait.ts';
 
 let cluster: E2eCluster;
 let checker: ClaimsChecker;
@@ -22,19 +23,19 @@ beforeAll(async () => {
   const bbs = etcdBbs({ endpoints, clock: systemClock, log: silentLog, rng: seededRng(1) });
   closeBbs = () => bbs.close();
   checker = claimsChecker(bbs);
-}, 180_000);
+});
 
 afterAll(async () => {
   await checker?.stop();
   closeBbs?.();
   await cluster?.stop();
-}, 120_000);
+});
 
 const sleeper = ['--', 'sleep', '100000'];
 
 /** Some server that answers, whoever was killed. */
 async function anyServer(): Promise<LocalAgent> {
-  return eventually('a server answers', 30_000, async () => {
+  return eventually('a server answers', async () => {
     for (const agent of cluster.agents) {
       if (agent.process === undefined) continue;
       try {
@@ -58,8 +59,8 @@ async function instancesOf(guid: string) {
   return answer.rows;
 }
 
-async function untilRunning(guid: string, count: number, withinMs = 60_000) {
-  return eventually(`${count} instances of ${guid} run`, withinMs, async () => {
+async function untilRunning(guid: string, count: number) {
+  return eventually(`${count} instances of ${guid} run`, async () => {
     const rows = await instancesOf(guid);
     const running = rows.filter(
       (row) => row.state === 'RUNNING' && row.presence === 'ORDINARY' && !row.retire,
@@ -77,7 +78,7 @@ async function untilRunning(guid: string, count: number, withinMs = 60_000) {
  */
 async function insist(args: readonly string[], done: number): Promise<void> {
   let unsure = false;
-  const result = await eventually(`skep ${args.join(' ')} is answered`, 120_000, async () => {
+  const result = await eventually(`skep ${args.join(' ')} is answered`, async () => {
     const answer = await cluster.skep(args, { agent: await anyServer() });
     if (answer.code !== 7) return answer;
     unsure = true;
@@ -114,13 +115,6 @@ async function leaderAgent(): Promise<LocalAgent> {
   return cluster.agentNamed(status.leader?.server ?? '');
 }
 
-async function untilAllPresent(): Promise<void> {
-  await eventually('all cells are present', 60_000, async () => {
-    const status = await cluster.client(await anyServer()).call('status', {}, call());
-    if (status.cells.present !== 3) throw new Error(`${status.cells.present} are`);
-  });
-}
-
 describe('a cluster of three servers', () => {
   it('spreads six instances 2-2-2, and they are what Docker runs', async () => {
     await run('spread', 6);
@@ -131,7 +125,7 @@ describe('a cluster of three servers', () => {
       [0, 1, 2, 3, 4, 5].map((i) => `spread/${i}`),
     );
     await remove('spread');
-    await eventually('its containers are gone', 30_000, async () => {
+    await eventually('its containers are gone', async () => {
       const left = (await cluster.containers({ all: true })).filter((one) =>
         one.instance.startsWith('spread/'),
       );
@@ -146,7 +140,7 @@ describe('a cluster of three servers', () => {
       (await cluster.containers()).find((one) => one.id === victim?.containerId)?.pid ?? 0,
       'SIGKILL',
     );
-    await eventually('it runs again in another container', 30_000, async () => {
+    await eventually('it runs again in another container', async () => {
       const again = (await instancesOf('killed')).find((row) => row.index === victim?.index);
       expect(again).toMatchObject({ state: 'RUNNING', crashCount: 1 });
       expect(again?.containerId).not.toBe(victim?.containerId);
@@ -158,7 +152,7 @@ describe('a cluster of three servers', () => {
   it('[diego 111-112] scales to 30 and to 0', async () => {
     await run('wide', 3);
     await scale('wide', 30);
-    const rows = await untilRunning('wide', 30, 120_000);
+    const rows = await untilRunning('wide', 30);
     expect(perCell(rows)).toEqual({ 'cell-1': 10, 'cell-2': 10, 'cell-3': 10 });
     await scale('wide', 0);
     await untilRunning('wide', 0);
@@ -182,7 +176,7 @@ describe('a cluster of three servers', () => {
     const now = new Map((await cluster.containers()).map((one) => [one.id, one.startedAt]));
     for (const container of kept) expect(now.get(container.id)).toBe(container.startedAt);
     cluster.start(leader);
-    await untilAllPresent();
+    await cluster.settled();
     await remove('before');
     await remove('after');
   });
@@ -196,10 +190,8 @@ describe('a cluster of three servers', () => {
     await cluster.kill(agent, 'SIGKILL');
     expect(await cluster.containers({ cell: agent.name })).toEqual(before);
     cluster.start(agent);
-    await untilAllPresent();
-    await eventually('the agent answers again', 30_000, () =>
-      cluster.client(agent).call('status', {}, call()),
-    );
+    await cluster.settled();
+    await eventually('the agent answers again', () => cluster.client(agent).call('status', {}, call()));
     const rows = await untilRunning('adopted', 3);
     expect(rows.map((row) => row.crashCount)).toEqual([0, 0, 0]);
     expect(await cluster.containers({ cell: agent.name })).toEqual(before);
@@ -211,15 +203,15 @@ describe('a cluster of three servers', () => {
     await untilRunning('lost', 6);
     const agent = cluster.agents[2] as LocalAgent;
     await cluster.kill(agent, 'SIGKILL');
-    await eventually('all six run on the other two cells', 60_000, async () => {
+    await eventually('all six run on the other two cells', async () => {
       const running = (await instancesOf('lost')).filter(
         (row) => row.state === 'RUNNING' && row.presence === 'ORDINARY',
       );
       expect(running.filter((row) => row.cellId !== agent.name)).toHaveLength(6);
     });
     cluster.start(agent);
-    await untilAllPresent();
-    await eventually('one container an index remains', 60_000, async () => {
+    await cluster.settled();
+    await eventually('one container an index remains', async () => {
       const names = (await cluster.containers())
         .map((one) => one.instance)
         .filter((name) => name.startsWith('lost/'));
@@ -239,7 +231,7 @@ describe('a cluster of three servers', () => {
     for (const pid of pids) if (pid !== undefined) process.kill(pid, 'SIGKILL');
     expect(await cluster.containers()).toEqual(before);
     for (const agent of cluster.agents) cluster.start(agent);
-    await untilAllPresent();
+    await cluster.settled();
     const rows = await untilRunning('all', 4);
     expect(rows.map((row) => row.crashCount)).toEqual([0, 0, 0, 0]);
     const now = new Map((await cluster.containers()).map((one) => [one.id, one.startedAt]));
@@ -248,9 +240,7 @@ describe('a cluster of three servers', () => {
   });
 
   it('lost no acknowledged write and never had two claims an index', async () => {
-    await eventually('the checker has seen the last write', 60_000, async () =>
-      expect(checker.lost()).toEqual([]),
-    );
+    await eventually('the checker has seen the last write', async () => expect(checker.lost()).toEqual([]));
     expect(checker.violations).toEqual([]);
     expect(checker.checkedRevisions).toBeGreaterThan(50);
   });

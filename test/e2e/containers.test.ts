@@ -5,9 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { processGuidSchema, taskGuidSchema } from '../../src/model/ids.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
 import { skepProgram } from '../kit/program.ts';
 import { openTerminal } from '../kit/tui/pty.ts';
+import { eventually } from '../kit/wait.ts';
 
 let cluster: E2eCluster;
 const folder = mkdtempSync(join(tmpdir(), 'skep-devices-'));
@@ -29,11 +30,11 @@ beforeAll(async () => {
     services: false,
   };
   cluster = await e2eCluster({ cells: 2, servers: 1, own: { 'cell-2': { cell } } });
-}, 180_000);
+});
 afterAll(async () => {
   await cluster?.stop();
   rmSync(folder, { recursive: true });
-}, 120_000);
+});
 
 const skep = (line: string, script?: string) =>
   cluster.skep([
@@ -41,7 +42,7 @@ const skep = (line: string, script?: string) =>
     ...(script === undefined ? [] : [testImage, '--entrypoint', '/bin/sh', '--', '-c', script]),
   ]);
 const shows = (line: string, text: string) =>
-  eventually(`skep ${line}`, 60_000, async () => expect((await skep(line)).stdout).toContain(text));
+  eventually(`skep ${line}`, async () => expect((await skep(line)).stdout).toContain(text));
 
 test('each option has its effect', async () => {
   const { stdout, stderr } = await skep(
@@ -62,7 +63,7 @@ test('each option has its effect', async () => {
     'size=3072k',
   ];
   expect(stdout.trim().split('\n'), stderr).toEqual(expected.map((text) => expect.stringContaining(text)));
-}, 180_000);
+});
 
 test('a file sets the other options, a label chooses the cell, and an entrypoint can give up root', async () => {
   // The log of a task stays only when it has failed.
@@ -113,12 +114,12 @@ test('a file sets the other options, a label chooses the cell, and an entrypoint
   ]);
   await skep('run picky --constraint node.labels.disk==ssd --constraint node.role==manager -d', 'true');
   await shows('why picky', 'skep cell label cell-1 disk=ssd');
-}, 180_000);
+});
 
 test('why names the setting, also when no cell gets an instance', async () => {
   await skep('run locker --every-cell --ulimit memlock=-1 -d', 'true');
   await shows('why locker', 'ulimit memlock (cell.allowUlimits)');
-}, 180_000);
+});
 
 test('with a terminal, long lines and last words arrive', async () => {
   const { code, stdout } = await skep(
@@ -128,7 +129,7 @@ test('with a terminal, long lines and last words arrive', async () => {
   expect(code).toBe(3);
   expect(stdout.split('\r\n').slice(0, 2)).toEqual(['/dev/pts/0', '0'.repeat(40_000)]);
   await shows('task show words -o json', '"line": "no config"');
-}, 180_000);
+});
 
 test('attach passes keys and the size on, Ctrl-C only leaves, and the stop signal arrives', async () => {
   const script =
@@ -138,7 +139,7 @@ test('attach passes keys and the size on, Ctrl-C only leaves, and the stop signa
     const env = { SKEP_SERVER: cluster.agentNamed('cell-1').api };
     const terminal = openTerminal([...skepProgram, 'attach', '-i', 'keys'], { columns: 91, rows: 27, env });
     onTestFinished(() => terminal.close());
-    await eventually('the key arrives', 60_000, async () => {
+    await eventually('the key arrives', async () => {
       terminal.type(key);
       expect(await terminal.screen()).toContain(`key ${key} at 27 91`);
     });
@@ -151,7 +152,7 @@ test('attach passes keys and the size on, Ctrl-C only leaves, and the stop signa
   await shows('logs keys', 'key a at');
   await skep('scale keys 0 -y');
   await second.untilScreen(/got USR1/);
-}, 240_000);
+});
 
 test('each container gets a device of its own, also from the next agent', async () => {
   const script = 'echo has /dev/stick* $(head -c 3 $SKEP_DEVICE_STICK | wc -c); exec sleep 10000';
@@ -160,12 +161,13 @@ test('each container gets a device of its own, also from the next agent', async 
   const agent = cluster.agentNamed('cell-2');
   await cluster.kill(agent, 'SIGKILL');
   cluster.start(agent);
+  await cluster.settled();
   await skep('scale reader 2 -d');
   await shows('logs reader/1', 'has /dev/stick-b 3');
   await shows('cell show cell-2', 'stick: 2 used (reader/0, reader/1), 0 free');
   await skep('scale reader 3 -d');
   await shows('why reader', 'free 1 device "stick" on cell-2');
-}, 300_000);
+});
 
 const serves = (port: number, text: string): string =>
   `trap exit TERM; mkdir /w; echo ${text} > /w/index.html; echo ${text} is up; httpd -f -p ${port} -h /w & wait`;
@@ -189,7 +191,7 @@ test('[diego 73] two sidecars answer at their ports, and logs, exec and update r
     .client()
     .call('desireLrp', { body: { guid, ...main, ports: [8080, 8090, 8100], sidecars } }, limits());
   const answers = (texts: readonly string[]) =>
-    eventually('all three answer', 60_000, async () => {
+    eventually('all three answer', async () => {
       const { rows } = await cluster.client().call('listInstances', { query: { guid } }, limits());
       const { address, ports = [] } = rows[0]?.netInfo ?? {};
       const pages = ports.map(async ({ hostPort }) => (await fetch(`http://${address}:${hostPort}/`)).text());
@@ -210,7 +212,7 @@ test('[diego 73] two sidecars answer at their ports, and logs, exec and update r
   await answers(['first', 'main', 'second2']);
   expect(await lines('trio:second --history')).toEqual(['second', 'second2']);
   await skep('rm trio --yes');
-}, 240_000);
+});
 
 test('[diego 136] a sidecar that exits crashes its instance, which backs off, and the problem names it', async () => {
   const body = {
@@ -225,4 +227,4 @@ test('[diego 136] a sidecar that exits crashes its instance, which backs off, an
   await shows('status -o json', 'sidecar vpn: exit 7');
   expect((await skep('logs --previous looping')).stdout).toMatch(/looping\/0:vpn.*no such country/);
   await skep('rm looping --yes');
-}, 180_000);
+});

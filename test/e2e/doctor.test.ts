@@ -6,7 +6,8 @@ import { afterEach, expect, test } from 'vitest';
 import type { Status } from '../../src/api/status/status-shapes.ts';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import { privateTls, smtpReceiver } from '../kit/alerts/receivers.ts';
-import { type CliResult, type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { type CliResult, type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
+import { eventually } from '../kit/wait.ts';
 
 let cluster: E2eCluster;
 afterEach(() => cluster?.stop());
@@ -142,7 +143,7 @@ test('a server whose host is gone, and ports that nobody listens at', async () =
   const etcd = cluster.etcdPid(third);
   await cluster.kill(third, 'SIGKILL');
   if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
-  await eventually('the loss is seen', 60_000, async () => {
+  await eventually('the loss is seen', async () => {
     const found = await find(first);
     const seen = found.get('cluster: quorum');
     if (seen?.verdict !== 'warn') throw new Error(JSON.stringify(seen));
@@ -152,7 +153,7 @@ test('a server whose host is gone, and ports that nobody listens at', async () =
   });
   expect((await doctor(first)).code).toBe(1);
 
-  await eventually('both servers have the same problems', 60_000, async () => {
+  await eventually('both servers have the same problems', async () => {
     const [one, other] = await Promise.all(
       [first, second].map(async (agent) => {
         const { problemList = [] } = JSON.parse(

@@ -3,13 +3,14 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
 import type { CellId } from '../../src/model/ids.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
+import { eventually } from '../kit/wait.ts';
 
 let cluster: E2eCluster;
 beforeAll(async () => {
   cluster = await e2eCluster({ cells: 3, servers: 1 });
-}, 180_000);
-afterAll(() => cluster?.stop(), 120_000);
+});
+afterAll(() => cluster?.stop());
 
 const signal = new AbortController().signal;
 const instances = async (guid: string): Promise<ActualLrp[]> =>
@@ -69,7 +70,7 @@ test('[diego 236] a drained cell loses no request: replacements first, also for 
   const why = await cluster.skep(['events', cell]);
   expect(why.stdout).toMatch(/cell\.draining.*disk swap[\s\S]*cell\.drained/);
   expect((await cluster.skep(['cell', 'undrain', cell])).code).toBe(0);
-}, 180_000);
+});
 
 test('what finds no place stays until the drain is taken back, or the deadline', async () => {
   await desire('pinned', 3, ['-m', '8']);
@@ -85,14 +86,14 @@ test('what finds no place stays until the drain is taken back, or the deadline',
   const body = { anyway: true, deadlineMs: null };
   await cluster.client().call('drainCell', { params: { id }, body }, { signal });
   const left = async () => (await cluster.client().call('getDrain', { params: { id } }, { signal })).left;
-  const evacuating = await eventually('they are evacuating', 20_000, async () => {
+  const evacuating = await eventually('they are evacuating', async () => {
     const { ordinary, evacuating } = await left();
     if (ordinary > 0 || evacuating === 0) throw new Error(`${ordinary} ordinary, ${evacuating} evacuating`);
     return evacuating;
   });
   expect(await answering('pinned', 3)).toBe(3);
   await cluster.client().call('undrainCell', { params: { id } }, { signal });
-  await eventually('they count again', 20_000, async () => {
+  await eventually('they count again', async () => {
     expect(await left()).toMatchObject({ ordinary: evacuating, evacuating: 0 });
   });
   const before = await cluster.containers({ cell: first });
@@ -107,7 +108,7 @@ test('what finds no place stays until the drain is taken back, or the deadline',
     await cluster.client().call('undrainCell', { params: { id: presence.cellId } }, { signal });
     await cluster.client().call('uncordonCell', { params: { id: presence.cellId } }, { signal });
   }
-}, 180_000);
+});
 
 test('by force everything stops at once, and a task fails with the reason', async () => {
   const task = await cluster.skep([
@@ -122,7 +123,7 @@ test('by force everything stops at once, and a task fails with the reason', asyn
     '600',
   ]);
   expect(task, task.stderr).toMatchObject({ code: 0 });
-  const cell = await eventually('the task runs', 30_000, async () => {
+  const cell = await eventually('the task runs', async () => {
     const { state, cellId } = await cluster
       .client()
       .call('getTask', { params: { guid: 'long' as never } }, { signal });
@@ -135,7 +136,7 @@ test('by force everything stops at once, and a task fails with the reason', asyn
     .client()
     .call('getTask', { params: { guid: 'long' as never } }, { signal });
   expect(failureReason).toBe('cell was drained before completion');
-  await eventually('its containers have gone', 30_000, async () => {
+  await eventually('its containers have gone', async () => {
     expect(await cluster.containers({ cell })).toEqual([]);
   });
-}, 120_000);
+});

@@ -4,13 +4,8 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { CellId, ProcessGuid } from '../../src/model/ids.ts';
-import {
-  type DockerContainer,
-  type E2eCluster,
-  e2eCluster,
-  eventually,
-  testImage,
-} from '../kit/e2e-cluster.ts';
+import { type DockerContainer, type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
+import { eventually } from '../kit/wait.ts';
 
 let cluster: E2eCluster;
 const signal = new AbortController().signal;
@@ -21,21 +16,21 @@ const agentAt = (place: number) => cluster.agents.at(place) as (typeof cluster.a
 
 beforeAll(async () => {
   cluster = await e2eCluster({ cells: 4, servers: 1 });
-}, 180_000);
-afterAll(() => cluster?.stop(), 120_000);
+});
+afterAll(() => cluster?.stop());
 
 const running = async (): Promise<DockerContainer[]> =>
   (await cluster.containers()).filter((one) => one.running && one.instance.startsWith('shipper/'));
 const runsOn = async (): Promise<string[]> => (await running()).map(({ cell }) => cell).sort();
 const shownAs = async (text: RegExp): Promise<void> =>
-  eventually(`skep ps shows ${text}`, 30_000, async () => {
+  eventually(`skep ps shows ${text}`, async () => {
     expect((await cluster.skep(['ps'])).stdout).toMatch(text);
   });
 
 async function lose(place: number): Promise<string> {
   const agent = agentAt(place);
   await cluster.kill(agent, 'SIGKILL');
-  await eventually('the cell is lost', 30_000, async () => {
+  await eventually('the cell is lost', async () => {
     const { rows } = await cluster.client().call('listCells', { query: {} }, { signal });
     expect(rows.map(({ presence }) => presence.cellId)).not.toContain(agent.name);
   });
@@ -62,7 +57,7 @@ test('it runs on each cell, and on one that joins later', async () => {
   cluster.start(agentAt(3));
   await shownAs(/shipper +4\/4 +(running|updating)/);
   expect(await runsOn()).toEqual(cellNames());
-}, 120_000);
+});
 
 test('nobody can scale it', async () => {
   const scaled = await cluster.skep(['scale', 'shipper', '2']);
@@ -70,7 +65,7 @@ test('nobody can scale it', async () => {
     code: 2,
     stderr: expect.stringContaining('shipper runs one instance on every cell that fits'),
   });
-}, 60_000);
+});
 
 test('the instance of a lost cell runs nowhere else, and is the same when the cell is back', async () => {
   const before = await running();
@@ -81,7 +76,7 @@ test('the instance of a lost cell runs nowhere else, and is the same when the ce
   cluster.start(agentAt(2));
   await shownAs(/shipper +4\/4 +(running|updating)/);
   expect(await running()).toEqual(before);
-}, 120_000);
+});
 
 test('an update stops the old instance of each cell first; a cordoned cell keeps its own until it is open', async () => {
   const [first = ''] = cellNames();
@@ -96,16 +91,16 @@ test('an update stops the old instance of each cell first; a cordoned cell keeps
     const { rows } = await cluster.client().call('listInstances', { query: params }, { signal });
     return rows.filter(({ state }) => state === 'RUNNING').map(({ definition }) => definition);
   };
-  await eventually('the update has ended', 90_000, async () => {
+  await eventually('the update has ended', async () => {
     expect(await definitions()).toEqual([1, 2, 2, 2]);
     const { rollout } = await cluster.client().call('getLrp', { params }, { signal });
     expect(rollout).toMatchObject({ phase: 'ended', done: 3, of: 3 });
   });
   await cluster.client().call('uncordonCell', { params: { id } }, { signal });
-  await eventually('the last one follows', 60_000, async () => {
+  await eventually('the last one follows', async () => {
     expect(await definitions()).toEqual([2, 2, 2, 2]);
   });
-}, 180_000);
+});
 
 test('a drain stops it last, and the cell gets it back', async () => {
   const cell = agentAt(1).name;
@@ -126,7 +121,7 @@ test('a drain stops it last, and the cell gets it back', async () => {
   await shownAs(/shipper +3\/3 +(running|updating)/);
   expect((await cluster.skep(['cell', 'undrain', cell])).code).toBe(0);
   await shownAs(/shipper +4\/4 +(running|updating)/);
-}, 180_000);
+});
 
 test('it changes to a number of instances and back, and no container restarts', async () => {
   const before = await running();
@@ -136,20 +131,20 @@ test('it changes to a number of instances and back, and no container restarts', 
     return done;
   };
   await update('--no-every-cell', '-n', '2');
-  await eventually('one has stopped', 30_000, async () => expect(await running()).toHaveLength(2));
+  await eventually('one has stopped', async () => expect(await running()).toHaveLength(2));
   const kept = await running();
   expect(before).toEqual(expect.arrayContaining(kept));
   expect((await update('--every-cell')).stdout).toBe('shipper: 4 of 4 ready\n');
   expect(await running()).toEqual(expect.arrayContaining(kept));
   expect(await runsOn()).toEqual(cellNames());
-}, 120_000);
+});
 
 test('when a lost cell is forgotten, nobody waits for it any more', async () => {
   const lost = await lose(3);
   await shownAs(/shipper +3\/4 +(updating, )?1 away/);
-  await eventually('the other instances are replaced', 60_000, async () => {
+  await eventually('the other instances are replaced', async () => {
     const forgotten = await cluster.skep(['cell', 'forget', lost]);
     expect(forgotten, forgotten.stderr).toMatchObject({ code: 0 });
   });
   await shownAs(/shipper +3\/3 +(running|updating)/);
-}, 120_000);
+});

@@ -1,9 +1,9 @@
 /** What admins do to a host behind Skep's back, with real Docker. Each test goes on where the one before has ended. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { eventually } from '../kit/e2e-cluster.ts';
 import { whyNoHosts } from '../kit/rig.ts';
 import { type NetworkHosts, networkHosts } from '../kit/services/network-hosts.ts';
 import { because } from '../kit/skips.ts';
+import { eventually } from '../kit/wait.ts';
 
 const reason = await whyNoHosts();
 const hostTest = test.skipIf(because(reason));
@@ -11,14 +11,14 @@ let net: NetworkHosts;
 
 beforeAll(async () => {
   if (reason === undefined) net = await networkHosts({ servers: 3 });
-}, 240_000);
-afterAll(() => net?.remove(), 120_000);
+});
+afterAll(() => net?.remove());
 
 const skep = (line: string) => net.insist(line.split(' '));
 const run = (line: string) => skep(`run ${line} --stop-grace 0s -- sleep 9999`);
 const status = async () => (await net.skep(['status', '-o', 'json'])).stdout;
 const until = (code: string, isThere = true) =>
-  eventually(`${code}: ${isThere}`, 60_000, async () => {
+  eventually(`${code}: ${isThere}`, async () => {
     const text = await status();
     expect(text.includes(`"${code}"`), text).toBe(isThere);
   });
@@ -55,7 +55,7 @@ hostTest('a cell deletes old images before its disk warns', async () => {
   await restartAgent('h2', `sed -i -E 's/"at":[0-9]+/"at":1/g' /var/lib/skep/images.json`);
   const kb = `$(df -Pk /var/lib/docker | awk 'NR == 2 { print int(($3 + $4) * 0.82 - $3) }')`;
   await net.rig.must('h2', `fallocate -l ${kb}K /var/lib/docker/filler`);
-  await eventually('it is gone', 60_000, async () => expect(await tagsOn('h2')).toBe('job stopped'));
+  await eventually('it is gone', async () => expect(await tagsOn('h2')).toBe('job stopped'));
   expect(await tagsOn('h3')).toContain('aged');
   await net.rig.must('h2', 'rm /var/lib/docker/filler');
 });

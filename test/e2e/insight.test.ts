@@ -3,8 +3,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
 import { freePorts } from '../kit/ports.ts';
+import { eventually } from '../kit/wait.ts';
 import { readDump } from '../sim/from-dump.ts';
 import { report, simulate } from '../sim/simulate.ts';
 
@@ -17,11 +18,11 @@ beforeAll(async () => {
   const metricsListen = `127.0.0.1:${metricsPort}`;
   cluster = await e2eCluster({ cells: 1, servers: 1, settings: { explain: true, metricsListen } });
   server = cluster.agents[0] as LocalAgent;
-}, 180_000);
+});
 
 afterAll(async () => {
   await cluster?.stop();
-}, 120_000);
+});
 
 function trace(): Record<string, unknown>[] {
   const text = readFileSync(join(server.folder, 'data', 'explain.jsonl'), 'utf8');
@@ -36,7 +37,7 @@ const runOne = async (name: string, ...flags: string[]): Promise<void> => {
 
 it('the leader writes down what it decides; SIGUSR2 switches that off and on', async () => {
   await runOne('web');
-  const placed = await eventually('the placement is written down', 30_000, async () => {
+  const placed = await eventually('the placement is written down', async () => {
     const line = trace().find(({ kind, subject }) => kind === 'placed' && subject === 'web/0');
     if (line === undefined) throw new Error('not yet');
     return line;
@@ -47,16 +48,16 @@ it('the leader writes down what it decides; SIGUSR2 switches that off and on', a
   );
 
   server.process?.kill('SIGUSR2');
-  await eventually('it is switched off', 60_000, async () => {
+  await eventually('it is switched off', async () => {
     if (!cluster.logTail(server, 200).includes('explain.off')) throw new Error('not yet');
   });
   await runOne('quiet');
   server.process?.kill('SIGUSR2');
-  await eventually('it is switched on', 60_000, async () => {
+  await eventually('it is switched on', async () => {
     if (!/explain\.off[^]*explain\.on/.test(cluster.logTail(server, 400))) throw new Error('not yet');
   });
   await runOne('big', '--memory', '900G', '--detach');
-  const refused = await eventually('the refusal is written down', 30_000, async () => {
+  const refused = await eventually('the refusal is written down', async () => {
     const line = trace().find(({ kind, subjects }) => kind === 'refused' && String(subjects) === 'big/0');
     if (line === undefined) throw new Error('not yet');
     return line;
@@ -68,7 +69,7 @@ it('the leader writes down what it decides; SIGUSR2 switches that off and on', a
     nearest: { cellId: server.name },
   });
   expect(trace().filter(({ subject }) => subject === 'quiet/0')).toEqual([]);
-}, 120_000);
+});
 
 it('what skep debug state writes down is what the simulator begins with', async () => {
   await runOne('steady');
@@ -80,12 +81,12 @@ it('what skep debug state writes down is what the simulator begins with', async 
   expect(dump.containers.map(({ spec }) => spec.identity.guid)).toContain('steady');
   const result = await simulate({ seed: 1, minutes: 2, dump });
   if (result.failure !== undefined) throw new Error(report(result, 100));
-}, 120_000);
+});
 
 it('every part counts what it does, on the API and on an address of its own', async () => {
   const scrape = async (address: string): Promise<string> =>
     await (await fetch(`http://${address}/metrics`)).text();
-  await eventually('brain, server, cell and engine have counted', 30_000, async () => {
+  await eventually('brain, server, cell and engine have counted', async () => {
     const text = await scrape(server.api);
     const value = (series: string): number =>
       Number(
@@ -121,4 +122,4 @@ it('every part counts what it does, on the API and on an address of its own', as
   const named = (text: string): string[] =>
     [...text.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name ?? '');
   expect(named(await scrape(`127.0.0.1:${metricsPort}`))).toEqual(named(await scrape(server.api)));
-}, 60_000);
+});

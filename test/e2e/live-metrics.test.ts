@@ -1,15 +1,16 @@
 /** CPU and memory on their way from the kernel through a real cell and a real server to the operator. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ContainerMetrics, UsageRow } from '../../src/api/cells/usage-shapes.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
+import { eventually } from '../kit/wait.ts';
 
 let cluster: E2eCluster;
 beforeAll(async () => {
   cluster = await e2eCluster({ cells: 1, servers: 1 });
-}, 180_000);
+});
 afterAll(async () => {
   await cluster?.stop();
-}, 120_000);
+});
 
 /** Holds 20 MB, and uses up to a fifth of a core. */
 const work = 'big=$(head -c 20000000 /dev/zero | tr "\\0" x); while :; do :; done';
@@ -19,7 +20,7 @@ it('a busy container shows its CPU and memory in every list', async () => {
   const flags = ['-m', '80', '--cpus', '0.2', '--stop-grace', '0s'];
   const run = await cluster.skep(['run', 'busy', testImage, ...flags, '--', 'sh', '-c', work]);
   expect(run).toMatchObject({ code: 0 });
-  const usage = await eventually('skep ps shows them', 60_000, async () => {
+  const usage = await eventually('skep ps shows them', async () => {
     const { stdout } = await cluster.skep(['ps', 'busy', '-o', 'json']);
     const [row] = JSON.parse(stdout) as { readonly usage?: ContainerMetrics }[];
     if ((row?.usage?.cpuPercent ?? 0) < 2 || (row?.usage?.memoryMb ?? 0) < 19) throw new Error(stdout);
@@ -30,12 +31,12 @@ it('a busy container shows its CPU and memory in every list', async () => {
   expect(usage?.memoryLimitPercent).toBeGreaterThanOrEqual(23);
   expect((await cluster.skep(['ps'])).stdout).toMatch(/^busy +1\/1 +running +\S+ +\d+ +\d+M +\d+ /m);
   // The CPU of a host needs two readings, so it comes later than that of a container.
-  await eventually('skep cells shows those of the host', 60_000, async () =>
+  await eventually('skep cells shows those of the host', async () =>
     expect((await cluster.skep(['cells'])).stdout).toMatch(/ +\d+ +\d+ +\d+ +127\./),
   );
 
   // The history gets a value every 15 s, so its newest one may be older than what the lists show.
-  const row = await eventually('the history has them', 40_000, async () => {
+  const row = await eventually('the history has them', async () => {
     const { rows, problems } = await cluster.client().call('getUsage', { query: { guid: 'busy' } }, call());
     const [row] = rows as UsageRow[];
     expect(problems).toEqual([]);
@@ -43,7 +44,7 @@ it('a busy container shows its CPU and memory in every list', async () => {
     return row;
   });
   expect(row).toMatchObject({ name: 'busy/0', everyMs: 15_000, memoryLimitMb: 80 });
-}, 120_000);
+});
 
 it('an open list follows a container that works and rests, long before the next regular report', async () => {
   const script = 'while :; do timeout 3 sh -c "while :; do :; done"; sleep 3; done';
@@ -65,4 +66,4 @@ it('an open list follows a container that works and rests, long before the next 
   clearTimeout(timer);
   end.abort();
   expect(seen.length, String(seen)).toBeGreaterThanOrEqual(5);
-}, 120_000);
+});

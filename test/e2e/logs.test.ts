@@ -5,11 +5,12 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import { type CliChild, startCli } from '../kit/cli/cli-child.ts';
-import { type E2eCluster, e2eCluster, eventually, run as runProgram, testImage } from '../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, run as runProgram, testImage } from '../kit/e2e-cluster.ts';
 import { longTest } from '../kit/long-run.ts';
 import { skepProgram } from '../kit/program.ts';
 import { openTerminal } from '../kit/tui/pty.ts';
 import { smallDisk } from '../kit/volumes/small-disk.ts';
+import { eventually } from '../kit/wait.ts';
 
 let cluster: E2eCluster;
 let server: LocalAgent;
@@ -21,11 +22,11 @@ const counts = `${quits}; i=0; while :; do i=$((i+1)); echo "line $i"; sleep 0.2
 beforeAll(async () => {
   cluster = await e2eCluster({ cells: 2, servers: 1 });
   server = cluster.agents[0] as LocalAgent;
-}, 120_000);
+});
 afterEach(async () => {
   for (const child of children.splice(0)) await child.kill();
 });
-afterAll(() => cluster?.stop(), 60_000);
+afterAll(() => cluster?.stop());
 
 async function run(name: string, script: string, ...flags: string[]): Promise<void> {
   const args = ['run', name, testImage, '-m', '32', '--stop-grace', '1s', ...flags, '--', 'sh', '-c', script];
@@ -57,9 +58,7 @@ describe('logs', () => {
   afterAll(() => remove('plain'));
 
   it('shows the last lines of each instance, each with where it comes from', async () => {
-    await eventually('all has been written', 20_000, async () =>
-      expect(await logs('plain')).toHaveLength(14),
-    );
+    await eventually('all has been written', async () => expect(await logs('plain')).toHaveLength(14));
     const lines = await logs('plain', '-n', '3');
     expect(lines).toHaveLength(6);
     for (const line of lines) expect(line).toMatch(/^plain\/[01] cell-[12] \| /);
@@ -119,7 +118,7 @@ describe('logs of what crashed', () => {
       },
       call(),
     );
-    await eventually('it has crashed for good', 120_000, async () =>
+    await eventually('it has crashed for good', async () =>
       expect((await instances('dies'))[0]).toMatchObject({ state: 'CRASHED', crashCount: 3 }),
     );
     const [started, ...rest] = await logs('dies', '--previous', '--no-prefix');
@@ -141,7 +140,7 @@ longTest(
       return stdout + stderr;
     };
     const shows = (line: string, text: string) =>
-      eventually(`${line} says ${text}`, 60_000, async () => expect(await said(line)).toContain(text));
+      eventually(`${line} says ${text}`, async () => expect(await said(line)).toContain(text));
     disk.fill();
     await said(
       `run web ${testImage} -m 32 -- sh -c`,
@@ -151,45 +150,36 @@ longTest(
     expect(await said('update web -e ROUND=2 --healthy-for 1s --watch-for 1s --yes')).toContain(
       'run definition 2',
     );
-    await eventually('the old one is gone', 60_000, async () =>
+    await eventually('the old one is gone', async () =>
       expect(await own.containers({ all: true })).toHaveLength(1),
     );
     disk.free();
     await shows('logs web --since 1h --grep round', 'round 2');
     await shows('logs web --since 1h --grep round', 'the cell could not write them');
-    await eventually('it is over', 60_000, async () =>
-      expect(await said('status')).not.toContain('cannot store'),
-    );
+    await eventually('it is over', async () => expect(await said('status')).not.toContain('cannot store'));
   },
-  300_000,
 );
 
 describe('logs -f', () => {
-  longTest(
-    'continues with each line once when the agent restarts',
-    async () => {
-      await run('steady', counts, '--constraint', 'node.hostname==cell-2');
-      const child = follow('steady', '-n', 'all', '--no-prefix');
-      const seen = (): string[] => child.stdout().split('\n').slice(0, -1);
-      await eventually('it follows', 20_000, async () => expect(seen()).not.toEqual([]));
-      const agent = cluster.agentNamed('cell-2');
-      await cluster.kill(agent, 'SIGTERM');
-      const before = seen().length;
-      cluster.start(agent);
-      await eventually('it continues', 60_000, async () =>
-        expect(seen().length).toBeGreaterThan(before + 10),
-      );
-      expect(seen()).toEqual(seen().map((_, at) => `line ${at + 1}`));
-      expect(child.stderr()).not.toContain('ended');
-      await remove('steady');
-    },
-    180_000,
-  );
+  longTest('continues with each line once when the agent restarts', async () => {
+    await run('steady', counts, '--constraint', 'node.hostname==cell-2');
+    const child = follow('steady', '-n', 'all', '--no-prefix');
+    const seen = (): string[] => child.stdout().split('\n').slice(0, -1);
+    await eventually('it follows', async () => expect(seen()).not.toEqual([]));
+    const agent = cluster.agentNamed('cell-2');
+    await cluster.kill(agent, 'SIGTERM');
+    const before = seen().length;
+    cluster.start(agent);
+    await eventually('it continues', async () => expect(seen().length).toBeGreaterThan(before + 10));
+    expect(seen()).toEqual(seen().map((_, at) => `line ${at + 1}`));
+    expect(child.stderr()).not.toContain('ended');
+    await remove('steady');
+  });
 
   it('agrees with the stored log about what a rate limit drops', async () => {
     await run('loud', `${quits}; seq 2000; sleep 1.1; echo calm; sleep 100000 & wait`, '--log-lines', '5');
     const child = follow('loud', '--no-prefix');
-    await eventually('it has followed', 20_000, async () => expect(child.stdout()).toContain('calm'));
+    await eventually('it has followed', async () => expect(child.stdout()).toContain('calm'));
     await remove('loud');
     const stored = await cluster.skep(['logs', 'loud', '--no-prefix', '-n', 'all']);
     const numbers = (text: string) => text.split('\n').filter((line) => /^\d+$/.test(line));
@@ -209,7 +199,7 @@ describe('logs -f', () => {
     await runProgram('docker', ['kill', victim?.id ?? ''], { deadlineMs: 20_000 });
     await child.until(/^-- busy\/0 exit 137 after \S+ on cell-[12] --$/m);
     await child.until(/^-- new instance: busy\/0 on cell-[12] --$/m);
-    await eventually('the new one counts from 1', 20_000, async () =>
+    await eventually('the new one counts from 1', async () =>
       expect(child.stdout().match(/^busy\/0 cell-[12] \| line 1$/gm)).toHaveLength(1),
     );
     expect((await cluster.skep(['scale', 'busy', '3'])).code).toBe(0);
@@ -235,7 +225,7 @@ describe('logs -f', () => {
         Number(match[1]),
       );
     const seen = [numbers(0).length, numbers(1).length];
-    await eventually('both continue', 30_000, async () => {
+    await eventually('both continue', async () => {
       for (const index of [0, 1]) expect(numbers(index).length).toBeGreaterThan((seen[index] ?? 0) + 10);
     });
     for (const index of [0, 1]) expect(numbers(index)).toEqual(numbers(index).map((_, i) => i + 1));
@@ -269,7 +259,7 @@ describe('logs that stay', () => {
     await ui.untilScreen(/second 3000/);
     ui.type('g');
     await ui.untilScreen(/PAUSED[^]*second 1002/);
-    await eventually('it scrolls to the first line', 30_000, async () => {
+    await eventually('it scrolls to the first line', async () => {
       ui.type('g');
       expect(await ui.screen()).toMatch(/first 1$/m);
     });

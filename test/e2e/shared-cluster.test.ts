@@ -6,10 +6,11 @@ import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { GitServer } from '../kit/applications/git-server.ts';
-import { eventually, run, testImage } from '../kit/e2e-cluster.ts';
+import { run, testImage } from '../kit/e2e-cluster.ts';
 import { type MeshHosts, meshHosts, meshRig } from '../kit/mesh-hosts.ts';
 import { whyNoHosts } from '../kit/rig.ts';
 import { because } from '../kit/skips.ts';
+import { eventually } from '../kit/wait.ts';
 
 const rig = meshRig();
 let net: MeshHosts;
@@ -134,9 +135,7 @@ describe.skipIf(because(await whyNoHosts()))('on a shared cluster', () => {
       `-oListenAddress=${address}`,
       '-oPidFile=none',
     );
-    await eventually('sshd answers', 60_000, () =>
-      rig.must('h1', `ssh-keyscan ${address} | grep ssh-ed25519`),
-    );
+    await eventually('sshd answers', () => rig.must('h1', `ssh-keyscan ${address} | grep ssh-ed25519`));
     const hostKey = (await run('ssh-keygen', ['-lf', git.at('host')], { deadlineMs: 60_000 })).stdout.split(
       ' ',
     )[1];

@@ -9,10 +9,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type OwnEngine, ownEngine } from '../kit/cells/own-engine.ts';
-import { type E2eCluster, e2eCluster, eventually, run } from '../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, run } from '../kit/e2e-cluster.ts';
 import { longTest } from '../kit/long-run.ts';
 import { skepProgram } from '../kit/program.ts';
 import { type SmallDisk, smallDisk } from '../kit/volumes/small-disk.ts';
+import { eventually } from '../kit/wait.ts';
 
 const disks: SmallDisk[] = [];
 const newDisk = (megabytes: number): SmallDisk => {
@@ -77,14 +78,14 @@ async function problems(server: string): Promise<string[]> {
 }
 
 async function says(server: string, what: RegExp): Promise<void> {
-  await eventually(`${server} says ${what}`, 60_000, async () => {
+  await eventually(`${server} says ${what}`, async () => {
     const found = await problems(server);
     if (!found.some((problem) => what.test(problem))) throw new Error(JSON.stringify(found));
   });
 }
 
 async function isWhole(): Promise<void> {
-  await eventually('nothing is wrong any more', 90_000, async () => {
+  await eventually('nothing is wrong any more', async () => {
     for (const name of servers) expect(await problems(name)).toEqual([]);
   });
   expect(await running()).toEqual(expect.arrayContaining([...before]));
@@ -92,7 +93,7 @@ async function isWhole(): Promise<void> {
 }
 
 async function takesChanges(instances: number, server = 'cell-2'): Promise<void> {
-  await eventually('the others take changes', 60_000, async () => {
+  await eventually('the others take changes', async () => {
     const changed = await cluster.skep(['scale', 'web', String(instances), '--detach'], {
       agent: cluster.agentNamed(server),
     });
@@ -154,7 +155,7 @@ longTest('the disks of a cell, each full: of its log, its data and its engine', 
 
 longTest('a data disk that is read-only, under a server', async () => {
   const server = cluster.agentNamed('cell-2');
-  await eventually('nobody writes there', 30_000, async () => {
+  await eventually('nobody writes there', async () => {
     const etcd = cluster.etcdPid(server);
     if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
     dataOfServer.remount('ro');
@@ -170,7 +171,7 @@ longTest(
   async () => {
     const server = cluster.agentNamed('cell-2');
     await cluster.kill(server, 'SIGKILL');
-    await eventually('nobody writes there', 30_000, async () => {
+    await eventually('nobody writes there', async () => {
       const etcd = cluster.etcdPid(server);
       if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
       dataOfServer.remount('ro');
@@ -179,7 +180,7 @@ longTest(
     const first = server.process;
     await says('cell-1', /^cell-2: the disk of .* is read-only/);
     dataOfServer.remount('rw');
-    await eventually('the agent makes room for the next one', 30_000, async () => {
+    await eventually('the agent makes room for the next one', async () => {
       expect(first?.exitCode).toBe(0);
     });
     cluster.start(server);

@@ -8,7 +8,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SkepError } from '../../src/base/core/errors.ts';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import type { Task } from '../../src/model/task.ts';
-import { type E2eCluster, e2eCluster, eventually, run, testImage } from '../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, run, testImage } from '../kit/e2e-cluster.ts';
+import { eventually } from '../kit/wait.ts';
 
 let cluster: E2eCluster;
 let counter: Server;
@@ -29,13 +30,13 @@ beforeAll(async () => {
   counter.listen(0, address);
   await once(counter, 'listening');
   counterUrl = `http://${address}:${(counter.address() as { port: number }).port}/ran`;
-}, 180_000);
+});
 
 afterAll(async () => {
   counter?.closeAllConnections();
   counter?.close();
   await cluster?.stop();
-}, 120_000);
+});
 
 const call = () => ({ signal: AbortSignal.timeout(20_000), deadlineMs: 15_000 });
 
@@ -46,7 +47,7 @@ async function desire(guid: string, script: string): Promise<void> {
     memoryMb: 16,
     action: { kind: 'run' as const, args: ['sh', '-c', script] },
   };
-  await eventually(`${guid} is acknowledged`, 60_000, async () => {
+  await eventually(`${guid} is acknowledged`, async () => {
     try {
       await cluster.client().call('desireTask', { body }, call());
     } catch (error) {
@@ -88,19 +89,17 @@ describe('tasks', () => {
     const script = 'echo "Error: cannot open /etc/app.conf" >&2; echo "  at main" >&2; exit 3';
     await desire('broken', script);
     const firstLine = async () => (await cluster.skep(['status'])).stdout.split('\n')[0] ?? '';
-    await eventually('it is news', 60_000, async () =>
-      expect(await firstLine()).toContain('✗ task broken failed'),
-    );
+    await eventually('it is news', async () => expect(await firstLine()).toContain('✗ task broken failed'));
     const [task] = await tasksNamed('broken');
     expect(task?.crashCause).toMatchObject({ code: 'exited', status: 3, line: 'cannot open /etc/app.conf' });
     expect((await cluster.skep(['task', 'logs', 'broken'])).stdout).toContain('cannot open');
-    await eventually('it is no news', 20_000, async () => expect(await firstLine()).not.toContain('broken'));
+    await eventually('it is no news', async () => expect(await firstLine()).not.toContain('broken'));
   });
 
   it('[diego 343] have the id of their request in the logs of server, leader and cell', async () => {
     const env = { SKEP_REQUEST_ID: 'trace-343' };
     expect((await cluster.skep(['task', 'run', 'traced', testImage, '--', 'true'], { env })).code).toBe(0);
-    await eventually('all have logged it', 20_000, async () => {
+    await eventually('all have logged it', async () => {
       const lines = cluster.agents.flatMap((agent) => cluster.logTail(agent, 200).split('\n'));
       const traced = lines.filter((line) => line.includes('trace-343')).join('\n');
       for (const event of ['api.request', 'brain.acted', 'cell.assigned']) expect(traced).toContain(event);
@@ -119,13 +118,13 @@ describe('tasks', () => {
     }
     await skep('task', 'run', 'back-huge', testImage, '-m', '900G', '--callback', `${counterUrl}/back-huge`);
     expect((await skep('task', 'cancel', 'back-huge')).code).toBe(0);
-    await eventually('they are gone', 180_000, async () => expect(await tasksNamed('back-')).toEqual([]));
+    await eventually('they are gone', async () => expect(await tasksNamed('back-')).toEqual([]));
     expect([ran.get('back-told'), ran.get('back-absent'), ran.get('back-huge')]).toEqual([1, 1, 1]);
-  }, 300_000);
+  });
 
   it('[diego 42] are cancelled at once and stop soon', async () => {
     await desire('cancelled', 'sleep 1000');
-    await eventually('it runs', 30_000, async () =>
+    await eventually('it runs', async () =>
       expect((await tasksNamed('cancelled'))[0]?.state).toBe('RUNNING'),
     );
     expect((await skep('task', 'cancel', 'cancelled')).code).toBe(0);
@@ -133,7 +132,7 @@ describe('tasks', () => {
       state: 'COMPLETED',
       failureReason: 'task was cancelled',
     });
-    await eventually('its container has stopped', 30_000, async () => {
+    await eventually('its container has stopped', async () => {
       const running = (await cluster.containers()).filter((one) => one.instance === 'cancelled/0');
       expect(running).toEqual([]);
     });
@@ -145,7 +144,7 @@ describe('tasks', () => {
       `wget -q -O- ${counterUrl}/${name} && sleep 4 && echo ${name} done`;
     await Promise.all(names.map((name) => desire(name, script(name))));
     const victim = cluster.agents[2] as LocalAgent;
-    await eventually('some run on the cell that is to die', 60_000, async () => {
+    await eventually('some run on the cell that is to die', async () => {
       const running = (await tasksNamed('many-')).filter((task) => task.state === 'RUNNING');
       expect(running.filter((task) => task.cellId === victim.name).length).toBeGreaterThan(2);
     });
@@ -153,7 +152,7 @@ describe('tasks', () => {
     const doomed = (await cluster.containers({ cell: victim.name })).map((one) => one.id);
     if (doomed.length > 0) await run('docker', ['kill', ...doomed], { deadlineMs: 60_000 });
     // On a busy machine the engine starts less than one container a second.
-    const ended = await eventually('all have ended', 300_000, async () => {
+    const ended = await eventually('all have ended', async () => {
       const tasks = await tasksNamed('many-');
       expect(tasks.filter((task) => task.state === 'COMPLETED')).toHaveLength(100);
       return tasks;
@@ -166,7 +165,7 @@ describe('tasks', () => {
     );
     for (const task of ended.filter((one) => !one.failed)) expect(ran.get(task.guid), task.guid).toBe(1);
     cluster.start(victim);
-    await eventually('the cell is back and has cleaned up', 60_000, async () => {
+    await eventually('the cell is back and has cleaned up', async () => {
       expect((await cluster.containers({ cell: victim.name })).filter((one) => one.running)).toEqual([]);
       expect((await cluster.client(victim).call('status', {}, call())).cells.present).toBe(3);
     });

@@ -6,9 +6,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
 import { skepProgram } from '../kit/program.ts';
 import { openTerminal, type TestTerminal } from '../kit/tui/pty.ts';
+import { eventually } from '../kit/wait.ts';
 
 const service = (role: string, script: string, more: object = {}) => ({
   image: testImage,
@@ -68,12 +69,12 @@ beforeAll(async () => {
   });
   await skep('volume create shop/data --cell cell-2');
   await Promise.all([up('shop'), up('wiki')]);
-}, 240_000);
+});
 
 afterAll(async () => {
   await cluster?.stop();
   rmSync(home, { recursive: true, force: true });
-}, 60_000);
+});
 
 beforeEach(async () => {
   const env = {
@@ -102,7 +103,7 @@ async function press(keys: string, shows: RegExp): Promise<void> {
 
 /** Moves the cursor to the first row that matches. */
 const select = (row: RegExp): Promise<void> =>
-  eventually(`the cursor is on ${row}`, 60_000, async () => {
+  eventually(`the cursor is on ${row}`, async () => {
     const lines = (await terminal.screen()).split('\n').slice(3);
     const at = lines.findIndex((line) => row.test(line));
     if (lines[at]?.startsWith('>')) return;
@@ -151,7 +152,7 @@ test('restart an application', async () => {
   await select(/^.. shop/);
   await press('r', /Restart application shop/);
   await press('\r\r', /the restart has begun/);
-  await eventually('all its containers are new', 90_000, async () => {
+  await eventually('all its containers are new', async () => {
     expect((await running()).map((id) => before.includes(id))).toEqual(before.map(() => false));
     expect((await cluster.client().call('status', {}, limits())).changes).toEqual([]);
   });
@@ -194,7 +195,7 @@ test('make the first backup', async () => {
   await press('b', /It has no backups yet/);
   terminal.type(join(home, 'backups'));
   await press('\r\r', /password/i);
-  await eventually('the backup is made', 90_000, async () => {
+  await eventually('the backup is made', async () => {
     const { backup, job } = await volume();
     expect([backup?.last, job], await terminal.screen()).toEqual([expect.anything(), undefined]);
   });

@@ -8,9 +8,10 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import { startCli } from '../kit/cli/cli-child.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
 import { skepProgram } from '../kit/program.ts';
 import { openTerminal, type TestTerminal } from '../kit/tui/pty.ts';
+import { eventually } from '../kit/wait.ts';
 
 let cluster: E2eCluster;
 let home: string;
@@ -54,7 +55,7 @@ beforeAll(async () => {
     ]);
     expect(result, result.stderr).toMatchObject({ code: 0 });
   }
-}, 180_000);
+});
 
 afterEach(async () => {
   for (const terminal of terminals.splice(0)) await terminal.close();
@@ -63,7 +64,7 @@ afterEach(async () => {
 afterAll(async () => {
   await cluster?.stop();
   rmSync(home, { recursive: true, force: true });
-}, 60_000);
+});
 
 /** Opens the UI against one agent and waits for the list it begins with. */
 async function openUi(
@@ -181,7 +182,7 @@ describe('changing', () => {
     await terminal.untilScreen(/web from 5 to 3/);
     terminal.type(`${keys.enter}${keys.enter}`);
     await terminal.untilScreen(/web +3\/3/);
-    await eventually('three instances are left', 30_000, async () =>
+    await eventually('three instances are left', async () =>
       expect(await instancesOf('web')).toHaveLength(3),
     );
   });
@@ -235,7 +236,7 @@ describe('consoles', () => {
     terminal.type('stty size; echo first-$((40+2))\r');
     await terminal.untilScreen(/^22 80[\s\S]*first-42/m);
     terminal.type(`${keys.prefix}|`);
-    await eventually('two prompts', 20_000, async () => {
+    await eventually('two prompts', async () => {
       const screen = await terminal.screen();
       expect(screen.match(/# /g)?.length ?? 0).toBeGreaterThan(1);
     });
@@ -296,7 +297,7 @@ describe('the terminal', () => {
     const terminal = await openUi();
     terminal.hangUp();
     terminals.pop();
-    await eventually('the program has gone', 20_000, async () => {
+    await eventually('the program has gone', async () => {
       expect(() => process.kill(terminal.pid, 0)).toThrow();
     });
   });
@@ -378,7 +379,7 @@ describe('trouble', () => {
     const screen = await terminal.untilScreen(/NO SERVER since \d\d:\d\d/);
     expect(screen).toMatch(/web +3\/3/);
     for (const agent of [first, second, third]) cluster.start(agent);
-    await eventually('a server answers', 60_000, async () =>
+    await eventually('a server answers', async () =>
       expect(await terminal.screen()).not.toContain('NO SERVER'),
     );
     await command(terminal, 'cells');

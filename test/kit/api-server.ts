@@ -29,10 +29,10 @@ import { serveMetrics } from '../../src/server/http/metrics.ts';
 import { LiveMetrics } from '../../src/server/live-metrics.ts';
 import type { Mutation } from '../../src/store/bbs.ts';
 import { createReplica } from '../../src/store/follow-replica.ts';
-import { type MemoryBbs, memoryBbs } from '../../src/store/memory/memory-bbs.ts';
 import type { Replica } from '../../src/store/replica.ts';
 import { testVault } from './secrets/vault.ts';
 import { socketPair } from './socket-pair.ts';
+import { type MemoryBbs, memoryBbs } from './store/memory/memory-bbs.ts';
 
 export interface ApiServer {
   /** For a test that runs a leader loop. */

@@ -16,6 +16,8 @@ import { createClient } from '../../src/client/client.ts';
 import type { AgentConfigInput } from '../../src/daemon/core/agent-config.ts';
 import { freePorts } from './ports.ts';
 import { skepProgram } from './program.ts';
+import { settled } from './settled.ts';
+import { eventually } from './wait.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 export const testImage = 'skep-test/busybox:1';
@@ -52,6 +54,8 @@ export interface E2eCluster extends Omit<LocalCluster, 'stop'> {
   /** This cluster's containers, as Docker tells them. */
   containers(filter?: { cell?: string; all?: boolean }): Promise<DockerContainer[]>;
   agentNamed(name: string): LocalAgent;
+  /** Call it after a fault or a restart: waits until all running servers and cells have caught up. */
+  settled(): Promise<void>;
   /** Ends every process and removes every container and folder of this cluster. */
   stop(): Promise<void>;
 }
@@ -128,6 +132,7 @@ function tools(
         deadlineMs: given.deadlineMs ?? 120_000,
       }),
     containers: (filter = {}) => listContainers(clusterId, filter),
+    settled: () => settled(cluster.agents, clientOf),
     agentNamed(name) {
       const found = cluster.agents.find((agent) => agent.name === name);
       if (found === undefined) throw new Error(`no agent is called ${name}`);
@@ -138,7 +143,7 @@ function tools(
 
 /** @param outside with an outside etcd no server is a voter */
 async function untilReady(cluster: LocalCluster, cells: number, outside: boolean): Promise<string> {
-  return eventually('the cluster is ready', 90_000, async () => {
+  return eventually('the cluster is ready', async () => {
     for (const agent of cluster.agents) {
       if (agent.process?.exitCode != null)
         throw new Error(`${agent.name} ended with ${agent.process.exitCode}`);
@@ -161,24 +166,6 @@ async function untilReady(cluster: LocalCluster, cells: number, outside: boolean
     if (known.length < servers) throw new Error(`${known.length} of ${servers} servers are there`);
     return status.clusterId;
   });
-}
-
-/**
- * Tries until `attempt` does not throw; the last reason is the failure. For what must become true, at a pace
- * that a slow machine can keep.
- */
-export async function eventually<T>(what: string, withinMs: number, attempt: () => Promise<T>): Promise<T> {
-  const deadline = systemClock.now() + withinMs;
-  let reason: unknown;
-  do {
-    try {
-      return await attempt();
-    } catch (error) {
-      reason = error;
-      await systemClock.sleep(100, new AbortController().signal);
-    }
-  } while (systemClock.now() < deadline);
-  throw new Error(`not within ${withinMs / 1000} s: ${what}: ${messageOf(reason)}`, { cause: reason });
 }
 
 interface RunOptions {

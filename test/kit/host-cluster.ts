@@ -5,8 +5,9 @@ import type { Status } from '../../src/api/status/status-shapes.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { wsDial } from '../../src/base/node/ws-socket.ts';
 import { type Client, createClient } from '../../src/client/client.ts';
-import { type CliResult, eventually } from './e2e-cluster.ts';
+import { type CliResult } from './e2e-cluster.ts';
 import type { Rig } from './rig.ts';
+import { eventually } from './wait.ts';
 
 /** Started at every boot of the host. */
 const hook = '/etc/rig-boot.d/agent';
@@ -65,7 +66,7 @@ export function hostCluster({ rig, hosts, servers, program }: HostClusterOptions
     },
     api,
     whole: () =>
-      eventually('the cluster is whole', 90_000, async () => {
+      eventually('the cluster is whole', async () => {
         const { leader, cells } = await statusOf(api());
         if (leader === undefined || cells.present < hosts.length) {
           throw new Error(`${cells.present} cells are present; ${leader?.server ?? 'nobody'} leads`);
@@ -77,7 +78,7 @@ export function hostCluster({ rig, hosts, servers, program }: HostClusterOptions
       await rig.must(host, `kill -s ${signal} $(cat /run/agent.pid)${etcd}`);
     },
     async startAgent(host) {
-      await eventually(`the earlier agent of ${host} has ended`, 60_000, async () => {
+      await eventually(`the earlier agent of ${host} has ended`, async () => {
         const left = await rig.shell(host, 'kill -0 $(cat /run/agent.pid) 2>/dev/null || pidof etcd');
         if (left.code === 0) throw new Error('it runs');
       });
@@ -97,7 +98,7 @@ export async function foundCluster(options: HostClusterOptions): Promise<HostClu
   const [first = '', ...others] = hosts;
   await startHost(options, first);
   await cluster.startAgent(first);
-  await eventually('the first server leads', 60_000, async () => {
+  await eventually('the first server leads', async () => {
     if ((await statusOf(cluster.api())).leader === undefined) throw new Error('nobody leads');
   });
   const joins = async (host: string, role: 'server' | 'cell'): Promise<void> => {
@@ -109,7 +110,7 @@ export async function foundCluster(options: HostClusterOptions): Promise<HostClu
   for (const host of others.filter((name) => cluster.servers.includes(name))) {
     await joins(host, 'server');
     // One after the other: etcd takes one new member at a time.
-    await eventually(`${host} votes`, 60_000, async () => {
+    await eventually(`${host} votes`, async () => {
       const { servers } = await statusOf(cluster.api());
       const found = servers.find(({ server }) => server === host);
       if (found?.health !== 'follower') throw new Error(found?.health ?? 'it is not there');

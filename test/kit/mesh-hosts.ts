@@ -2,11 +2,11 @@
 import { cpSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { eventually } from './e2e-cluster.ts';
 import { foundCluster, type HostCluster, type HostClusterOptions, startHost } from './host-cluster.ts';
 import { skepProgram } from './program.ts';
 import { type Rig, rigOf } from './rig.ts';
 import { hastyEtcd } from './services/network-hosts.ts';
+import { eventually } from './wait.ts';
 
 const checkout = fileURLToPath(new URL('../../', import.meta.url)).replace(/\/$/, '');
 
@@ -92,7 +92,7 @@ function looksAt(rig: Rig, all: readonly string[]) {
     keyOf,
     reaches,
     untilReaches: (from: string, to: string) =>
-      eventually(`${from} reaches ${to}`, 90_000, async () => {
+      eventually(`${from} reaches ${to}`, async () => {
         if (!(await reaches(from, await addressOf(to)))) throw new Error('no answer');
       }),
     async nextHop(from: string, to: string) {
@@ -102,7 +102,7 @@ function looksAt(rig: Rig, all: readonly string[]) {
       return all[(await Promise.all(all.map(keyOf))).indexOf(key ?? 'none')];
     },
     untilLogged: (host: string, words: string) =>
-      eventually(`${host} logs "${words}"`, 90_000, async () => {
+      eventually(`${host} logs "${words}"`, async () => {
         const log = await rig.must(host, 'cat /var/log/agent.log');
         if (!log.includes(words)) throw new Error(log.slice(-1_000));
       }),

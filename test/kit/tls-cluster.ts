@@ -17,9 +17,10 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
-import { type CliResult, eventually, run } from './e2e-cluster.ts';
+import { type CliResult, run } from './e2e-cluster.ts';
 import { freePorts } from './ports.ts';
 import { skepProgram } from './program.ts';
+import { eventually } from './wait.ts';
 
 const addresses = ['127.0.0.1', '127.0.0.2', '127.0.0.3', '127.0.0.4'];
 
@@ -193,7 +194,7 @@ export async function tlsCluster(address = '127.0.0.1', program?: readonly strin
   const cluster = new TlsCluster(folder, { api, etcdClient, etcdPeer }, program);
   cluster.start('a', address);
   try {
-    await eventually('the founder leads', 60_000, async () => {
+    await eventually('the founder leads', async () => {
       const { code, stdout, stderr } = await cluster.skep(['status']);
       if (code !== 0 || !stdout.includes('leader')) throw new Error(stdout + stderr);
     });

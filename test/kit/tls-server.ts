@@ -26,9 +26,9 @@ import { localTickets } from '../../src/server/http/local-tickets.ts';
 import type { ApiOptions } from '../../src/server/http/options.ts';
 import { caSetKey } from '../../src/store/core/keys.ts';
 import { createReplica } from '../../src/store/follow-replica.ts';
-import { type MemoryBbs, memoryBbs } from '../../src/store/memory/memory-bbs.ts';
 import type { Replica } from '../../src/store/replica.ts';
 import { testVault } from './secrets/vault.ts';
+import { type MemoryBbs, memoryBbs } from './store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from './virtual-clock.ts';
 
 export interface Holder extends TlsSource {

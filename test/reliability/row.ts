@@ -7,7 +7,7 @@ import type { Status } from '../../src/api/status/status-shapes.ts';
 import { messageOf } from '../../src/base/core/errors.ts';
 import { type Rng, seededRng } from '../../src/base/core/rng.ts';
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
-import { eventually } from '../kit/e2e-cluster.ts';
+import { within } from '../kit/wait.ts';
 import type { EngineEvent, Kill, Loss, StoreChange, Write } from './checker/evidence.ts';
 import type { RowDescription } from './definition.ts';
 import { type Cluster, hosts, servers } from './hosts/cluster.ts';
@@ -64,7 +64,7 @@ export class Row extends Notes {
 
   /** Waits until it does not throw; how long it took from `from` on. */
   async took(what: string, from: number, withinMs: number, attempt: () => Promise<unknown>): Promise<number> {
-    await eventually(what, withinMs, attempt);
+    await within(withinMs, what, attempt);
     return Date.now() - from;
   }
 
@@ -172,7 +172,7 @@ export class Row extends Notes {
 
   /** The first start of one of the containers after a time. */
   async startedElsewhere(guid: string, index: number, after: number, withinMs: number): Promise<EngineEvent> {
-    return eventually(`${guid}/${index} was started again`, withinMs, async () => {
+    return within(withinMs, `${guid}/${index} was started again`, async () => {
       const found = this.lab.engines.events.find(
         (event) =>
           event.guid === guid && event.index === index && event.action === 'start' && event.at > after,

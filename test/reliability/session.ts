@@ -4,7 +4,7 @@
  */
 
 import { existsSync } from 'node:fs';
-import { eventually } from '../kit/e2e-cluster.ts';
+import { eventually } from '../kit/wait.ts';
 import { differences } from './checker/agreement.ts';
 import { type CheckResult, check } from './checker/check.ts';
 import type { Playable } from './definition.ts';
@@ -103,7 +103,7 @@ async function disagreement({ lab }: Row): Promise<string[]> {
 /** Everything that runs is removed, through the API. */
 async function clean({ lab, prefix }: Row): Promise<void> {
   const client = lab.cluster.client((await lab.cluster.anyStatus()).server);
-  await eventually('the LRPs of the row are gone', 60_000, async () => {
+  await eventually('the LRPs of the row are gone', async () => {
     const { rows } = await client.call('listLrps', { query: {} }, call());
     const left = rows.filter(({ desired }) => desired.guid.startsWith(prefix));
     for (const { desired } of left) {
@@ -113,12 +113,12 @@ async function clean({ lab, prefix }: Row): Promise<void> {
     if (left.length > 0) throw new Error(`${left.length} are left`);
   });
   // They would be problems of the next rows, and a new channel would get them as alerts.
-  await eventually('its failed tasks are gone', 60_000, async () => {
+  await eventually('its failed tasks are gone', async () => {
     const { rows } = await client.call('listTasks', { query: {} }, call());
     for (const { guid, failed } of rows)
       if (failed && guid.startsWith(prefix)) await client.call('deleteTask', { params: { guid } }, call());
   });
-  await eventually('its containers are gone', 60_000, async () => {
+  await eventually('its containers are gone', async () => {
     const left = (await lab.engines.running()).filter(({ guid }) => guid.startsWith(prefix));
     if (left.length > 0) throw new Error(`${left.length} are left`);
   });

@@ -7,8 +7,9 @@ import { join } from 'node:path';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import { clockTime } from '../../src/model/image-watch.ts';
 import { docker } from '../kit/cells/docker.ts';
-import { type E2eCluster, e2eCluster, eventually } from '../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster } from '../kit/e2e-cluster.ts';
 import { dockerRegistry, pushImage } from '../kit/images/docker-registry.ts';
+import { eventually } from '../kit/wait.ts';
 import type { Playable } from './definition.ts';
 import type { Notes } from './notes.ts';
 
@@ -43,12 +44,12 @@ const program =
   'echo $VERSION >>/data/writers; [ $VERSION != bad ] || exit 1; trap "exit 0" TERM; sleep 9999 & wait';
 
 const until = (what: string, isSo: () => Promise<boolean> | boolean) =>
-  eventually(what, patienceMs, async () => {
+  eventually(what, async () => {
     if (!(await isSo())) throw new Error('not yet');
   });
 
 const says = ({ skep }: Fixture, words: string, pattern: RegExp) =>
-  eventually(`skep ${words} says ${pattern}`, patienceMs, async () => {
+  eventually(`skep ${words} says ${pattern}`, async () => {
     const said = await skep(words);
     if (!pattern.test(said)) throw new Error(said);
     return said;

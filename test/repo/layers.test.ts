@@ -30,7 +30,6 @@ const daemonBuilds = ['src/store/etcd/', 'src/base/node/', 'src/server/http/'];
 /** The folders that own a foreign thing. Only composition roots and tests import them. */
 const adapters = [
   'src/store/etcd/',
-  'src/store/memory/',
   'src/agent/docker/',
   'src/agent/host/',
   'src/agent/terminal/',
@@ -203,8 +202,8 @@ test.each([
   ['src/scheduler/core/auction.ts', "import { readFile } from 'node:fs';"],
   ['src/scheduler/core/auction.ts', "import { pino } from 'pino';"],
   ['src/store/replica.ts', "export * from './etcd/etcd-bbs.ts';"],
-  ['src/store/etcd/etcd-bbs.ts', "import { x } from '../memory/memory-bbs.ts';"],
-  ['src/store/memory/memory-bbs.ts', "import { Client } from '@grpc/grpc-js';"],
+  ['src/store/etcd/etcd-bbs.ts', "import { x } from '../../base/node/system-clock.ts';"],
+  ['src/store/replica.ts', "import { Client } from '@grpc/grpc-js';"],
   ['src/agent/runtime.ts', "import Docker from 'dockerode';"],
   ['src/server/write.ts', "import fastify from 'fastify';"],
   ['src/server/write.ts', "import 'left-pad';"],

@@ -12,7 +12,7 @@ import type { Resources } from '../../src/model/resources.ts';
 import type { Git } from '../../src/server/follow/git.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { serverKey } from '../../src/store/core/keys.ts';
-import { MemoryStore } from '../../src/store/memory/memory-store.ts';
+import { MemoryStore } from '../kit/store/memory/memory-store.ts';
 import { MemoryTarget } from '../kit/volumes/memory-target.ts';
 import { SimAlerts } from './alerts.ts';
 import { ContainerChecker } from './container-checker.ts';

@@ -11,8 +11,8 @@ import { reservedDiskMb, reservedMb, resourceNames } from '../../src/model/resou
 import { nextStartOf } from '../../src/model/restart-policy.ts';
 import { cellSpecKey, domainKey, presenceKey, root } from '../../src/store/core/keys.ts';
 import type { ClusterState } from '../../src/store/core/state.ts';
-import type { MemoryStore } from '../../src/store/memory/memory-store.ts';
 import type { FakeContainer } from '../kit/cells/fake-container.ts';
+import type { MemoryStore } from '../kit/store/memory/memory-store.ts';
 import { admits } from './admits.ts';
 import { applicationProblems } from './application-liveness.ts';
 import type { Cluster } from './cluster.ts';

@@ -9,9 +9,9 @@ import { inspectBackup } from '../../src/store/backup-file.ts';
 import { backupBytes } from '../../src/store/backup-writer.ts';
 import type { RecordPage } from '../../src/store/bbs.ts';
 import { root } from '../../src/store/core/keys.ts';
-import { memoryBbs } from '../../src/store/memory/memory-bbs.ts';
-import { MemoryStore } from '../../src/store/memory/memory-store.ts';
 import { restoreRecords } from '../../src/store/restore-records.ts';
+import { memoryBbs } from '../kit/store/memory/memory-bbs.ts';
+import { MemoryStore } from '../kit/store/memory/memory-store.ts';
 import { clusterId } from './server.ts';
 
 const server = 's1';

@@ -17,7 +17,7 @@ import type { Task } from '../../src/model/task.ts';
 import type { Fence } from '../../src/store/bbs.ts';
 import { desiredKey, leaderKey, parseKey, presenceKey, root } from '../../src/store/core/keys.ts';
 import type { Change } from '../../src/store/core/records.ts';
-import type { MemoryStore } from '../../src/store/memory/memory-store.ts';
+import type { MemoryStore } from '../kit/store/memory/memory-store.ts';
 import { addressFault } from './address-fault.ts';
 import type { EventLog } from './event-log.ts';
 import { actualFault, desiredFault, taskFault, tellActual, tellTask } from './moves.ts';

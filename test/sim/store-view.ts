@@ -10,7 +10,7 @@ import { defaults } from '../../src/model/defaults.ts';
 import type { Bbs, BbsObserver, CallOptions, Fence, Mutation } from '../../src/store/bbs.ts';
 import { StoreFailure } from '../../src/store/core/failure.ts';
 import { root } from '../../src/store/core/keys.ts';
-import type { MemoryStore } from '../../src/store/memory/memory-store.ts';
+import type { MemoryStore } from '../kit/store/memory/memory-store.ts';
 import type { SimProcess } from './process.ts';
 
 /** What is wrong with a connection now. The numbers count the faults at work. */

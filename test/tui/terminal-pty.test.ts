@@ -6,8 +6,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { eventually } from '../kit/e2e-cluster.ts';
 import { openTerminal, type TestTerminal } from '../kit/tui/pty.ts';
+import { eventually } from '../kit/wait.ts';
 
 const root = join(import.meta.dirname, '../..');
 const program = `${join(root, 'node_modules/.bin/node')} ${join(root, 'test/tui/terminal-program.ts')}`;
@@ -38,7 +38,7 @@ async function running(terminal: TestTerminal): Promise<number> {
 
 /** The settings are the same, the shell's own screen is back, the cursor is seen; the exit status. */
 async function restored(terminal: TestTerminal): Promise<number> {
-  const [, status, after] = await eventually('the shell continues', 20_000, async () => {
+  const [, status, after] = await eventually('the shell continues', async () => {
     const found = /status=(\d+) after ([0-9a-f:]+)/.exec(terminal.output());
     if (found === null) throw new Error(await terminal.screen());
     return found;
@@ -186,7 +186,7 @@ describe('keys of a slow line, and keys that came together', () => {
     terminal.type(':scale payments-worker 3\r');
     await terminal.untilScreen(/Scale payments-worker/);
     // Again, because a busy machine may hold a byte back for longer than anybody would wait for it.
-    await eventually('the dialog stays open', 60_000, async () => {
+    await eventually('the dialog stays open', async () => {
       if (!/Scale payments-worker/.test(await terminal.screen())) terminal.type(':scale payments-worker 3\r');
       await terminal.untilScreen(/Scale payments-worker/);
       await typeSlowly(terminal, ['\x1b[C', '\x1b[A', '\x1bOB', '\x1b[D'], ms);

@@ -4,7 +4,7 @@ import { type IPty, spawn } from '@lydell/node-pty';
 import { afterEach, expect, test } from 'vitest';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { ttyWriter, type Writer } from '../../src/tui/blessed/writer.ts';
-import { eventually } from '../kit/e2e-cluster.ts';
+import { eventually } from '../kit/wait.ts';
 
 const cleanups: (() => void)[] = [];
 afterEach(() => {
@@ -24,7 +24,7 @@ async function openLine(): Promise<Line> {
   cleanups.push(() => pty.kill('SIGKILL'));
   let received = '';
   pty.onData((data) => (received += data));
-  await eventually('the terminal is raw', 60_000, () =>
+  await eventually('the terminal is raw', () =>
     received.includes('ready') ? Promise.resolve() : Promise.reject(new Error(received)),
   );
   const fd = openSync(readlinkSync(`/proc/${pty.pid}/fd/1`), 'w');
@@ -50,7 +50,7 @@ test('what a stalled line does not take waits, and arrives whole when it goes on
   await writer.taken();
   expect(writer.busy).toBe(false);
   expect(drained).toBe(1);
-  await eventually('everything arrived', 60_000, () =>
+  await eventually('everything arrived', () =>
     received().endsWith('end') ? Promise.resolve() : Promise.reject(new Error(`${received().length}`)),
   );
   expect(received()).toBe(`${text}end`);
@@ -65,7 +65,7 @@ test('the last words drop what was not taken, and end a sequence that was cut', 
   expect(writer.busy).toBe(false);
   pty.resume();
   writer.last('\x18heard');
-  await eventually('the last words arrived', 60_000, () =>
+  await eventually('the last words arrived', () =>
     received().endsWith('\x18heard') ? Promise.resolve() : Promise.reject(new Error(`${received().length}`)),
   );
   expect(received().length).toBeLessThan(300_000);
@@ -74,7 +74,7 @@ test('the last words drop what was not taken, and end a sequence that was cut', 
 test('a line that was closed is told once', async () => {
   const { writer, pty, closed } = await openLine();
   (pty as unknown as { destroy(): void }).destroy();
-  await eventually('it is told', 60_000, () => {
+  await eventually('it is told', () => {
     writer.write('x');
     return closed() > 0 ? Promise.resolve() : Promise.reject(new Error('still open'));
   });

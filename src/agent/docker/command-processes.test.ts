@@ -41,7 +41,7 @@ async function start(shell: string, script: string, isTolerant = false) {
   });
   const names = () => list().map(({ pid }) => readProc(`${pid}/comm`).trim());
   const isAsleep = () => names().includes('sleep') && list().every(({ state }) => state === 'S');
-  await expect.poll(isAsleep, { timeout: 20_000 }).toBe(true);
+  await expect.poll(isAsleep).toBe(true);
   const result = () => closed.then(() => ({ orphans: said.split(' ').slice(1), files: readdirSync(cwd) }));
   return { processes: new CommandProcesses({ clock, log }, session), names, result };
 }

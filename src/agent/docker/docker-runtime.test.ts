@@ -16,6 +16,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { buildContainerSpec } from '../../../test/kit/cells/container-spec.ts';
 import { breakSync } from '../../../test/kit/install/broken-sync.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { silentLog } from '../../base/log.ts';
 import type { Runtime } from '../runtime.ts';
 import { dockerRuntime } from './docker-runtime.ts';
@@ -276,12 +277,12 @@ describe('a pull', () => {
   async function progressed(line: object): Promise<void> {
     const before = heard;
     pulling?.write(`${JSON.stringify(line)}\n`);
-    await vi.waitFor(() => expect(heard).toBeGreaterThan(before), 60_000);
+    await eventually(() => expect(heard).toBeGreaterThan(before));
   }
 
   test('asks for one tag, never for all', async () => {
     const pulled = pull();
-    await vi.waitFor(() => expect(pulling).toBeDefined(), 60_000);
+    await eventually(() => expect(pulling).toBeDefined());
     expect(requests.at(-1)).toBe('POST /images/create?fromImage=app&tag=latest');
     pulling?.end();
     await pulled;
@@ -291,7 +292,7 @@ describe('a pull', () => {
     info = { DockerRootDir: folder };
     breakSync();
     const pulled = expect(pull()).rejects.toThrow(`-f ${folder}: Input/output error`);
-    await vi.waitFor(() => expect(pulling).toBeDefined(), 60_000);
+    await eventually(() => expect(pulling).toBeDefined());
     pulling?.end();
     await pulled;
   });
@@ -319,14 +320,14 @@ describe('a pull', () => {
       code: 'Unavailable',
       message: 'cannot pull image app: no progress for 60 s',
     });
-    await vi.waitFor(() => expect(pulling).toBeDefined(), 60_000);
+    await eventually(() => expect(pulling).toBeDefined());
     await clock.advance(60_000);
     await pulled;
   });
 
   test('goes on for as long as it gets on', async () => {
     const pulled = pull();
-    await vi.waitFor(() => expect(pulling).toBeDefined(), 60_000);
+    await eventually(() => expect(pulling).toBeDefined());
     for (let minute = 0; minute < 20; minute++) {
       await progressed({ status: 'Downloading', id: 'a', progressDetail: { current: minute, total: 99 } });
       await clock.advance(59_000);
@@ -337,7 +338,7 @@ describe('a pull', () => {
 
   test('has no limit of a day', async () => {
     const pulled = pull();
-    await vi.waitFor(() => expect(pulling).toBeDefined(), 60_000);
+    await eventually(() => expect(pulling).toBeDefined());
     for (let turn = 0; turn < 52; turn++) {
       await progressed({ status: 'Extracting', id: 'a' });
       await clock.advance(29 * 60_000);
@@ -352,14 +353,14 @@ describe('a pull', () => {
     ['denied: Your authorization token has expired. Reauthenticate and try again.', 'image-login'],
   ])('that ends with "%s" has the cause %s', async (error, code) => {
     const pulled = pull();
-    await vi.waitFor(() => expect(pulling).toBeDefined(), 60_000);
+    await eventually(() => expect(pulling).toBeDefined());
     pulling?.end(`${JSON.stringify({ error })}\n`);
     await expect(pulled).rejects.toMatchObject({ crashCause: { code } });
   });
 
   test('is given half an hour of silence to unpack what has been downloaded', async () => {
     const pulled = expect(pull()).rejects.toMatchObject({ message: expect.stringContaining('for 1800 s') });
-    await vi.waitFor(() => expect(pulling).toBeDefined(), 60_000);
+    await eventually(() => expect(pulling).toBeDefined());
     await progressed({ status: 'Pulling fs layer', id: 'a' });
     await progressed({ status: 'Download complete', id: 'a' });
     await clock.advance(29 * 60_000);
@@ -370,7 +371,7 @@ describe('a pull', () => {
 
   test('that fails half way tells why', async () => {
     const pulled = pull();
-    await vi.waitFor(() => expect(pulling).toBeDefined(), 60_000);
+    await eventually(() => expect(pulling).toBeDefined());
     // Newer engines may leave out `error`, which tells the same.
     pulling?.end('{"errorDetail":{"message":"manifest unknown"}}\n');
     await expect(pulled).rejects.toMatchObject({

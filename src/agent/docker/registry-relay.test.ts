@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { registryCertificate } from '../../../test/kit/images/docker-registry.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { silentLog } from '../../base/log.ts';
 import type { Source } from '../../model/registry.ts';
 import { dockerRuntime } from './docker-runtime.ts';
@@ -88,7 +89,7 @@ test('the test of a login gives up on a silent registry', async () => {
   const failed = expect(tested({ host: await serve(asked), ca }, clock)).rejects.toThrow(
     'did not answer within 10 s',
   );
-  await vi.waitFor(() => expect(asked).toHaveBeenCalled(), 20_000);
+  await eventually(() => expect(asked).toHaveBeenCalled());
   await clock.advance(10_000);
   await failed;
 });

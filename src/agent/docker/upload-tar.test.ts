@@ -27,5 +27,5 @@ test('an upload that has ended closes its connection', async () => {
   } as const;
   await uploadTar(engine, upload, Readable.from([Buffer.from('tar')]), new AbortController().signal);
   const [socket] = await connected;
-  await expect.poll(() => socket.destroyed, { timeout: 10_000 }).toBe(true);
+  await expect.poll(() => socket.destroyed).toBe(true);
 });

@@ -12,7 +12,6 @@ import { hostWatchdog } from './host-watchdog.ts';
 import { secretDirectory } from './secret-directory.ts';
 
 const { signal } = new AbortController();
-const patience = { timeout: 20_000 };
 const after = (command: string): Duty => ({ kind: 'after', containerIds: ['c1'], volumeId: 'v', command });
 
 function host() {
@@ -51,7 +50,7 @@ test('the duty of a dead agent is done once, and one that it took back is not', 
   (await agent.arm(after('taken back')))();
   await agent.arm(after('unlock'));
   await agent.die();
-  await expect.poll(done, patience).not.toBe('');
+  await expect.poll(done).not.toBe('');
   await startAgent().arm(after('next'));
   expect(JSON.parse(done())).toEqual(after('unlock'));
 });
@@ -59,7 +58,7 @@ test('the duty of a dead agent is done once, and one that it took back is not', 
 test('a pause ends at its limit although the agent only hangs', async () => {
   const { startAgent, done } = host();
   await startAgent().arm({ kind: 'unpause', containerIds: ['c1'], limitMs: 0 });
-  await expect.poll(done, patience).toContain('unpause');
+  await expect.poll(done).toContain('unpause');
 });
 
 test('the next agent tries what is left before its own backup begins, and logs a failure', async () => {
@@ -78,9 +77,9 @@ test('a failure is a problem for every later agent, until the container is repla
   await first.die();
   const problems = [{ code: 'backup.after', reason: 'db' }];
   const second = startAgent('false');
-  await expect.poll(() => second.problems('c1'), patience).toEqual(problems);
+  await expect.poll(() => second.problems('c1')).toEqual(problems);
   const third = startAgent('false');
-  await expect.poll(() => third.problems('c1'), patience).toEqual(problems);
+  await expect.poll(() => third.problems('c1')).toEqual(problems);
   expect(third.problems('c2')).toEqual([]);
   await third.arm(after('unlock'));
   expect(third.problems('c1')).toEqual([]);

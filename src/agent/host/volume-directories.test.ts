@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { treeDeadlineMs, volumeDirectories } from './volume-directories.ts';
 
 test('a program that hangs on a volume has ended when its deadline is reported', async () => {
@@ -19,7 +20,7 @@ test('a program that hangs on a volume has ended when its deadline is reported',
 
   const size = volumeDirectories({ dataDir, clock }).sizeAt(dataDir, new AbortController());
   const failure = size.catch((error: unknown) => error);
-  await vi.waitUntil(() => existsSync(pidFile), 10_000);
+  await until(() => existsSync(pidFile));
   await clock.advance(treeDeadlineMs);
 
   expect(await failure).toMatchObject({ code: 'Unavailable', message: 'du has not ended after 12 hours' });

@@ -9,6 +9,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { FakeImageEngine } from '../../../test/kit/images/fake-image-engine.ts';
 import { digestOf, imageOf } from '../../../test/kit/images/image-files.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { contentOf, ImageWire } from '../../base/image-wire.ts';
 import { silentLog as log } from '../../base/log.ts';
@@ -63,7 +64,7 @@ function cell() {
     };
   }
   const fileOf = (digest: string) => join(folder, `${digest.replace(':', '-')}.pieces`);
-  const untilTaken = (count: number) => vi.waitFor(() => expect(taken).toHaveLength(count), 30_000);
+  const untilTaken = (count: number) => eventually(() => expect(taken).toHaveLength(count));
   return { engine, loads, begin, folder, fileOf, untilTaken };
 }
 
@@ -129,7 +130,7 @@ test('an engine that fails before the last piece gets the image again, and no pi
   const { begin, loads } = cell();
   loads.mockRejectedValueOnce(new SkepError('Unavailable', 'no engine answers'));
   const { send, end } = begin();
-  await vi.waitFor(() => expect(loads).toHaveBeenCalled(), 30_000);
+  await eventually(() => expect(loads).toHaveBeenCalled());
   await send(pieces);
   expect(await end).toBe(content.id);
 });

@@ -40,7 +40,7 @@ test('lines reach the disk without a reader', async () => {
     await world.clock.advance(20_000);
     return (await allOf(readBlocks(world.directory, 'a'))).length;
   };
-  await expect.poll(stored, { interval: 5 }).toBe(2);
+  await expect.poll(stored).toBe(2);
 });
 
 test('small blocks are joined when their file is closed, and keep their positions', async () => {

@@ -6,10 +6,11 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { httpProxy } from '../../../test/kit/http-proxy.ts';
 import { tarOf } from '../../../test/kit/steps/archives.ts';
 import { type FileServer, fileServer, sumOf } from '../../../test/kit/steps/file-server.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { systemClock as clock } from '../../base/node/system-clock.ts';
 import type { DownloadStep } from '../../model/step-tree.ts';
 import type { ProcessStream } from '../runtime.ts';
@@ -222,7 +223,7 @@ test('[diego 175] only some downloads run at once, and one that waits or fetches
     files.serve('/a', (response) => response.write('x')),
     { signal: first.signal },
   );
-  await vi.waitUntil(() => files.requestsOf('/a').length > 0, 30_000);
+  await until(() => files.requestsOf('/a').length > 0);
   const waiting = download(files.serve('/b', await archive('b')), { signal: second.signal });
   await clock.sleep(20, first.signal);
   second.abort(new Error('second'));
@@ -238,7 +239,7 @@ test('a server that stalls leaves room for the downloads from another', async ()
   onTestFinished(() => other.close());
   const url = other.serve('/stalls', (response) => response.write('x'));
   const stalled = [1, 2, 3, 4, 5].map((one) => download(`${url}?${one}`, { signal: stop.signal }));
-  await vi.waitUntil(() => other.requestsOf('/stalls').length >= 3, 30_000);
+  await until(() => other.requestsOf('/stalls').length >= 3);
   await download(files.serve('/a', await archive('a')));
   expect(other.requestsOf('/stalls')).toHaveLength(3);
   stop.abort();

@@ -66,14 +66,11 @@ test('a reader that does not ask stops the sender, and loses nothing when it goe
   })();
   let before = -1;
   await expect
-    .poll(
-      () => {
-        const stuck = sent === before && sent > 0;
-        before = sent;
-        return stuck;
-      },
-      { interval: 100 },
-    )
+    .poll(() => {
+      const stuck = sent === before && sent > 0;
+      before = sent;
+      return stuck;
+    })
     .toBe(true);
   expect(sent).toBeLessThan(total);
   expect(await take(server, total)).toHaveLength(total);

@@ -2,10 +2,11 @@
 import { createHmac, X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { httpReceiver, privateTls, smtpReceiver } from '../../../test/kit/alerts/receivers.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import type { CliOptions } from '../../../test/kit/cli/cli-run.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { nodeSender } from '../../server/alerts/channels/node/node-sender.ts';
 import { alertStateKey, channelKey } from '../../server/alerts/records.ts';
@@ -96,7 +97,7 @@ test('a silent channel does not hold up the test of another', async () => {
   });
   for (const name of ['a', 'b']) await skep(`alert add http://${host}/${name} --name ${name} --no-test`);
   const run = fixture.start(['alert', 'test']);
-  await vi.waitUntil(() => run.err.text !== '', 60_000);
+  await until(() => run.err.text !== '');
   expect(run.err.text).toMatch(/^b accepted/);
   release();
   expect(await run.code).toBe(0);

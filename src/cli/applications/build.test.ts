@@ -3,9 +3,10 @@ import { createHook } from 'node:async_hooks';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { sendData } from '../../agent/links/send.ts';
 import { architectureFor, type BuildCell } from '../../compose/translate/build-platform.ts';
 import { externalInputs } from '../../compose/translate/dockerfile.ts';
@@ -140,7 +141,7 @@ test('an image that no cell has any more is built again, after its base', async 
     fixture.api,
   );
   const run = fixture.start(['up', '--yes', '-f', at('compose.yml'), 'shop'], { env: { PATH: top } });
-  await sendData((await vi.waitUntil(() => fixture.api.opened[0], 60_000)).cell, { store: 'a', copies: [] });
+  await sendData((await until(() => fixture.api.opened[0])).cell, { store: 'a', copies: [] });
   expect([await run.code, run.err.text]).toEqual([1, expect.stringMatching(/called: .*--tag=base /)]);
 });
 

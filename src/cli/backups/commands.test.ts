@@ -5,6 +5,7 @@ import { knowingCell } from '../../../test/kit/applications/application-world.ts
 import { clusterRecords } from '../../../test/kit/builders.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
+import { until } from '../../../test/kit/wait.ts';
 import type { ClusterBackup } from '../../model/cluster-backup.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { put } from '../../server/write.ts';
@@ -56,7 +57,7 @@ test.each<[string, Partial<ClusterBackup>, string | undefined, number, string]>(
 ])('`backup now` says that the backup %s', async (_name, facts, failure, code, text) => {
   const { api, skep } = await cluster();
   const run = skep('backup now');
-  const { id } = await vi.waitUntil(() => api.replica.state.clusterBackup?.value.run, 50_000);
+  const { id } = await until(() => api.replica.state.clusterBackup?.value.run);
   await api.seed({
     puts: [put(clusterBackupKey, { ...settings, ...facts, ended: { id, since: now, at: now, failure } })],
   });

@@ -1,7 +1,8 @@
 /** `skep cell` and `skep brain` in-process against an API whose brain is the test. */
-import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildDrained } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { actualKey, restoredKey } from '../../store/core/keys.ts';
@@ -10,7 +11,6 @@ const fixture = cliFixture();
 const { start, skep, seed } = fixture;
 beforeEach(() => seed({ cells: [buildCell('a', { zone: 'z1' }), buildCell('b', { zone: 'z2' })] }));
 
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 const specOf = (cellId: string) => fixture.api.replica.state.cellSpecs.get(cellId as CellId)?.value;
 const web = 'web' as ProcessGuid;
 const onA = (presence: 'ORDINARY' | 'EVACUATING') =>
@@ -138,12 +138,12 @@ describe('drain', () => {
   test('[diego 253] shows each step of an instance, ends when nothing is left, with what moved', async () => {
     await seed({ desired: [buildDesired()], actual: [onA('ORDINARY')] });
     const run = start(['cell', 'drain', 'a', '--reason', 'disk', '--deadline', '10m']);
-    await until(() => expect(run.err.text).toContain('web/0 waits for a place for its replacement'));
+    await eventually(() => expect(run.err.text).toContain('web/0 waits for a place for its replacement'));
     expect(specOf('a')?.drain).toMatchObject({ reason: 'disk', force: false });
     await seed({ actual: [onA('EVACUATING'), buildActual({ state: 'CLAIMED', cellId: 'b' })] });
-    await until(() => expect(run.err.text).toContain('web/0 is starting on b'));
+    await eventually(() => expect(run.err.text).toContain('web/0 is starting on b'));
     await seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'b', routable: true })] });
-    await until(() => expect(run.err.text).toContain('web/0 is healthy on b'));
+    await eventually(() => expect(run.err.text).toContain('web/0 is healthy on b'));
     await fixture.api.seed({ deletes: [actualKey(web, 0, 'evacuating')] });
     expect(await run.code).toBe(0);
     expect(run.err.text).toContain('web/0 has stopped; it runs on b\na is drained: 1 instance moved.\n');
@@ -152,13 +152,13 @@ describe('drain', () => {
   test('Ctrl-C stops the watching only and says how to come back; --monitor does, from any terminal', async () => {
     await seed({ desired: [buildDesired()], actual: [onA('ORDINARY')] });
     const run = start(['cell', 'drain', 'a']);
-    await until(() => expect(run.err.text).toContain('web/0'));
+    await eventually(() => expect(run.err.text).toContain('web/0'));
     run.signal('SIGINT');
     expect(await run.code).toBe(130);
     expect(run.err.text).toContain('the drain continues: skep cell drain --monitor a');
     expect(specOf('a')?.drain).toBeDefined();
     const again = start(['cell', 'drain', '--monitor']);
-    await until(() => expect(again.err.text).toContain('web/0 waits'));
+    await eventually(() => expect(again.err.text).toContain('web/0 waits'));
     expect((await skep(['cell', 'undrain', 'a'])).code).toBe(0);
     expect(await again.code).toBe(1);
     expect(again.err.text).toContain('Somebody stopped the drain of a');
@@ -189,7 +189,7 @@ describe('drain', () => {
   test('on a terminal rows are drawn anew', async () => {
     await seed({ desired: [buildDesired()], actual: [onA('ORDINARY')] });
     const run = start(['cell', 'drain', 'a'], { terminal: true });
-    await until(() => expect(run.err.text).toContain('a: 1 instance and 0 tasks left, 1 waiting'));
+    await eventually(() => expect(run.err.text).toContain('a: 1 instance and 0 tasks left, 1 waiting'));
     await fixture.api.seed({ deletes: [actualKey(web, 0)] });
     expect(await run.code).toBe(0);
     expect(run.err.text).toContain('\u001b[2A\u001b[J');

@@ -1,6 +1,7 @@
 /** CPU and memory in the tables of `skep ps` and `skep cells`, from what cells have reported. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import type { CellId } from '../../model/ids.ts';
 
 const fixture = cliFixture();
@@ -74,12 +75,12 @@ test('top --all shows who uses the most in the whole cluster, once and live', as
   expect(await fixture.skep(['top', '-a', '--sort', 'disk'])).toMatchObject({ code: 2 });
   expect(await fixture.skep(['top', '-a', 'web'])).toMatchObject({ code: 2 });
   const live = fixture.start(['top', '--all'], { terminal: true });
-  await vi.waitFor(() => expect(live.out.text).toMatch(/c-1 +99 +372M/), 60_000);
+  await eventually(() => expect(live.out.text).toMatch(/c-1 +99 +372M/));
   report(30, 770, 0);
-  await vi.waitFor(() => expect(live.out.text).toMatch(/c-1 +77 +372M/), 60_000);
+  await eventually(() => expect(live.out.text).toMatch(/c-1 +77 +372M/));
   live.signal('SIGINT');
   expect(await live.code).toBe(130);
-}, 20_000);
+});
 
 test('with -w a terminal shows new figures, and a pipe only changes of records', async () => {
   await fixture.seedLrp('web', 1);
@@ -88,9 +89,9 @@ test('with -w a terminal shows new figures, and a pipe only changes of records',
     fixture.start(['ps', '-w', 'web'], { terminal: true }),
     fixture.start(['ps', '-w']),
   ];
-  await vi.waitFor(() => expect(terminal.out.text).toMatch(/web\/0 .* 10 +372M +70 /), 60_000);
+  await eventually(() => expect(terminal.out.text).toMatch(/web\/0 .* 10 +372M +70 /));
   report(770);
-  await vi.waitFor(() => expect(terminal.out.text).toMatch(/web\/0 .* 77 +372M +70 /), 60_000);
+  await eventually(() => expect(terminal.out.text).toMatch(/web\/0 .* 77 +372M +70 /));
   expect(pipe.out.text.split('\n')).toHaveLength(3);
   expect(pipe.out.text).not.toContain('CPU%');
   for (const run of [terminal, pipe]) {

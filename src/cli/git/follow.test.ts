@@ -1,8 +1,9 @@
 /** What the commands say. No leader runs, so no commit is read. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { FakeGit } from '../../../test/kit/applications/fake-git.ts';
 import { shop } from '../../../test/kit/applications/follow-fixture.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { applicationSpecSchema } from '../../model/application.ts';
 import { digestOf } from '../../server/follow/read.ts';
 import { followKey } from '../../server/follow/records.ts';
@@ -81,7 +82,7 @@ async function followUntilWaiting(isHarmless: boolean, ...flags: string[]) {
   const [commit, digest] = [git.push(shop(2)), digestOf(applicationSpecSchema.parse(shop(2)))];
   const run = fixture.start(['app', 'follow', 'shop', url, ...flags]);
   const head = { commit, digest, isHarmless, subject: '', state: 'waiting', since: 0 };
-  const value = JSON.stringify({ ...(await vi.waitUntil(stored, 60_000)), head, isDue: false });
+  const value = JSON.stringify({ ...(await until(stored)), head, isDue: false });
   await fixture.api.seed({ puts: [{ key: followKey('shop'), value }] });
   return run;
 }
@@ -97,7 +98,7 @@ test.each([
 
 test('follow --yes shows the plan of a harmless first commit, and approves it', async () => {
   const run = await followUntilWaiting(true, '--yes');
-  await vi.waitUntil(() => stored()?.approval, 60_000);
+  await until(() => stored()?.approval);
   run.signal('SIGINT');
   await run.code;
   expect(run.err.text).toContain('web:2');

@@ -7,6 +7,7 @@ import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
 import { inDirectory } from '../../../test/kit/cli/in-directory.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { Dispatcher } from '../../server/context.ts';
@@ -153,7 +154,7 @@ test('an application, its route, its volume and its other service all lead to th
 test('-w prints a list again when it has changed', async () => {
   const own = virtualClock();
   const sleep = vi.spyOn(own, 'sleep');
-  const rounds = (count: number) => vi.waitUntil(() => sleep.mock.calls.length === count, 100_000);
+  const rounds = (count: number) => until(() => sleep.mock.calls.length === count);
   const run = fixture.start(['volumes', '-wo', 'name'], { clock: own });
   await rounds(1);
   await own.advance(2_000);

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startApiServer } from '../../../test/kit/api-server.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
-import { eventually } from '../../../test/kit/e2e-cluster.ts';
 import { fakeMembers } from '../../../test/kit/store/fake-members.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { wordsOf } from '../../model/capabilities.ts';
 import { emptyQuorum, type Quorum } from '../../model/quorum.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -20,7 +20,7 @@ async function removing(...words: string[]) {
     await api.close();
   });
   const request = () =>
-    eventually('the request is stored', 60_000, async () => {
+    eventually('the request is stored', async () => {
       const change = api.replica.state.quorum?.value.change;
       if (change === undefined) throw new Error(run.err.text);
       return change;
@@ -43,7 +43,7 @@ test.each(['host rm --no-uninstall', 'server remove'])(
     const { run, request, store } = await removing(...command.split(' '));
     const change = await request();
     await store({ change, next: { text: 'etcd says no' } });
-    await eventually('it says why', 60_000, async () => expect(run.err.text).toContain('etcd says no'));
+    await eventually('it says why', async () => expect(run.err.text).toContain('etcd says no'));
     await store({ last: { ...change, endedAt: change.at, isDone: false, outcome: 'it still says no' } });
     expect(await run.code).toBe(4);
     expect(run.err.text).toContain('host-c is still a server: it still says no');
@@ -70,9 +70,7 @@ test.each(['host rm --no-uninstall', 'server rm'])(
     await put(revokedKey('0A'), { serial: '0A', storeSerial: '0B', name: 'host-c', at: 1, by: 'ann' });
     await members.remove('host-c', api);
     await store({ last: { ...change, isDone: true, outcome: 'removed', endedAt: change.at } });
-    await eventually('it waits', 30_000, async () =>
-      expect(run.err.text).toContain('the etcd of host-a restarts'),
-    );
+    await eventually('it waits', async () => expect(run.err.text).toContain('the etcd of host-a restarts'));
     await put(serverKey('host-a'), { ...server, settledSerials: ['0B'] });
     expect(await run.code).toBe(0);
   },

@@ -1,9 +1,10 @@
 /** `skep registry`, what cells are told, and commands that wait for a pull. */
 import { rootCertificates } from 'node:tls';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { sendData, sendError } from '../../agent/links/send.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { cellWords, wordsOf } from '../../model/capabilities.ts';
@@ -21,7 +22,6 @@ const starting = {
 };
 const files = { 'ca.pem': `${rootCertificates[0]}\n-----BEGIN PRIVATE KEY-----\nabc\n`, 'junk.pem': 'hello' };
 const skep = (line: string) => fixture.skep(line.split(' '), { files });
-const soon = <T>(look: () => T) => vi.waitUntil(look, 20_000);
 const stored = async () => JSON.stringify((await fixture.api.bbs.list(root, fixture.api)).records);
 const told = (cellId: string, repository?: string) =>
   sourcesForCell({ ...fixture.api, vault: testVault(), cellId } as never, { host, repository });
@@ -105,10 +105,10 @@ test('a terminal does not show the password, and another cell tests it when the 
   await fixture.seed({ cells });
   const run = fixture.start(['registry', 'login', 'https://index.docker.io/v1/'], { terminal: true });
   run.stdin.type('ann\n');
-  await soon(() => run.err.text.includes('Password'));
+  await until(() => run.err.text.includes('Password'));
   run.stdin.type('hiddex\x7fn\r');
-  await sendError((await soon(() => fixture.api.opened[0])).cell, new SkepError('Unavailable', 'no route'));
-  const { request, cell } = await soon(() => fixture.api.opened[1]);
+  await sendError((await until(() => fixture.api.opened[0])).cell, new SkepError('Unavailable', 'no route'));
+  const { request, cell } = await until(() => fixture.api.opened[1]);
   await sendData(cell, {});
   expect(await run.code).toBe(0);
   expect(request).toMatchObject({
@@ -123,7 +123,10 @@ test('a refused login is tried once, and the old one stays', async () => {
   await login('good', '--no-test').code;
   const before = await stored();
   const run = login('bad');
-  await sendError((await soon(() => fixture.api.opened[0])).cell, new SkepError('InvalidRequest', 'refused'));
+  await sendError(
+    (await until(() => fixture.api.opened[0])).cell,
+    new SkepError('InvalidRequest', 'refused'),
+  );
   expect(await run.code).toBe(2);
   expect(fixture.api.opened).toHaveLength(1);
   expect(await stored()).toBe(before);

@@ -1,13 +1,13 @@
 /** During an update, `skep logs` and `skep ps` tell the old instance from its replacement. */
 
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { sidecarsSchema } from '../../model/sidecar.ts';
 
 const fixture = cliFixture();
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 20_000, interval: 10 });
 const frame = (channel: 'stdout' | 'control', value: object): Uint8Array =>
   packFrame(channel, Buffer.from(JSON.stringify(value)));
 
@@ -21,14 +21,14 @@ test('lines of an instance and its replacement name their definitions', async ()
     ],
   });
   const run = fixture.start(['logs', '-f', 'web']);
-  await until(() => expect(fixture.api.opened).toHaveLength(2));
+  await eventually(() => expect(fixture.api.opened).toHaveLength(2));
   for (const { cell, request } of fixture.api.opened) {
     const text = request.kind === 'logs' ? request.instanceGuid : '';
     await cell.send(frame('control', { kind: 'opened' }));
     await cell.send(frame('stdout', { at: 1, text }));
   }
-  await until(() => expect(run.out.text).toContain('web/0 c-1 definition 1 | old\n'));
-  await until(() => expect(run.out.text).toContain('web/0 c-1 definition 2 | new\n'));
+  await eventually(() => expect(run.out.text).toContain('web/0 c-1 definition 1 | old\n'));
+  await eventually(() => expect(run.out.text).toContain('web/0 c-1 definition 2 | new\n'));
   run.signal('SIGINT');
   await run.code;
 });
@@ -52,7 +52,7 @@ test.each([
     actual: [buildActual({ state: 'RUNNING', cellId: 'c-1', routable: true, instanceGuid: 'i' })],
   });
   const run = fixture.start(['logs', '-f', ...words]);
-  await until(() => expect(fixture.api.opened).toHaveLength(lines.length));
+  await eventually(() => expect(fixture.api.opened).toHaveLength(lines.length));
   for (const { cell, request } of fixture.api.opened) {
     await cell.send(frame('control', { kind: 'opened' }));
     await cell.send(frame('stdout', { at: 1, text: (request.kind === 'logs' && request.sidecar) || 'main' }));
@@ -63,7 +63,7 @@ test.each([
       .trim()
       .split('\n')
       .sort();
-  await until(() => expect(printed()).toEqual(lines));
+  await eventually(() => expect(printed()).toEqual(lines));
   run.signal('SIGINT');
   await run.code;
 });
@@ -75,7 +75,7 @@ test('while the main container waits for a sidecar, its missing log is no failur
   });
   const missing = { kind: 'error', code: 'NotRunning', message: 'its container does not exist' };
   const run = fixture.start(['logs', 'web']);
-  await until(() => expect(fixture.api.opened).toHaveLength(2));
+  await eventually(() => expect(fixture.api.opened).toHaveLength(2));
   for (const { cell, request } of fixture.api.opened) {
     if (request.kind === 'logs' && request.sidecar === 'vpn') {
       await cell.send(frame('control', { kind: 'opened' }));
@@ -87,7 +87,9 @@ test('while the main container waits for a sidecar, its missing log is no failur
   expect([await run.code, run.err.text]).toEqual([0, expect.not.stringContaining('does not exist')]);
   expect(run.out.text).toContain('AUTH_FAILED');
   const exec = fixture.start(['exec', 'web:vpn', '--', 'id']);
-  await until(() => expect(fixture.api.opened[2]?.request).toMatchObject({ kind: 'exec', sidecar: 'vpn' }));
+  await eventually(() =>
+    expect(fixture.api.opened[2]?.request).toMatchObject({ kind: 'exec', sidecar: 'vpn' }),
+  );
   await fixture.api.opened[2]?.cell.send(frame('control', missing));
   await exec.code;
 });

@@ -1,8 +1,9 @@
 /** `skep logs` with cells that have stored lines. */
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { logLine, logSource } from '../../../test/kit/logs/fake-log-store.ts';
 import { logFixture } from '../../../test/kit/logs/log-fixture.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { gapOf, runOf } from '../../agent/logs/core/log-entry.ts';
 
 const { scene, engine, seed } = logFixture();
@@ -66,7 +67,7 @@ describe('a script that is older than the stored logs', () => {
     for (const flags of [[], ['-n', 'all'], ['--grep', 'line']])
       expect(await numbers('web', ...flags)).toEqual([3, 5]);
     const run = start(['logs', '-f', 'web']);
-    await vi.waitFor(() => expect(run.out.text).toContain('line 5'), { timeout: 20_000 });
+    await eventually(() => expect(run.out.text).toContain('line 5'));
     run.signal('SIGINT');
     await run.code;
     expect(numbersIn(run.out.text)).toEqual([3, 5]);
@@ -255,7 +256,7 @@ describe('-f continues the stored lines without a hole or a double', () => {
     engine.set('new', [...lines(3, 5), ...stored, ...fresh]);
     const run = start(['logs', '-f', 'web/0', '--history', '-n', 'all']);
     const all = range(1, 5 + stored.length + fresh.length);
-    await vi.waitFor(() => expect(run.out.text).toContain(`line ${all.length}\n`), { timeout: 20_000 });
+    await eventually(() => expect(run.out.text).toContain(`line ${all.length}\n`));
     run.signal('SIGINT');
     await run.code;
     expect([numbersIn(run.out.text), run.err.text]).toEqual([all, '']);
@@ -265,7 +266,7 @@ describe('-f continues the stored lines without a hole or a double', () => {
     await updated();
     engine.set('new', lines(50));
     const run = start(['logs', '-f', 'web/0', '--history']);
-    await vi.waitFor(() => expect(run.out.text).toContain('line 50'), { timeout: 20_000 });
+    await eventually(() => expect(run.out.text).toContain('line 50'));
     run.signal('SIGINT');
     await run.code;
     expect(run.err.text).toContain('web/0: lines are missing here');

@@ -1,7 +1,8 @@
 /** `skep run --every-cell`: it waits for an instance on each cell that fits, also on those that join meanwhile. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { buildCell, clusterRecords } from '../../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { newFields } from '../../model/cell.ts';
 import { assignCells, type DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
@@ -15,7 +16,7 @@ const desired = (): DesiredLrp | undefined => fixture.api.replica.state.desired.
 
 /** What the brain writes. */
 async function fitting(...cells: string[]): Promise<void> {
-  await vi.waitFor(() => expect(desired()).toBeDefined(), { timeout: 60_000, interval: 10 });
+  await eventually(() => expect(desired()).toBeDefined());
   const value = encode('desired', assignCells(desired() as DesiredLrp, cells as CellId[], Date.now()));
   await fixture.api.seed({ puts: [{ key: desiredKey(ship), value }] });
 }
@@ -45,7 +46,7 @@ test('an update makes one on every cell of a number of instances, and a number a
   await fixture.api.seed({ puts: clusterRecords({ cells }).map(([key, value]) => ({ key, value })) });
   await fixture.seedLrp('ship', 1);
   const everywhere = fixture.start(['update', 'ship', '--every-cell', '-y']);
-  await vi.waitFor(() => expect(desired()?.everyCell).toBe(true), { timeout: 60_000, interval: 10 });
+  await eventually(() => expect(desired()?.everyCell).toBe(true));
   await fitting('c-0', 'c-1');
   await fixture.api.seed({ puts: [runningPut('ship', 0), runningPut('ship', 1)] });
   expect(await everywhere.code).toBe(0);

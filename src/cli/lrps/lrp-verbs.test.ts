@@ -1,14 +1,14 @@
 /** `skep run`, `scale`, `stop` and `rm`, with what they wait for and how they end, in this process. */
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import type { CellId, InstanceGuid, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { actualKey, desiredKey, presenceKey, restoredKey, straysKey } from '../../store/core/keys.ts';
 
 const fixture = cliFixture();
 const { start, skep, seedLrp } = fixture;
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 describe('run and scale', () => {
   test('wait until every instance is ready', async () => {
@@ -30,7 +30,7 @@ describe('run and scale', () => {
       'sleep',
       '9',
     ]);
-    await until(() => expect(fixture.api.replica.state.desired.size).toBe(1));
+    await eventually(() => expect(fixture.api.replica.state.desired.size).toBe(1));
     const desired = fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value;
     expect(desired).toMatchObject({
       instances: 2,
@@ -43,9 +43,9 @@ describe('run and scale', () => {
     await fixture.api.seed({
       puts: [{ key: actualKey('web' as ProcessGuid, 0), value: encode('actual', starting) }],
     });
-    await until(() => expect(run.err.text).toMatch(/web\/0 is starting on c-1/));
+    await eventually(() => expect(run.err.text).toMatch(/web\/0 is starting on c-1/));
     await fixture.api.seed({ puts: [runningPut('web', 0)] });
-    await until(() => expect(run.err.text).toMatch(/web\/0 is running on c-1 at 10\.0\.0\.1:61001/));
+    await eventually(() => expect(run.err.text).toMatch(/web\/0 is running on c-1 at 10\.0\.0\.1:61001/));
     await fixture.api.seed({ puts: [runningPut('web', 1)] });
     expect(await run.code).toBe(0);
     expect(run.out.text).toBe('web: 2 of 2 ready\n');
@@ -93,7 +93,7 @@ describe('run and scale', () => {
 
   test('without a place: status 5, the reason and the nearest cell, and it is kept', async () => {
     const run = start(['run', 'huge', 'busybox', '-m', '900000']);
-    await until(() => expect(fixture.api.replica.state.desired.size).toBe(1));
+    await eventually(() => expect(fixture.api.replica.state.desired.size).toBe(1));
     const placementError = {
       message: 'insufficient resources: memory',
       cells: 1,
@@ -112,7 +112,7 @@ describe('run and scale', () => {
   test('scaled to more than fits: what takes it back is the number before, not the removal of what runs', async () => {
     await seedLrp('web', 1);
     const run = start(['scale', 'web', '2']);
-    await until(() =>
+    await eventually(() =>
       expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(2),
     );
     const placementError = { message: 'insufficient resources: memory', cells: 1, counts: { memory: 1 } };
@@ -152,7 +152,7 @@ describe('run and scale', () => {
     expect(late).toMatchObject({ code: 6, err: expect.stringMatching(/stopped waiting after/) });
     const run = start(['scale', 'web', '3']);
     await fixture.api.seed({ puts: [runningPut('web', 1, { routable: false })] });
-    await until(() => expect(run.err.text).toMatch(/web\/1 is running, not ready yet/));
+    await eventually(() => expect(run.err.text).toMatch(/web\/1 is running, not ready yet/));
     run.signal('SIGINT');
     expect(await run.code).toBe(130);
     expect(run.err.text).toMatch(/This command stopped watching/);
@@ -205,7 +205,7 @@ describe('stop and rm', () => {
   test('rm asks on a terminal, and no is no', async () => {
     await seedLrp('web', 1);
     const run = start(['rm', 'web'], { terminal: true });
-    await until(() => expect(run.err.text).toMatch(/Remove web with 1 instance\? \[y\/N\] $/));
+    await eventually(() => expect(run.err.text).toMatch(/Remove web with 1 instance\? \[y\/N\] $/));
     run.stdin.type('\n');
     expect(await run.code).toBe(10);
     expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.removedAt).toBeUndefined();
@@ -225,7 +225,7 @@ describe('stop and rm', () => {
   test('rm waits until it has gone', async () => {
     await seedLrp('web', 0);
     const run = start(['rm', 'web', '--yes']);
-    await until(() =>
+    await eventually(() =>
       expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.removedAt).toBeDefined(),
     );
     await fixture.api.seed({ deletes: [desiredKey('web' as ProcessGuid)] });
@@ -260,8 +260,8 @@ describe('stop and rm', () => {
       ),
     });
     const run = start(['rm', 'late', '--yes']);
-    await until(() => expect(fixture.api.replica.state.strayEnds.has(late)).toBe(true));
-    await until(() =>
+    await eventually(() => expect(fixture.api.replica.state.strayEnds.has(late)).toBe(true));
+    await eventually(() =>
       expect(run.err.text).toContain('waiting for the end of 1 older container: late/0 on h2'),
     );
     expect(run.err.text).not.toContain('removed');

@@ -1,6 +1,7 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { sendData } from '../../agent/links/send.ts';
 import { newFields, serviceAddresses } from '../../model/cell.ts';
 import { edgeSettingsKey } from '../../store/core/keys.ts';
@@ -35,7 +36,7 @@ test.each([
 test('the address of another machine is refused', async () => {
   await seed('c-1');
   const adding = skep(`address add ${address}`);
-  const { cell } = await vi.waitUntil(() => fixture.api.opened[0], 20_000);
+  const { cell } = await until(() => fixture.api.opened[0]);
   await sendData(cell, { obstacle: 'a printer has it' });
   expect((await adding).err).toContain(`c-1 cannot take ${address}: a printer has it`);
   expect((await skep('address ls -o name')).out).toBe('');
@@ -50,7 +51,7 @@ test('two holders fail the command and show in the status, until the address is 
   expect((await skep('status')).out).toContain(`2 hosts hold the address ${address}`);
   expect((await skep(`address rm ${address}`)).err).toContain('--yes');
   const removing = skep(`address rm ${address} --yes`);
-  await vi.waitUntil(() => fixture.api.replica.state.edge.addresses === undefined, 20_000);
+  await until(() => fixture.api.replica.state.edge.addresses === undefined);
   expect((await skep('status')).out).not.toContain(address);
   const { removed } = await fixture.api.client.call('listAddresses', {}, fixture.api);
   expect(removed?.map(({ host }) => host)).toEqual(['c-1', 'c-2']);

@@ -3,9 +3,10 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 
 let frozen: Server;
 let folder: string;
@@ -33,7 +34,7 @@ test.each([
   const clock = virtualClock();
   const server = `127.0.0.1:${(frozen.address() as AddressInfo).port}`;
   const run = runCli(['backup', 'save', ...file()], { server, clock });
-  await vi.waitFor(() => expect(sockets.size).toBeGreaterThan(0), { timeout: 30_000 });
+  await eventually(() => expect(sockets.size).toBeGreaterThan(0));
   await clock.advance(20_000);
   expect(await run.code).toBe(7);
   expect(run.err.text).toContain(`${server} did not answer within`);

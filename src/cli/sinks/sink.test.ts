@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { httpReceiver } from '../../../test/kit/alerts/receivers.ts';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { buildCell } from '../../../test/kit/builders.ts';
@@ -10,6 +10,7 @@ import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { FakeLogStore, logLine, logSource } from '../../../test/kit/logs/fake-log-store.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
 import { syslogReceiver, textIn } from '../../../test/kit/sinks/syslog-receiver.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { Links } from '../../agent/links/links.ts';
 import { type StreamsOptions, serveStreams } from '../../agent/links/streams.ts';
 import { followSinks } from '../../agent/sinks/follow.ts';
@@ -37,7 +38,6 @@ const dispatcher: Dispatcher = {
 };
 const fixture = cliFixture({ dispatcher });
 const skep = (line: string) => fixture.skep(line.split(' '));
-const soon = (check: () => unknown) => vi.waitFor(check, { timeout: 30_000, interval: 250 });
 
 async function startCell() {
   const { replica, bbs, listening } = fixture.api;
@@ -89,7 +89,7 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
   ]);
   cell.writes('for both');
   cell.writes('for Loki', 'blog');
-  await soon(async () => {
+  await eventually(async () => {
     const { out, err } = await skep('sink ls');
     expect(out).toMatch(/^loki .* all lines +failing +0\/1.*\nsyslog .* lines of shop +ok +1\/1/m);
     expect(err).toMatch(/^loki: failing on cell a for <1 min: .* status 404/);
@@ -105,20 +105,20 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
   expect(state).toMatch(/"sink.changed".*"\/skep\/v1\/sink\/loki"/);
 
   await skep(`sink add http://${loki.host}/good --name loki --replace --no-test`);
-  await soon(() =>
+  await eventually(() =>
     expect(loki.calls.at(-1)).toMatchObject({
       url: '/good/loki/api/v1/push',
       body: expect.stringMatching(/for both.*for Loki/),
     }),
   );
-  await soon(async () => expect((await skep('sink ls')).out).toMatch(/^loki .* ok +1\/1/m));
+  await eventually(async () => expect((await skep('sink ls')).out).toMatch(/^loki .* ok +1\/1/m));
   await cell.stop();
   const files = readdirSync(cell.directory).map((name) => readFileSync(join(cell.directory, name), 'utf8'));
   expect(files).toEqual(Array.from({ length: 2 }, () => expect.stringContaining('"confirmed":[["shop",1]')));
 
   expect((await skep('sink rm loki --yes')).code).toBe(0);
   expect((await bbs.list(root, { signal })).records.filter(({ key }) => key.endsWith('/loki'))).toEqual([]);
-}, 90_000);
+});
 
 test('an older cell is named, and an older server is a reason to wait', async () => {
   await fixture.seed({ cells: [buildCell('old')] });

@@ -11,6 +11,7 @@ import { hostScenarios } from '../../../test/kit/problems/host-scenarios.ts';
 import { type Scenarios, startScenario } from '../../../test/kit/problems/scenario.ts';
 import { lostHome, volumeScenarios } from '../../../test/kit/problems/volume-scenarios.ts';
 import { workScenarios } from '../../../test/kit/problems/work-scenarios.ts';
+import { until } from '../../../test/kit/wait.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import { problemKinds } from '../../api/status/problem-codes.ts';
 import { problemGroups } from '../../api/status/problem-groups.ts';
@@ -73,7 +74,7 @@ async function refusalOf(api: ApiServer, command: readonly string[]): Promise<st
   // `skep why` of a broken route answers with status 1.
   const hasAnswered = () => code === 0 || (code === 1 && command[0] === 'why' && run.err.text === '');
   const hasPassed = () => hasAnswered() || api.bbs.store.revision > before || api.opened.length > 0;
-  await vi.waitUntil(() => code !== undefined || hasPassed(), { timeout: 100_000, interval: 5 });
+  await until(() => code !== undefined || hasPassed());
   const refusal = hasPassed() ? undefined : run.out.text + run.err.text;
   run.signal('SIGINT');
   await run.code;

@@ -1,9 +1,10 @@
 /** `skep task run --like`, in this process. */
 
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
 import { serial } from '../../../test/kit/steps/steps.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
@@ -16,7 +17,6 @@ import { definitionKey, desiredKey, taskKey } from '../../store/core/keys.ts';
 
 const fixture = cliFixture();
 const { start, skep } = fixture;
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 const db = 'db' as ProcessGuid;
 const digest = `sha256:${'a'.repeat(64)}`;
 const data = { kind: 'volume', volume: 'data', path: '/data' } as const;
@@ -153,13 +153,13 @@ test.each([
   const task = buildTask({ state: 'RUNNING', cellId: 'c-0', schedule: 'dump', inside });
   await fixture.api.seed({ puts: [put(taskKey(task.guid), task)] });
   const run = start(words);
-  await until(() => expect(run.err.text).toContain('job dump runs inside db/0'));
+  await eventually(() => expect(run.err.text).toContain('job dump runs inside db/0'));
 });
 
 test('a task whose image is missing says once that it runs, names the image, and misses no output', async () => {
   await service();
   const running = start(['task', 'run', 'job', '--like', 'db', '--', 'ls']);
-  await until(() => expect(tasks()).toHaveLength(1));
+  await eventually(() => expect(tasks()).toHaveLength(1));
   const rejected = { rejectionReason: 'no such image', crashCause: { code: 'image-not-found' } } as const;
   const steps = [0, 1, 2].flatMap((rejectionCount): Partial<Task>[] => [
     { state: 'PENDING', cellId: undefined, rejectionCount, ...(rejectionCount > 0 && rejected) },
@@ -216,9 +216,9 @@ const refusal = (cause: object) => ({ placementError: { message: 'no', cells: 1,
 test('it waits while a backup holds the volume, and exits with the status of the command', async () => {
   await service();
   const run = start(['task', 'run', 't', '--like', 'db', '--', 'false']);
-  await until(() => expect(tasks()).toHaveLength(1));
+  await eventually(() => expect(tasks()).toHaveLength(1));
   await change(refusal({ code: 'volume-held', wanted: ['data'], said: 'a backup' }));
-  await until(() => expect(run.err.text).toMatch(/t waits: /));
+  await eventually(() => expect(run.err.text).toMatch(/t waits: /));
   await change({ state: 'COMPLETED', failed: true, exitCode: 7 });
   expect(await run.code).toBe(7);
 });
@@ -228,7 +228,7 @@ test('-i leaves no task that waits for a cell, and refuses what it cannot do', a
   expect((await skep(['task', 'run', '-it', '--like', 'db'])).err).toMatch(/not a terminal/);
   expect((await skep(['task', 'run', '-i', '-d', '--like', 'db'])).err).toMatch(/leave out -d/);
   const run = start(['task', 'run', 't', '-i', '--like', 'db', '--', 'cat']);
-  await until(() => expect(tasks()).toHaveLength(1));
+  await eventually(() => expect(tasks()).toHaveLength(1));
   await change(refusal({ code: 'volumes-apart' }));
   expect(await run.code).toBe(5);
   expect(tasks()).toMatchObject([{ interactive: true, state: 'COMPLETED', cause: { code: 'asked' } }]);
@@ -249,9 +249,9 @@ test.each([
 ])('it exits with %i after the line %j and %j; terminal: %s', async (code, frame, end, terminal) => {
   await service();
   const run = start(['task', 'run', 't', '--like', 'db', '--', 'pg_dump'], { terminal });
-  await until(() => expect(tasks()).toHaveLength(1));
+  await eventually(() => expect(tasks()).toHaveLength(1));
   await change({ state: 'COMPLETED', cellId: 'c-0', attempt: 'a1' });
-  await until(() => expect(fixture.api.opened).toHaveLength(1));
+  await eventually(() => expect(fixture.api.opened).toHaveLength(1));
   const { cell } = fixture.api.opened[0] ?? {};
   await cell?.send(packFrame('stdout', Buffer.from(JSON.stringify({ at: 1, ...frame }))));
   await cell?.send(packFrame('control', Buffer.from(JSON.stringify(end))));

@@ -1,8 +1,9 @@
 /** `skep task`, in this process. */
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { buildTask } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -11,7 +12,6 @@ import { isNews } from './watch.ts';
 
 const fixture = cliFixture();
 const { start, skep } = fixture;
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 
 describe('tasks', () => {
   const put = (change: object) => ({
@@ -20,10 +20,10 @@ describe('tasks', () => {
 
   test('run waits for the end and has its exit status and result', async () => {
     const run = start(['task', 'run', 't1', 'busybox', '--result-file', '/r', '--', 'sh', '-c', 'exit 3']);
-    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     expect(fixture.api.replica.state.tasks.get('t1' as TaskGuid)?.value).toMatchObject({ resultFile: '/r' });
     await fixture.api.seed(put({ state: 'RUNNING', cellId: 'c-1' }));
-    await until(() => expect(run.err.text).toMatch(/t1 is running on c-1/));
+    await eventually(() => expect(run.err.text).toMatch(/t1 is running on c-1/));
     const over = {
       state: 'COMPLETED',
       failed: true,
@@ -39,7 +39,7 @@ describe('tasks', () => {
 
   test('run asks for no output of a container that never ran', async () => {
     const run = start(['task', 'run', 't1', 'busybox']);
-    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     const failure = { failed: true, failureReason: 'failed to run container: no cgroup' };
     await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1', ...failure }));
     expect([await run.code, fixture.api.opened]).toEqual([1, []]);
@@ -71,9 +71,9 @@ describe('tasks', () => {
 
   test('run passes on what the task writes, and each stream to its own', async () => {
     const run = start(['task', 'run', 't1', 'busybox', '--', 'sh', '-c', 'echo hi; echo oh >&2; exit 3']);
-    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     await fixture.api.seed(put({ state: 'RUNNING', cellId: 'c-1', attempt: 'a1' }));
-    await until(() => expect(fixture.api.opened).toHaveLength(1));
+    await eventually(() => expect(fixture.api.opened).toHaveLength(1));
     const [{ cell, request }] = fixture.api.opened as [(typeof fixture.api.opened)[0]];
     expect(request).toMatchObject({ kind: 'logs', follow: true });
     const line = (channel: 'stdout' | 'stderr', text: string) =>
@@ -82,7 +82,7 @@ describe('tasks', () => {
     const text = 'a\tb \u001b[31mred 👩‍💻 می‌خواهم';
     await line('stdout', text);
     await line('stderr', 'oh');
-    await until(() => expect(run.out.text).toBe(`${text}\n`));
+    await eventually(() => expect(run.out.text).toBe(`${text}\n`));
     await fixture.api.seed(
       put({
         state: 'COMPLETED',
@@ -106,9 +106,9 @@ describe('tasks', () => {
     [true, 'cut in two\n\u001b[31mno end\u001b[0m\n'],
   ])('lines end as they were written, but on a terminal (%s) each ends', async (terminal, shown) => {
     const run = start(['task', 'run', 't1', 'busybox'], { terminal, env: { TERM: 'xterm' } });
-    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1' }));
-    await until(() => expect(fixture.api.opened).toHaveLength(1));
+    await eventually(() => expect(fixture.api.opened).toHaveLength(1));
     for (const frame of [
       { text: 'cut ', goesOn: true },
       { text: 'in two', ending: '\r\n' },
@@ -126,16 +126,16 @@ describe('tasks', () => {
     [true, 'a    b^[[2J\n\n  c\n'],
   ])('the result is unchanged, but on a terminal (%s) escaped', async (terminal, shown) => {
     const run = start(['task', 'run', 't1', 'busybox', '--result-file', '/r'], { terminal });
-    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', result: 'a\tb\u001b[2J\n\n  c' }));
     expect([await run.code, run.out.text]).toEqual([0, shown]);
   });
 
   test('run says when what the task wrote cannot be had', async () => {
     const run = start(['task', 'run', 't1', 'busybox']);
-    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1' }));
-    await until(() => expect(fixture.api.opened).toHaveLength(1));
+    await eventually(() => expect(fixture.api.opened).toHaveLength(1));
     const error = { kind: 'error', code: 'NotRunning', message: 'its container has gone' };
     await fixture.api.opened[0]?.cell.send(packFrame('control', Buffer.from(JSON.stringify(error))));
     expect(await run.code).toBe(0);
@@ -145,10 +145,10 @@ describe('tasks', () => {
   test('the output of a task that Skep has stopped may end later than that of others', async () => {
     const clock = virtualClock();
     const run = start(['task', 'run', 't1', 'busybox'], { clock });
-    await until(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
+    await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     const stopped = { failed: true, cause: { code: 'task-limit' } };
     await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1', ...stopped }));
-    await until(() => expect(fixture.api.opened).toHaveLength(1));
+    await eventually(() => expect(fixture.api.opened).toHaveLength(1));
     await clock.advance(10_000);
     await fixture.api.opened[0]?.cell.send(packFrame('control', Buffer.from('{"kind":"exit"}')));
     expect([await run.code, run.err.text.includes('missing')]).toEqual([1, false]);

@@ -1,7 +1,8 @@
 /** `skep history`, `diff` and `rollback`, in this process. */
-import { beforeEach, expect, test, vi } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { newFields } from '../../model/cell.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -80,7 +81,7 @@ test('rollback: the newest one before that did not fail, unless a number is give
 test('rollback during an update aborts it', async () => {
   await skep(['update', 'web', '-m', '32', '-yd']);
   const run = start(['rollback', 'web', '-y']);
-  await vi.waitFor(() => expect(run.err.text).toMatch(/web rolls back to definition 3/), { timeout: 20_000 });
+  await eventually(() => expect(run.err.text).toMatch(/web rolls back to definition 3/));
   expect(desired()).toMatchObject({ generation: 3, memoryMb: 256 });
   await end();
   expect(await run.code).toBe(0);

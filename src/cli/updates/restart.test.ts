@@ -1,19 +1,19 @@
 /** `skep restart` asks the server and watches. Here the test plays the brain. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { endRollout, type Rollout, type RolloutProblem } from '../../model/rollout.ts';
 import { encode } from '../../store/core/codec.ts';
 import { rolloutKey } from '../../store/core/keys.ts';
 
 const fixture = cliFixture();
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 20_000, interval: 10 });
 const rollout = (guid = 'web'): Rollout | undefined =>
   fixture.api.replica.state.rollouts.get(guid as ProcessGuid)?.value;
 
 /** The restart that the command has asked for, once it is there. */
 async function begun(guid = 'web'): Promise<Rollout> {
-  await until(() => expect(rollout(guid)).toBeDefined());
+  await eventually(() => expect(rollout(guid)).toBeDefined());
   return rollout(guid) as Rollout;
 }
 
@@ -30,7 +30,7 @@ test('it shows what the server does until the end', async () => {
   expect(asked).toMatchObject({ kind: 'restart', atOnce: 2, timeoutMs: 90_000, turns: [] });
   expect(asked).not.toHaveProperty('indexes');
   await put({ ...asked, turns: [{ index: 0, since: 1 }] });
-  await until(() => expect(run.err.text).toContain('web/0 is being replaced'));
+  await eventually(() => expect(run.err.text).toContain('web/0 is being replaced'));
   await end(asked, 2, 2);
   expect(await run.code).toBe(0);
   expect(run.out.text).toBe('web: 2 of 2 replaced\n');
@@ -75,7 +75,7 @@ test('Ctrl-C ends only the command, which says how to end the restart', async ()
   await fixture.seedLrp('web', 2);
   const run = fixture.start(['restart', 'web']);
   await put({ ...(await begun()), turns: [{ index: 0, since: 1 }] });
-  await until(() => expect(run.err.text).toContain('web/0 is being replaced'));
+  await eventually(() => expect(run.err.text).toContain('web/0 is being replaced'));
   run.signal('SIGINT');
   expect(await run.code).toBe(130);
   expect(run.err.text).toContain('the restart continues: skep ps -w web\nTo end it: skep restart --stop web');

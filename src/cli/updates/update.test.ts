@@ -1,7 +1,8 @@
 /** `skep update` asks the server and watches. Here the test plays the brain. */
-import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { newFields } from '../../model/cell.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { endRollout, type Rollout, type RolloutChange } from '../../model/rollout.ts';
@@ -11,7 +12,6 @@ import { rolloutKey } from '../../store/core/keys.ts';
 const fixture = cliFixture();
 const { skep, start } = fixture;
 const web = 'web' as ProcessGuid;
-const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 20_000, interval: 10 });
 const desired = () => fixture.api.replica.state.desired.get(web)?.value;
 const rollout = () => fixture.api.replica.state.rollouts.get(web)?.value;
 
@@ -23,7 +23,7 @@ beforeEach(async () => {
 type Update = Rollout & { readonly change: RolloutChange };
 
 async function begun(): Promise<Update> {
-  await until(() => expect(rollout()?.change).toBeDefined());
+  await eventually(() => expect(rollout()?.change).toBeDefined());
   return rollout() as Update;
 }
 
@@ -52,7 +52,7 @@ describe('an update', () => {
     expect(run.err.text).not.toContain('secret');
     expect(asked).toMatchObject({ kind: 'update', atOnce: 2, change: { from: 1, to: 2, steadyMs: 3_000 } });
     await put({ ...asked, turns: [{ index: 0, since: 1 }] });
-    await until(() => expect(run.err.text).toContain('web/0 is being replaced'));
+    await eventually(() => expect(run.err.text).toContain('web/0 is being replaced'));
     await end(asked);
     expect(await run.code).toBe(0);
     expect(run.out.text).toBe('web: 2 of 2 run definition 2\n');
@@ -81,7 +81,7 @@ describe('an update', () => {
     [['--until', 'watched'], { terminal: true }],
   ])('with %j and %j its status covers the watch', async (flags, options) => {
     const { run, asked } = await watched(flags, options);
-    await until(() => expect(run.err.text).toContain('Skep watches them'));
+    await eventually(() => expect(run.err.text).toContain('Skep watches them'));
     await end(asked, 2, crash);
     expect(await run.code).toBe(1);
   });
@@ -96,7 +96,7 @@ describe('an update', () => {
     const early = await skep([...same, '--until', 'healthy', '-o', 'json']);
     expect(JSON.parse(early.out)).toMatchObject({ definition: 2, fields: [], phase: 'watching' });
     const again = start(same);
-    await until(() => expect(again.err.text).toContain('Skep watches them'));
+    await eventually(() => expect(again.err.text).toContain('Skep watches them'));
     await end(asked, 2, crash);
     expect(await again.code).toBe(1);
   });
@@ -111,7 +111,7 @@ describe('an update', () => {
   test('a restart says that it ends the watch', async () => {
     await (await watched([], { terminal: true })).run.code;
     const run = start(['restart', 'web']);
-    await until(() => expect(rollout()?.kind).toBe('restart'));
+    await eventually(() => expect(rollout()?.kind).toBe('restart'));
     await end(rollout() as Rollout);
     expect(await run.code).toBe(0);
     expect(run.err.text).toContain('this restart ends the watch of web');
@@ -141,7 +141,7 @@ describe('an update', () => {
 
   test('the operator is asked, and may say no', async () => {
     const run = start(['update', 'web', '-m', '64'], { terminal: true });
-    await until(() => expect(run.err.text).toMatch(/Update web\? \[y\/N\] $/));
+    await eventually(() => expect(run.err.text).toMatch(/Update web\? \[y\/N\] $/));
     run.stdin.type('n\n');
     expect(await run.code).toBe(10);
     const unasked = await skep(['update', 'web', '-m', '64']);
@@ -171,7 +171,7 @@ describe('an update', () => {
     expect(unasked.code).toBe(2);
     const typed = async (name: string): Promise<number> => {
       const run = start(['update', 'db', '-m', '64', '-d'], { terminal: true });
-      await until(() => expect(run.err.text).toMatch(/type the name db: $/));
+      await eventually(() => expect(run.err.text).toMatch(/type the name db: $/));
       run.stdin.type(`${name}\n`);
       return await run.code;
     };
@@ -200,7 +200,7 @@ describe('an update', () => {
   test('Ctrl-C ends only the command, and another terminal pauses, continues and aborts', async () => {
     const run = start(['update', 'web', '-m', '64', '-y']);
     await put({ ...(await begun()), turns: [{ index: 0, since: 1 }] });
-    await until(() => expect(run.err.text).toContain('web/0 is being replaced'));
+    await eventually(() => expect(run.err.text).toContain('web/0 is being replaced'));
     run.signal('SIGINT');
     expect(await run.code).toBe(130);
     expect(run.err.text).toContain('the update continues: skep update --watch web');
@@ -210,7 +210,7 @@ describe('an update', () => {
     expect((await skep(['update', '--continue', 'web', '-d'])).code).toBe(0);
     expect(rollout()?.change?.pause).toBeUndefined();
     const aborting = start(['update', '--abort', 'web']);
-    await until(() => expect(aborting.err.text).toMatch(/web rolls back to definition 1/));
+    await eventually(() => expect(aborting.err.text).toMatch(/web rolls back to definition 1/));
     await end(rollout() as Rollout, 2, rollout()?.change?.back);
     expect(await aborting.code).toBe(0);
     expect(aborting.out.text).toBe('web is back: 2 of 2 run definition 1\n');
@@ -219,7 +219,7 @@ describe('an update', () => {
   test('a second operator learns of the first, and may take over', async () => {
     const first = start(['update', 'web', '-m', '64', '-y']);
     const { id } = await begun();
-    await until(() => expect(fixture.api.replica.state.rollouts.size).toBe(1));
+    await eventually(() => expect(fixture.api.replica.state.rollouts.size).toBe(1));
     const second = await skep(['update', 'web', '-m', '65', '-y']);
     expect(second).toMatchObject({ code: 4, err: expect.stringMatching(/is in progress[\s\S]*--take-over/) });
     const third = await skep(['update', 'web', '-m', '65', '-yd', '--take-over']);

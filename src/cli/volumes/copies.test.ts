@@ -4,6 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { buildDrained, buildTask } from '../../../test/kit/builders.ts';
 import { copyWorld } from '../../../test/kit/images/copy-world.ts';
 import { buildVolume, mountOf, volumeCell } from '../../../test/kit/volumes/volume-play.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { refreshAt, standbyCopyOf } from '../../api/volumes/standby.ts';
 import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -16,8 +17,6 @@ import { cellSpecKey, presenceKey, rosterKey, taskKey, volumeKey } from '../../s
 vi.setConfig({ testTimeout: 120_000 });
 type World = Awaited<ReturnType<typeof copyWorld>>;
 
-const until = (condition: () => unknown) =>
-  vi.waitFor(() => expect(condition()).toBeTruthy(), { timeout: 100_000, interval: 5 });
 const rowsAtHome = ({ volume, rowsOf }: World) => rowsOf({ cellId: volume().home, id: volume().data });
 const copyOf = ({ volume }: World, name?: string) => standbyCopyOf(volume(name)) as DataSet;
 

@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { copyWorld } from '../../../test/kit/images/copy-world.ts';
 import { volumeCell } from '../../../test/kit/volumes/volume-play.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type DataSet, switchData, type Volume } from '../../model/volume.ts';
@@ -11,8 +12,6 @@ import { leaderKey, presenceKey, volumeKey } from '../../store/core/keys.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
-const until = (condition: () => unknown) =>
-  vi.waitFor(() => expect(condition()).toBeTruthy(), { timeout: 100_000, interval: 5 });
 const [a, b] = ['a', 'b'] as CellId[] as [CellId, CellId];
 const snapshot = (id: string): DataSet => ({ id, kind: 'snapshot', cellId: a, epoch: 1, at: 0 });
 const switchTo = (id: string, cellId = a) =>

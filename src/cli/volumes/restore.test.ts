@@ -1,7 +1,8 @@
 /** The end of a restore, from the answer of the cell to the words that the operator reads. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { copyWorld } from '../../../test/kit/images/copy-world.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { sendControl, sendData } from '../../agent/links/send.ts';
 import type { CellId } from '../../model/ids.ts';
 import { volumeKey } from '../../store/core/keys.ts';
@@ -10,32 +11,28 @@ test.each([
   [{ lacks: ['pg'] }, false, /has nothing in pg, .* The volume keeps its data; .*--allow-missing/],
   [{ lacks: ['pg'] }, true, /as data@1\. Warning: it has nothing in pg, a VOLUME of the image/],
   [{}, false, /as data@1$/],
-])(
-  'the cell answers %j, and missing data is allowed: %s',
-  async (answer, allowMissing, text) => {
-    const { cells, put, volume } = await copyWorld();
-    cells.a.openStream = () => {
-      const { left, right } = socketPair();
-      void sendData(right, answer).then(() => sendControl(right, { kind: 'exit' }));
-      return left;
-    };
-    const backup = { id: 'abcd1234', at: 1, volume: 'data', bytes: 1, writers: [] };
-    const job = {
-      kind: 'restore',
-      id: 'j',
-      since: 0,
-      to: 'a' as CellId,
-      backup,
-      isForeign: false,
-      set: 'next',
-      allowMissing,
-    } as const;
-    await put(volumeKey(volume()), { ...volume(), job });
-    await vi.waitFor(() => expect(volume().ended?.['restore']).toBeDefined(), { timeout: 60_000 });
-    expect(volume().ended?.['restore']?.text).toMatch(text);
-    expect(volume().data === 'next').toBe(allowMissing || !('lacks' in answer));
-    expect(volume().gaps?.[0]?.from).toBe(volume().data === 'next' ? backup.at : undefined);
-    expect(volume().hold).toBeUndefined();
-  },
-  120_000,
-);
+])('the cell answers %j, and missing data is allowed: %s', async (answer, allowMissing, text) => {
+  const { cells, put, volume } = await copyWorld();
+  cells.a.openStream = () => {
+    const { left, right } = socketPair();
+    void sendData(right, answer).then(() => sendControl(right, { kind: 'exit' }));
+    return left;
+  };
+  const backup = { id: 'abcd1234', at: 1, volume: 'data', bytes: 1, writers: [] };
+  const job = {
+    kind: 'restore',
+    id: 'j',
+    since: 0,
+    to: 'a' as CellId,
+    backup,
+    isForeign: false,
+    set: 'next',
+    allowMissing,
+  } as const;
+  await put(volumeKey(volume()), { ...volume(), job });
+  await eventually(() => expect(volume().ended?.['restore']).toBeDefined());
+  expect(volume().ended?.['restore']?.text).toMatch(text);
+  expect(volume().data === 'next').toBe(allowMissing || !('lacks' in answer));
+  expect(volume().gaps?.[0]?.from).toBe(volume().data === 'next' ? backup.at : undefined);
+  expect(volume().hold).toBeUndefined();
+});

@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { eventually } from '../../../test/kit/e2e-cluster.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { largestOf, PacketSizes } from './packet-size.ts';
 
@@ -28,7 +28,7 @@ test('two agents measure each other, and find a peer behind a narrow line', asyn
   const common = { port: narrow.address().port, clock: systemClock, signal: stop.signal };
   const a = new PacketSizes({ address: '127.0.0.4', ...common });
   const b = new PacketSizes({ address: '127.0.0.5', ...common });
-  await eventually('all is measured', 60_000, async () =>
+  await eventually('all is measured', async () =>
     expect([a.of('127.0.0.5'), b.of('127.0.0.4'), a.of('127.0.0.3')]).toEqual([1280, 1280, 1232]),
   );
   expect(a.of('127.0.0.5', 'a relay')).toBeUndefined();

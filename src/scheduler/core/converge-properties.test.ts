@@ -13,12 +13,12 @@ import {
   type ClusterRecords,
   clusterRecords,
 } from '../../../test/kit/builders.ts';
+import { MemoryStore } from '../../../test/kit/store/memory/memory-store.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { MutableState } from '../../store/core/fold.ts';
 import { rebalanceKey, rolloutKey, root } from '../../store/core/keys.ts';
-import { MemoryStore } from '../../store/memory/memory-store.ts';
 import { converge } from './converge.ts';
 import type { Decision } from './decision.ts';
 import { decisionMutation } from './mutations.ts';

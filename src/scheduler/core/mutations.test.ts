@@ -8,6 +8,7 @@ import {
   type ClusterRecords,
   clusterRecords,
 } from '../../../test/kit/builders.ts';
+import { MemoryStore } from '../../../test/kit/store/memory/memory-store.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
@@ -15,7 +16,6 @@ import { decode } from '../../store/core/codec.ts';
 import { MutableState } from '../../store/core/fold.ts';
 import { parseKey, root } from '../../store/core/keys.ts';
 import type { Mutation } from '../../store/core/records.ts';
-import { MemoryStore } from '../../store/memory/memory-store.ts';
 import { converge } from './converge.ts';
 import {
   assignMutation,

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { silentLog } from '../../base/log.ts';
 import type { User } from '../../model/auth.ts';
 import type { CellId } from '../../model/ids.ts';
-import { memoryBbs } from '../../store/memory/memory-bbs.ts';
 import { ExpiryWatch, expiryReadMs } from './expiry-watch.ts';
 import { userProblems } from './problems.ts';
 import { hostKey, putJson, recordPuts } from './records.ts';

@@ -1,8 +1,9 @@
 /** Hosts with expired certificates, against a server with TLS. */
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import { holderOf, startTlsServer, type TlsServer, testCaSet } from '../../../test/kit/tls-server.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { silentLog } from '../../base/log.ts';
 import { certificateFacts } from '../../base/node/x509-facts.ts';
 import { x509Maker } from '../../base/node/x509-maker.ts';
@@ -134,7 +135,7 @@ test('a host of an older release keeps its right once this release has seen it',
   onTestFinished(() => stop.abort());
   const authorities = () => ({ endsAt: Infinity, hashes: [] });
   void new ExpiryWatch({ ...server, log: silentLog, authorities }).run(stop.signal);
-  await vi.waitFor(async () =>
+  await eventually(async () =>
     expect((await server.bbs.read([memberKey('b')], limits)).records[0]).toBeDefined(),
   );
   await server.bbs.commit([{ compare: [], puts: [], deletes: [presence] }], limits);

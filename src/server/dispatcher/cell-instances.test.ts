@@ -10,12 +10,12 @@ import {
   stopped,
   web,
 } from '../../../test/kit/cells/cell-requests.ts';
+import type { MemoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { silentLog } from '../../base/log.ts';
 import { type ActualLrp, retire, withPresence } from '../../model/actual-lrp.ts';
 import { encode } from '../../store/core/codec.ts';
 import { actualKey } from '../../store/core/keys.ts';
 import { createReplica } from '../../store/follow-replica.ts';
-import type { MemoryBbs } from '../../store/memory/memory-bbs.ts';
 import { commitQueue } from './cell-commits.ts';
 
 const s = cellRequests();

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
+import { type MemoryBbs, memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { Assignments, ServerMessage } from '../../api/cells/cell-protocol.ts';
 import { seededRng } from '../../base/core/rng.ts';
@@ -10,7 +11,6 @@ import type { CellId, InstanceGuid, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { actualKey, desiredKey, serverKey } from '../../store/core/keys.ts';
 import { createReplica } from '../../store/follow-replica.ts';
-import { type MemoryBbs, memoryBbs } from '../../store/memory/memory-bbs.ts';
 import type { Dispatcher } from '../context.ts';
 import { LiveMetrics } from '../live-metrics.ts';
 import { reportsAtOnce } from './cell-commits.ts';

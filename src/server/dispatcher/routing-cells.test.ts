@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
 import { recordingLog } from '../../../test/kit/recording-log.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
+import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { type StateReplica, stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { ServerMessage } from '../../api/cells/cell-protocol.ts';
@@ -11,7 +12,6 @@ import { seededRng } from '../../base/core/rng.ts';
 import { serviceAddresses } from '../../model/cell.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { actualKey, desiredKey, presenceKey, serviceKey } from '../../store/core/keys.ts';
-import { memoryBbs } from '../../store/memory/memory-bbs.ts';
 import type { CellContacts, Dispatcher } from '../context.ts';
 import { createDispatcher } from './dispatcher.ts';
 

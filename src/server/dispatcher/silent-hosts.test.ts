@@ -1,12 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
+import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { silentLog } from '../../base/log.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { presenceKey } from '../../store/core/keys.ts';
-import { memoryBbs } from '../../store/memory/memory-bbs.ts';
 import { endLeasesOfSilentHosts } from './silent-hosts.ts';
 
 const cellId = 'h1' as CellId;

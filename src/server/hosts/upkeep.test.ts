@@ -13,10 +13,10 @@ import {
   clusterRecords,
 } from '../../../test/kit/builders.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
-import { eventually } from '../../../test/kit/e2e-cluster.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
@@ -149,10 +149,10 @@ test.each(['host reboot a --yes --anyway', 'cell drain a'])('%s drains only afte
   await watchWorker();
   const { code, err, signal } = await startSkep(words);
   const waits = /a: its \w+ waits for the watch after the update of shop_worker/;
-  await eventually('it waits', 30_000, async () => expect(err.text).toMatch(waits));
+  await eventually('it waits', async () => expect(err.text).toMatch(waits));
   expect(drain()).toBeUndefined();
   await endWatch();
-  await eventually('it drains', 30_000, async () => expect(drain()).toBeDefined());
+  await eventually('it drains', async () => expect(drain()).toBeDefined());
   signal('SIGINT');
   await code;
 });
@@ -182,7 +182,7 @@ test.each([
 ])('Ctrl-C at "%s" names the hosts that are left', async (words, tasks, advice) => {
   await seed({ tasks });
   const { code, err, signal } = await startSkep('host reboot --all --yes --anyway');
-  await eventually(words, 30_000, async () => expect(err.text).toContain(words));
+  await eventually(words, async () => expect(err.text).toContain(words));
   signal('SIGINT');
   expect([await code, err.text]).toEqual([130, expect.stringContaining(advice)]);
 });
@@ -191,7 +191,7 @@ test('no other host is rebooted after one that does not come back', async () => 
   let skippedMs = 0;
   const clock = { ...systemClock, monotonic: () => systemClock.monotonic() + skippedMs };
   const { code, err } = await startSkep('host reboot --all --yes --anyway', clock);
-  await eventually('it waits for a', 60_000, async () => expect(err.text).toContain('has not gone down'));
+  await eventually('it waits for a', async () => expect(err.text).toContain('has not gone down'));
   skippedMs = 15 * 60_000;
   expect([await code, orders], err.text).toEqual([6, ['a']]);
   expect(err.text).toContain('a has not come back');

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { backupPath } from '../../api/paths.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { silentLog } from '../../base/log.ts';
@@ -101,7 +102,7 @@ test('a client that goes away ends the reading of the store, and one that is slo
   }
   expect(isOpen).toBe(true);
   await bytes.return?.();
-  for (let tries = 0; isOpen && tries < 500; tries++) await new Promise((resolve) => setTimeout(resolve, 10));
+  await until(() => !isOpen);
   expect(isOpen).toBe(false);
 });
 

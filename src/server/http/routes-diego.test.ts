@@ -1,10 +1,11 @@
 /** Behaviours that Diego's tests verify of its API, over HTTP on a store in memory: scripts/conformance. */
 
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildActual, buildCell, buildTask } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import type { WatchMessage } from '../../api/endpoints.ts';
 import { eventRows } from '../../client/feeds.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
@@ -113,7 +114,7 @@ describe('tasks', () => {
     // It never ran, so there is no log. But now somebody knows.
     const opening = server.client.openStream({ kind: 'logs', target: 'backup', task: true }, limits);
     expect(await refusal(opening)).toMatchObject({ code: 'NotRunning' });
-    await vi.waitFor(async () => expect(await isNews()).toBe(false), 60_000);
+    await eventually(async () => expect(await isNews()).toBe(false));
   });
 
   test('[diego 28] are accepted, and told of, with no brain and no cell', async () => {

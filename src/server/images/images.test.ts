@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState } from '../../../test/kit/builders.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
+import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
@@ -10,7 +11,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { newFields } from '../../model/cell.ts';
 import type { Defined } from '../../model/definition.ts';
 import type { CellId } from '../../model/ids.ts';
-import { memoryBbs } from '../../store/memory/memory-bbs.ts';
 import type { ApiContext } from '../context.ts';
 import { CellImageLookup, cellsWithout, imageOutlook, pinImage, pinNotes, pinRequested } from './images.ts';
 

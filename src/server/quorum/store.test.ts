@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
+import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { silentLog } from '../../base/log.ts';
 import { encode } from '../../store/core/codec.ts';
 import { serverKey } from '../../store/core/keys.ts';
 import { createReplica } from '../../store/follow-replica.ts';
-import { memoryBbs } from '../../store/memory/memory-bbs.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { storeMetrics } from './store.ts';
 

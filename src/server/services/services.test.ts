@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
+import { eventually } from '../../../test/kit/wait.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { ListenersAnswer } from '../../api/services/listener-shapes.ts';
 import { newFields, serviceAddresses } from '../../model/cell.ts';
@@ -32,11 +33,11 @@ const tcp = (hostPort: number) => ({ hostPort, containerPort: 80, protocol: 'tcp
 
 /** Plays a cell: what listens there. Undefined: the cell does not answer. */
 async function answer(cellId: string, taken: ListenersAnswer['taken'] | undefined): Promise<void> {
-  const asked = await vi.waitFor(() => {
+  const asked = await eventually(() => {
     const found = server.opened.find((one) => one.cellId === cellId);
     expect(found?.request.kind).toBe('listeners');
     return found;
-  }, 60_000);
+  });
   if (taken === undefined) asked?.cell.close(1000, 'no answer');
   else await asked?.cell.send(packFrame('stdout', Buffer.from(JSON.stringify({ taken }))));
 }

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, clusterRecords } from '../../../test/kit/builders.ts';
 import { dumpPages, loadDump } from '../../../test/kit/scheduler/load-dump.ts';
+import { MemoryStore } from '../../../test/kit/store/memory/memory-store.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { MutableState } from '../../store/core/fold.ts';
 import { applicationKey, rebalanceKey, volumeKey } from '../../store/core/keys.ts';
-import { MemoryStore } from '../../store/memory/memory-store.ts';
 import type { ApiContext } from '../context.ts';
 import { debugState } from './debug-state.ts';
 

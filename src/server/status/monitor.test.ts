@@ -11,6 +11,7 @@ import {
   running,
 } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { buildCell, builtAt } from '../../../test/kit/builders.ts';
+import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
@@ -19,7 +20,6 @@ import { silentLog } from '../../base/log.ts';
 import type { CellId } from '../../model/ids.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { serverKey } from '../../store/core/keys.ts';
-import { memoryBbs } from '../../store/memory/memory-bbs.ts';
 import { recordPuts } from '../auth/records.ts';
 import { DiskTrends } from '../cells/disk-trends.ts';
 import type { ApiContext } from '../context.ts';

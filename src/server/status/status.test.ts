@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
+import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { silentLog } from '../../base/log.ts';
@@ -7,7 +8,6 @@ import { encode } from '../../store/core/codec.ts';
 import { leaderKey, presenceKey, serverKey } from '../../store/core/keys.ts';
 import { createReplica } from '../../store/follow-replica.ts';
 import type { Member, MemberStatus } from '../../store/members.ts';
-import { memoryBbs } from '../../store/memory/memory-bbs.ts';
 import type { ApiContext } from '../context.ts';
 import { status } from './status.ts';
 

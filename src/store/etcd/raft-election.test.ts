@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { type MemoryBbs, memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { type Log, silentLog } from '../../base/log.ts';
@@ -7,7 +8,6 @@ import { decode, encode } from '../core/codec.ts';
 import { leaderKey } from '../core/keys.ts';
 import type { LeaderTerm } from '../election.ts';
 import type { MemberStatus } from '../members.ts';
-import { type MemoryBbs, memoryBbs } from '../memory/memory-bbs.ts';
 import { raftElection } from './raft-election.ts';
 
 const forever = new AbortController().signal;

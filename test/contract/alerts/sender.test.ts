@@ -1,6 +1,6 @@
 /** What the AlertSender port promises: of the fake, and of the adapter with each kind of channel. */
 import { createServer } from 'node:net';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { ChannelKind } from '../../../src/api/alerts/channel-url.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 import { nodeSender } from '../../../src/server/alerts/channels/node/node-sender.ts';
@@ -14,6 +14,7 @@ import { type Behaviour, FakeSender } from '../../kit/alerts/fake-sender.ts';
 import { anAlert } from '../../kit/alerts/messages.ts';
 import { httpReceiver, listening, smtpReceiver } from '../../kit/alerts/receivers.ts';
 import { virtualClock } from '../../kit/virtual-clock.ts';
+import { until } from '../../kit/wait.ts';
 
 interface Channel {
   readonly sender: AlertSender;
@@ -100,8 +101,6 @@ const withHttp: [string, Open][] = [
   ['the fake', fake],
   ...httpKinds.map((kind): [string, Open] => [kind, overHttp(kind)]),
 ];
-
-const until = (condition: () => boolean) => vi.waitUntil(condition, { timeout: 60_000, interval: 5 });
 
 async function begin(open: Open, behaviour: Behaviour) {
   const clock = virtualClock();

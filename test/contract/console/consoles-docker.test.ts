@@ -10,9 +10,9 @@ import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { systemRng } from '../../../src/base/node/system-rng.ts';
 import { type Containers, docker, dockerContainers } from '../../kit/cells/docker.ts';
 import { openConsole, type TestConsole } from '../../kit/console/console-client.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const prompt = /[#$]$/m;
-const waiting = { timeout: 60_000, interval: 20 };
 const { signal } = new AbortController();
 const runtime: Runtime = dockerRuntime({ clock: systemClock, log: silentLog });
 let containers: Containers;
@@ -60,15 +60,15 @@ const open = (
   openConsole(consoles, { instanceGuid: idle.identity.instanceGuid, args: [...args], ...more });
 
 const sees = (console: TestConsole, pattern: RegExp): Promise<string> =>
-  vi.waitFor(async () => {
+  eventually(async () => {
     const grid = await console.grid();
     expect(grid).toMatch(pattern);
     return grid;
-  }, waiting);
+  });
 
 const commands = async (container = idle): Promise<string> => docker('top', container.id, '-eo', 'pid,args');
 const untilGone = (words: string): Promise<void> =>
-  vi.waitFor(async () => expect(await commands()).not.toContain(words), waiting);
+  eventually(async () => expect(await commands()).not.toContain(words));
 
 test('a login shell has the right size in its first command', async () => {
   newConsoles();
@@ -82,7 +82,7 @@ test('a command has the right size when it asks at once', async () => {
   for (let i = 0; i < 5; i++) {
     const console = open(['stty', 'size'], { size: { columns: 90 + i, rows: 33 } });
     await sees(console, new RegExp(`^33 ${90 + i}$`, 'm'));
-    await vi.waitFor(() => expect(console.controls.at(-1)).toEqual({ kind: 'exit', code: 0 }), waiting);
+    await eventually(() => expect(console.controls.at(-1)).toEqual({ kind: 'exit', code: 0 }));
   }
 });
 
@@ -94,7 +94,7 @@ test('a resize reaches the program, and its exit status comes back', async () =>
   await console.type('stty size\r');
   await sees(console, /^20 60$/m);
   await console.type('exit 7\r');
-  await vi.waitFor(() => expect(console.controls.at(-1)).toEqual({ kind: 'exit', code: 7 }), waiting);
+  await eventually(() => expect(console.controls.at(-1)).toEqual({ kind: 'exit', code: 7 }));
   expect(consoles.list()).toEqual([]);
 });
 
@@ -107,7 +107,7 @@ test('vi is left and found again as it was', async () => {
   await first.type('ihello\rworld\u001b');
   const before = await sees(first, /hello\nworld[^]*alternate/);
   first.leave();
-  await vi.waitFor(() => expect(consoles.list()[0]?.clients).toBe(0), waiting);
+  await eventually(() => expect(consoles.list()[0]?.clients).toBe(0));
   const again = open([], { session: first.session });
   expect(await sees(again, /hello\nworld[^]*alternate/)).toBe(before);
   expect(again.controls[0]).toMatchObject({ kind: 'opened', resumed: true, session: first.session });
@@ -122,7 +122,7 @@ test('what was written while nobody looked is there, at the size of who comes', 
   await first.type('(sleep 0.3; seq 1 100000; echo the-end) &\r');
   await sees(first, /seq/);
   first.leave();
-  await vi.waitFor(() => expect(consoles.list()[0]?.detachedAt).toBeDefined(), waiting);
+  await eventually(() => expect(consoles.list()[0]?.detachedAt).toBeDefined());
   await untilGone('seq 1 100000');
   const again = open([], { session: first.session, size: { columns: 50, rows: 12 } });
   const grid = await sees(again, /99999\n100000\nthe-end/);
@@ -141,9 +141,8 @@ test('two clients see the same; who only watches cannot type', async () => {
   const watcher = open([], { session: one.session, watch: true, size: { columns: 20, rows: 5 } });
   await sees(watcher, /^from-two$/m);
   await watcher.type('echo never\r');
-  await vi.waitFor(
-    () => expect(watcher.controls.at(-1)).toMatchObject({ kind: 'notice', code: 'Unauthorized' }),
-    waiting,
+  await eventually(() =>
+    expect(watcher.controls.at(-1)).toMatchObject({ kind: 'notice', code: 'Unauthorized' }),
   );
   await one.type('echo still\r');
   for (const each of [one, two, watcher]) await sees(each, /^still$/m);
@@ -157,11 +156,10 @@ test('closing ends everything that was begun, also what ignores the hang-up', as
   const console = open(['sh']);
   await sees(console, prompt);
   await console.type('trap "" HUP; sleep 7771 & sleep 7772\r');
-  await vi.waitFor(async () => expect(await commands()).toMatch(/7771[^]*7772/), waiting);
+  await eventually(async () => expect(await commands()).toMatch(/7771[^]*7772/));
   await console.control({ kind: 'close' });
-  await vi.waitFor(
-    () => expect(console.controls.at(-1)).toMatchObject({ kind: 'exit', reason: 'closed by tester' }),
-    waiting,
+  await eventually(() =>
+    expect(console.controls.at(-1)).toMatchObject({ kind: 'exit', reason: 'closed by tester' }),
   );
   await untilGone('sleep 777');
   expect(events.map(({ type }) => type)).toEqual(['console.opened', 'console.closed']);
@@ -173,13 +171,11 @@ test('an instance that stops ends its consoles with the reason', async () => {
   const console = open(['sh']);
   await sees(console, prompt);
   await runtime.stop(brief.id, { graceMs: 0, signal });
-  await vi.waitFor(
-    () =>
-      expect(console.controls.at(-1)).toMatchObject({
-        kind: 'exit',
-        reason: expect.stringContaining('container stopped'),
-      }),
-    waiting,
+  await eventually(() =>
+    expect(console.controls.at(-1)).toMatchObject({
+      kind: 'exit',
+      reason: expect.stringContaining('container stopped'),
+    }),
   );
 });
 
@@ -188,14 +184,12 @@ test('a container without any shell is refused with what to do instead', async (
   await docker('exec', '-u', '0', bare.id, 'sh', '-c', 'cd /bin && rm -f ash bash busybox sh');
   newConsoles(bare);
   const console = open([]);
-  await vi.waitFor(
-    () =>
-      expect(console.controls.at(-1)).toMatchObject({
-        kind: 'error',
-        code: 'NotRunning',
-        hint: expect.stringContaining('skep exec web/0 -- COMMAND'),
-      }),
-    waiting,
+  await eventually(() =>
+    expect(console.controls.at(-1)).toMatchObject({
+      kind: 'error',
+      code: 'NotRunning',
+      hint: expect.stringContaining('skep exec web/0 -- COMMAND'),
+    }),
   );
   expect(console.output()).toBe('');
 });
@@ -203,15 +197,15 @@ test('a container without any shell is refused with what to do instead', async (
 test('what an agent left that was killed is ended by the next one', async () => {
   newConsoles();
   const left = open(['sleep', '7773'], {});
-  await vi.waitFor(() => expect(left.session).not.toBe(''), waiting);
-  await vi.waitFor(async () => expect(await commands()).toContain('sleep 7773'), waiting);
+  await eventually(() => expect(left.session).not.toBe(''));
+  await eventually(async () => expect(await commands()).toContain('sleep 7773'));
   const dead = { consoles, stop };
   newConsoles();
   // As in each pass of a cell. A sweep that wrongly finds nothing never looks at this container again.
-  await vi.waitFor(async () => {
+  await eventually(async () => {
     await consoles.sweep([idle]);
     expect(await commands()).not.toContain('sleep 7773');
-  }, waiting);
+  });
   dead.stop.abort();
   await dead.consoles.done;
 });
@@ -231,7 +225,7 @@ test('a process that is just starting another program is not overlooked', async 
 test('sessions end with the agent', async () => {
   newConsoles();
   const console = open(['sleep', '7774']);
-  await vi.waitFor(async () => expect(await commands()).toContain('sleep 7774'), waiting);
+  await eventually(async () => expect(await commands()).toContain('sleep 7774'));
   stop.abort();
   await consoles.done;
   await untilGone('sleep 7774');

@@ -1,6 +1,5 @@
 /** The election suite on every adapter, over the store in memory and over the real etcd. */
 
-import { vi } from 'vitest';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
@@ -10,10 +9,11 @@ import { etcdBbs } from '../../../src/store/etcd/etcd-bbs.ts';
 import { leaseElection } from '../../../src/store/etcd/lease-election.ts';
 import { raftElection } from '../../../src/store/etcd/raft-election.ts';
 import type { CandidateOptions } from '../../../src/store/leadership.ts';
-import { memoryBbs } from '../../../src/store/memory/memory-bbs.ts';
-import { memoryElection } from '../../../src/store/memory/memory-election.ts';
 import { startEtcd } from '../../kit/store/etcd.ts';
+import { memoryBbs } from '../../kit/store/memory/memory-bbs.ts';
+import { memoryElection } from '../../kit/store/memory/memory-election.ts';
 import { virtualClock } from '../../kit/virtual-clock.ts';
+import { eventually } from '../../kit/wait.ts';
 import { type ElectionWorld, electionContract } from './election.contract.ts';
 
 type MakeElection = (options: CandidateOptions, favoured: () => string) => Election;
@@ -84,7 +84,7 @@ async function etcdWorld(make: MakeElection): Promise<ElectionWorld> {
       const holds = (): void => {
         if (!condition()) throw new Error('the condition does not hold in time');
       };
-      await vi.waitFor(holds, { timeout: 30_000, interval: 10 });
+      await eventually(holds);
     },
     untilSettled: (promise) => promise,
     async close() {

@@ -2,7 +2,7 @@
  * Three servers as they are in a cluster: a supervised etcd, the store and the election on it. The leader's
  * etcd is killed, a leader's agent is killed, and the brain must be somewhere else.
  */
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
@@ -12,9 +12,9 @@ import { type MemberStatusReader, memberStatus } from '../../../src/store/etcd/m
 import { raftElection } from '../../../src/store/etcd/raft-election.ts';
 import type { EtcdOptions, EtcdSupervisor } from '../../../src/store/etcd/supervisor.ts';
 import { type EtcdBed, etcdBed } from '../../kit/store/etcd-member.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const forever = new AbortController().signal;
-const patient = { timeout: 40_000, interval: 10 };
 
 /** The part of an agent that keeps and leads the store. */
 class Server {
@@ -89,11 +89,11 @@ afterEach(async () => {
 });
 
 async function leader(among: readonly Server[] = servers): Promise<Server> {
-  return vi.waitFor(() => {
+  return eventually(() => {
     const found = among.find((server) => server.term !== undefined);
     if (!found) throw new Error('nobody leads');
     return found;
-  }, patient);
+  });
 }
 
 const write = (server: Server, term: LeaderTerm): Promise<unknown> =>
@@ -120,7 +120,7 @@ test('the leader’s etcd is killed: another server leads and writes, the old te
   await write(second, second.term!);
   console.log(`failover: another leader wrote ${systemClock.now() - killedAtMs} ms after etcd was killed`);
   await expect(write(second, old)).rejects.toMatchObject({ code: 'Fenced' });
-  await vi.waitFor(() => expect(first.term).toBeUndefined(), patient);
+  await eventually(() => expect(first.term).toBeUndefined());
   expect(old.signal.aborted).toBe(true);
 
   await first.start();
@@ -148,6 +148,6 @@ test('a leader’s agent ends while its etcd leads on: another server stands in 
   const status = await first.status.read(forever);
   first.campaign();
   if (status.leaderId !== status.memberId) return;
-  await vi.waitFor(() => expect(first.term).toBeDefined(), patient);
-  await vi.waitFor(() => expect(second.term).toBeUndefined(), patient);
+  await eventually(() => expect(first.term).toBeDefined());
+  await eventually(() => expect(second.term).toBeUndefined());
 });

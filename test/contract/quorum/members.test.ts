@@ -1,5 +1,5 @@
 /** Three real members on three loopback addresses: join one by one, lose the leader, come back, leave. */
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
@@ -9,9 +9,9 @@ import { memberStatus } from '../../../src/store/etcd/member-client.ts';
 import type { EtcdOptions, EtcdSupervisor } from '../../../src/store/etcd/supervisor.ts';
 import type { Members } from '../../../src/store/members.ts';
 import { type EtcdBed, etcdBed } from '../../kit/store/etcd-member.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const options = { signal: new AbortController().signal };
-const patient = { timeout: 40_000, interval: 100 };
 
 let bed: EtcdBed;
 let first: EtcdOptions;
@@ -34,11 +34,11 @@ async function join(
   address: string,
 ): Promise<{ options: EtcdOptions; supervisor: EtcdSupervisor }> {
   const alone = bed.member(name, address);
-  const initialCluster = await vi.waitFor(() => members.add(name, alone.peerUrl, options), patient);
+  const initialCluster = await eventually(() => members.add(name, alone.peerUrl, options));
   const joining = { ...alone, initialCluster, initialClusterState: 'existing' as const };
   const supervisor = await bed.start(joining);
   await supervisor.ready(30_000, options.signal);
-  await vi.waitFor(() => members.promote(name, options), patient);
+  await eventually(() => members.promote(name, options));
   return { options: joining, supervisor };
 }
 
@@ -65,7 +65,7 @@ test('a list that may be a moment old shows what another server has changed', as
   await systemClock.sleep(100, options.signal);
   expect(await names()).toEqual(['one']);
   await members.add('two', bed.member('two', '127.0.0.2').peerUrl, options);
-  await vi.waitFor(async () => expect(await names()).toEqual(['', 'one']), patient);
+  await eventually(async () => expect(await names()).toEqual(['', 'one']));
 });
 
 test('a lone member lists itself and reports that it leads', async () => {
@@ -109,10 +109,10 @@ test('servers join one by one, as learners, and are promoted when they have caug
   const supervisor = await bed.start({ ...two, initialCluster, initialClusterState: 'existing' });
   await supervisor.ready(30_000, options.signal);
   expect(await leaderOf(two)).toMatchObject({ learner: true });
-  await vi.waitFor(() => members.promote('two', options), patient);
+  await eventually(() => members.promote('two', options));
   await members.promote('two', options);
   // The leader has committed it; the member itself hears of it a moment later.
-  await vi.waitFor(async () => expect(await leaderOf(two)).toMatchObject({ learner: false }), patient);
+  await eventually(async () => expect(await leaderOf(two)).toMatchObject({ learner: false }));
 
   await join('three', '127.0.0.3');
   expect((await members.list(options)).map(({ server, learner }) => [server, learner])).toEqual([
@@ -187,9 +187,9 @@ test('a stopped leader hands Raft over first; a removed member says so', async (
   expect(after.leaderId).not.toBe(led.memberId);
 
   // The member that is down goes first: etcd refuses to shrink the majority while it is missed.
-  await vi.waitFor(() => third.remove('one', options), patient);
-  await vi.waitFor(() => third.remove('two', options), patient);
+  await eventually(() => third.remove('one', options));
+  await eventually(() => third.remove('two', options));
   const gone = (): void => expect(two.supervisor.health.reason).toContain('removed from the cluster');
-  await vi.waitFor(gone, patient);
+  await eventually(gone);
   third.close();
 });

@@ -10,10 +10,10 @@ import { systemRng } from '../../../src/base/node/system-rng.ts';
 import { x509Maker } from '../../../src/base/node/x509-maker.ts';
 import { outsideCredentials } from '../../../src/daemon/outside-etcd.ts';
 import { etcdBbs } from '../../../src/store/etcd/etcd-bbs.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { freePorts } from '../../kit/ports.ts';
 import { recordingLog } from '../../kit/recording-log.ts';
 import { virtualClock } from '../../kit/virtual-clock.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let folder: string;
 let etcd: ChildProcess;
@@ -55,10 +55,10 @@ beforeAll(async () => {
   args.push('--initial-cluster', `own=${peer}`, '--client-cert-auth', '--trusted-ca-file', file('ca.pem'));
   args.push('--cert-file', file('server.pem'), '--key-file', file('server.key'));
   etcd = spawn('etcd', args, { stdio: 'ignore' });
-  await eventually('etcd answers over TLS', 20_000, () =>
+  await eventually('etcd answers over TLS', () =>
     readWith({ caFile: file('ca.pem'), certFile: file('client.pem'), keyFile: file('client.key') }),
   );
-}, 40_000);
+});
 
 afterAll(async () => {
   const ended = new Promise((resolve) => etcd.once('exit', resolve));
@@ -93,18 +93,14 @@ test.each([
     'one of another CA is shown',
     () => ({ caFile: file('ca.pem'), certFile: file('stranger.pem'), keyFile: file('stranger.key') }),
   ],
-])(
-  'nothing is read when %s',
-  async (_what, files) => {
-    await expect(readWith(files())).rejects.toThrow();
-  },
-  15_000,
-);
+])('nothing is read when %s', async (_what, files) => {
+  await expect(readWith(files())).rejects.toThrow();
+});
 
 test('nothing is read where the certificate names another address', async () => {
   const elsewhere = endpoint.replace('127.0.0.1', 'localhost');
   await expect(readWith({ caFile: file('ca.pem'), ...client() }, elsewhere)).rejects.toThrow();
-}, 15_000);
+});
 
 test('files are read again when they change, and a file that is missing is named', async () => {
   const clock = virtualClock();

@@ -20,8 +20,9 @@ import { nodeAcme } from '../../../src/server/routes/acme/node-acme.ts';
 import { dnsProviderKey, root } from '../../../src/store/core/keys.ts';
 import { httpProxy } from '../../kit/http-proxy.ts';
 import { freePorts } from '../../kit/ports.ts';
-import { httpsFixture, soon } from '../../kit/routes/https-fixture.ts';
+import { httpsFixture } from '../../kit/routes/https-fixture.ts';
 import { virtualClock } from '../../kit/virtual-clock.ts';
+import { until } from '../../kit/wait.ts';
 
 const [httpPort = 0, badPort, advisingPort, providerPort, ...ports] = await freePorts(8);
 const [pebble = '', dns = '', zone = '', nobody] = ports.map((port) => `127.0.0.1:${port}`);
@@ -98,7 +99,7 @@ beforeAll(async () => {
     spawn('pebble-challtestsrv', [...off, '-dns01', dns, '-management', zone], how),
     spawn('pebble', ['-config', file('config', JSON.stringify({ pebble: config })), '-dnsserver', dns], how),
   );
-  for (const address of [pebble, dns, zone]) await soon(async () => (await tcpProblem(address)) === '');
+  for (const address of [pebble, dns, zone]) await until(async () => (await tcpProblem(address)) === '');
 });
 afterAll(() => {
   for (const child of children) child.kill('SIGKILL');
@@ -147,7 +148,7 @@ test('the authority is not asked for a name that leads elsewhere, unless that is
   expect(await reason('far.test')).toContain('points to 127.0.0.2, where nobody answers');
   expect(record('far.test')?.attempt?.orders).toBe(0);
   await skep('https set --nat-address 127.0.0.2');
-  await soon(() => record('far.test')?.attempt?.orders === 1);
+  await until(() => record('far.test')?.attempt?.orders === 1);
 });
 
 test('a command proves a wildcard, and cleans up', async () => {
@@ -186,16 +187,16 @@ test('a slow authority holds up no other name, and a rate limit is kept', async 
   clock = systemClock;
   await skep(`https set --directory https://127.0.0.1:${badPort}/dir`);
   await route('shop.test');
-  await soon(() => waiting[0]);
+  await until(() => waiting[0]);
   await route('wiki.internal');
   await issued('wiki.internal');
   await time.advance(30_000);
   expect(await reason('shop.test')).toContain('silent for 30 s');
   lead({ aheadMs: 60_000 });
-  (await soon(() => waiting[1]))
+  (await until(() => waiting[1]))
     .writeHead(429, { 'retry-after': '172800' })
     .end('{"type":"urn:ietf:params:acme:error:rateLimited"}');
-  await soon(() => record('shop.test')?.attempt?.reason?.includes('asked too often'));
+  await until(() => record('shop.test')?.attempt?.reason?.includes('asked too often'));
   expect(record('shop.test')?.attempt?.retryAt).toBeGreaterThan(Date.now() + dayMs);
 });
 
@@ -205,7 +206,7 @@ test('a private CA counts beside the public ones', async () => {
   setDefaultCACertificates([ca.certificate]);
   await skep(`https set --ca ${file('other', (await x509Maker.authority('other', validity)).certificate)}`);
   await route('shop.test');
-  await soon(() => record('shop.test')?.held ?? record('shop.test')?.attempt?.reason);
+  await until(() => record('shop.test')?.held ?? record('shop.test')?.attempt?.reason);
   expect(record('shop.test')?.attempt?.reason).toBeUndefined();
 });
 
@@ -240,7 +241,7 @@ test('it renews early only when the CA asks for that, as after a revocation', as
   ] as [number, number][]) {
     const before = asked.length;
     lead({ aheadMs: dayMs });
-    await soon(() => asked.length > before);
+    await until(() => asked.length > before);
     await route(`pass-${before}.internal`);
     await issued(`pass-${before}.internal`);
     expect(record('shop.test')).toEqual({

@@ -1,7 +1,8 @@
 /** A real HAProxy gets, changes and loses certificates while it runs. */
 import { expect, test } from 'vitest';
 import { because } from '../../kit/skips.ts';
-import { ask, curl, reason, route, sh, soon, status, take } from './proxy-fixture.ts';
+import { eventually } from '../../kit/wait.ts';
+import { ask, curl, reason, route, sh, status, take } from './proxy-fixture.ts';
 
 const it = test.skipIf(because(reason));
 const routes = ['one.test', 'two.test', 'three.test', '*.wild.test'].map((host) => route(host, 'a'));
@@ -17,7 +18,7 @@ async function issue(name: string, serial: string) {
 
 async function serve(...certificates: object[]): Promise<void> {
   await take(routes, { certificates });
-  await soon(async () => expect((await ask('state')).gaps).toEqual([]));
+  await eventually(async () => expect((await ask('state')).gaps).toEqual([]));
 }
 
 /** The serial that each name shows, and the status over plain HTTP. */
@@ -48,7 +49,7 @@ it('adds, replaces and removes them without a reload, and starts with the same o
   expect(await sh('ls proxy/certificates | wc -l')).toBe('2');
   await ask('endAll');
   await ask('start');
-  await soon(async () => expect(await met('one', 'two', 'x.wild')).toEqual(last));
+  await eventually(async () => expect(await met('one', 'two', 'x.wild')).toEqual(last));
 });
 
 it('takes a removed one again, and the next agent knows what the worker has', async () => {
@@ -87,7 +88,7 @@ it('lets a bad one hold up none that came with it', async () => {
   await serve();
   await sh('cp key two.test.pem');
   await take(routes, { certificates: certificates.map((one) => ({ ...one, serial: `${one.serial}x` })) });
-  await soon(async () =>
+  await eventually(async () =>
     expect((await ask('state')).gaps).toEqual([
       { certificate: 'two.test', reason: expect.stringContaining('HAProxy refuses it'), isUnderWay: false },
     ]),

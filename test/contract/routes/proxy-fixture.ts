@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { afterAll, beforeAll, expect } from 'vitest';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { Namespace, noNamespaces } from '../../kit/services/namespaces.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { ProxyActions } from './proxy-program.ts';
 
 export const reason =
@@ -27,7 +27,6 @@ export async function ask<D extends keyof ProxyActions>(deed: D, ...args: Parame
   return said.value;
 }
 
-export const soon = <T>(check: () => Promise<T>) => eventually('the proxy follows', 25_000, check);
 export const sh = (script: string) => space.sh(`cd ${directory}; ${script}`);
 export const curlCommand = "curl -sk --noproxy '*' --path-as-is --connect-to ::127.0.0.1:";
 export const curl = (words: string) => sh(`${curlCommand} ${words} || echo "exit $?"`);
@@ -50,7 +49,7 @@ export const route = (host: string | undefined, guid: string, more = {}) => ({
 
 export async function take(routes: readonly object[], more = {}): Promise<void> {
   await ask('take', { routes, certificates: [], proxyFrom: [], ...more });
-  await soon(async () => {
+  await eventually(async () => {
     await ask('traffic');
     expect(await ask('isTried')).toBe(true);
   });
@@ -73,7 +72,7 @@ export async function certificate(serial: string) {
   return { certificates: [{ name: 'shop', hosts: ['shop.test', '*.shop.test'], serial }] };
 }
 export const shows = (serial: string) =>
-  soon(async () => expect(await curl('-v https://shop.test/ 2>&1')).toContain(`O=${serial}`));
+  eventually(async () => expect(await curl('-v https://shop.test/ 2>&1')).toContain(`O=${serial}`));
 
 beforeAll(async () => {
   if (reason !== undefined) return;

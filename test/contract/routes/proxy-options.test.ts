@@ -1,6 +1,7 @@
 /** HTTP/2 to instances, trusted proxies, rewrites and login services, with a real HAProxy. */
 import { describe, expect, test } from 'vitest';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 import {
   ask,
   certificate,
@@ -11,7 +12,6 @@ import {
   service,
   sh,
   shows,
-  soon,
   status,
   take,
   usual,
@@ -23,7 +23,7 @@ const versions = ['--http1.1', '--http2'];
 async function takeSecured(serial: string, routes: readonly object[]): Promise<void> {
   await take(routes, await certificate(serial));
   await shows(serial);
-  await soon(async () => expect((await ask('state')).gaps).toEqual([]));
+  await eventually(async () => expect((await ask('state')).gaps).toEqual([]));
 }
 
 it('lets a gRPC client stream both ways, and passes the status and the trailers', async () => {
@@ -207,7 +207,7 @@ describe('a login service', () => {
     await ask('serveLogin', '198.19.1.5');
     await takeSecured('login', routes);
     await ask('services', [...usual, service('login', 5)]);
-    await soon(async () => expect(await status(as('ann', 'quick.shop.test'))).toBe('200'));
+    await eventually(async () => expect(await status(as('ann', 'quick.shop.test'))).toBe('200'));
     await sh('head -c 300000 /dev/zero | tr "\\0" x >body');
     for (const version of versions) {
       await ask('questions');
@@ -293,7 +293,7 @@ describe('a login service', () => {
 
   it('has open requests of its own, so that its update waits for them', async () => {
     const waiting = curl(`-m 4 ${as('silent')}`).catch(() => undefined);
-    await soon(async () => expect((await ask('requests')).open).toMatchObject([{ guid: 'login' }]));
+    await eventually(async () => expect((await ask('requests')).open).toMatchObject([{ guid: 'login' }]));
     await waiting;
   });
 

@@ -2,19 +2,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Namespace } from '../../kit/services/namespaces.ts';
 import { because } from '../../kit/skips.ts';
-import {
-  ask,
-  certificate,
-  curl,
-  names,
-  reason,
-  route,
-  sh,
-  soon,
-  space,
-  status,
-  take,
-} from './proxy-fixture.ts';
+import { eventually } from '../../kit/wait.ts';
+import { ask, certificate, curl, names, reason, route, sh, space, status, take } from './proxy-fixture.ts';
 
 const it = test.skipIf(because(reason));
 
@@ -26,7 +15,7 @@ it('names the program that has port 80, serves the other ports, and takes it whe
   ]);
   expect(await names('shop.test:81')).toEqual(['b']);
   await ask('close', 'other');
-  await soon(async () => expect((await ask('state')).troubles).toEqual([]));
+  await eventually(async () => expect((await ask('state')).troubles).toEqual([]));
   expect(await names('shop.test')).toEqual(['a']);
 });
 
@@ -39,8 +28,8 @@ it('closes only the route whose port an outgoing connection has, and puts other 
     { port: listen, reason: expect.stringContaining('it belongs to an outgoing connection') },
   ]);
   await ask('hangUp');
-  await soon(async () => expect(await names(`shop.test:${listen}`)).toEqual(['b']));
-  await soon(async () => expect((await ask('state')).gaps).toEqual([]));
+  await eventually(async () => expect(await names(`shop.test:${listen}`)).toEqual(['b']));
+  await eventually(async () => expect((await ask('state')).gaps).toEqual([]));
 });
 
 it('starts without a server when another program has taken the port of one route', async () => {
@@ -48,10 +37,10 @@ it('starts without a server when another program has taken the port of one route
   await ask('endAll');
   await ask('serve', 'other', '0.0.0.0', 82);
   await ask('agent', 30_000);
-  await soon(async () => expect(await names('shop.test')).toEqual(['a']));
-  await soon(async () => expect((await ask('state')).troubles).toMatchObject([{ figure: 82 }]));
+  await eventually(async () => expect(await names('shop.test')).toEqual(['a']));
+  await eventually(async () => expect((await ask('state')).troubles).toMatchObject([{ figure: 82 }]));
   await ask('close', 'other');
-  await soon(async () => expect(await names('shop.test:82')).toEqual(['b']));
+  await eventually(async () => expect(await names('shop.test:82')).toEqual(['b']));
 });
 
 it('starts no HAProxy from a configuration that a power cut has emptied', async () => {
@@ -88,7 +77,7 @@ describe('in front of an old proxy', () => {
     await sh('ip address add 10.9.0.1/24 dev eth0; ip link set eth0 up');
     await visitor.sh('ip address add 10.9.0.2/24 dev eth0; ip link set eth0 up');
     await ask('take', { routes: [], certificates: [], proxyFrom: [] });
-    await soon(async () => expect(await curl('shop.test')).toBe('exit 7'));
+    await eventually(async () => expect(await curl('shop.test')).toBe('exit 7'));
     await certificate('old');
     await sh('mv shop.pem old-tls.pem');
     await ask('serve', 'old', '0.0.0.0', 80);
@@ -100,7 +89,7 @@ describe('in front of an old proxy', () => {
     await ask('load', 'blog.test', '10.9.0.1', false);
     await take([], front);
     await take(routes, { ...front, ...(await certificate('new')) });
-    await soon(async () => expect(await who('https://shop.test')).toBe('a'));
+    await eventually(async () => expect(await who('https://shop.test')).toBe('a'));
     expect(Object.keys(await ask('counts'))).toEqual(['old']);
     expect((await ask('state')).troubles).toEqual([]);
     expect(await visit('-v https://blog.test 2>&1')).toContain('O=old');
@@ -131,35 +120,35 @@ describe('in front of an old proxy', () => {
     expect(await met()).toEqual(['old-tls', 'old-tls']);
     const certificates = [{ name: 'shop', hosts: ['bare.test', '*.bare.test'], serial: 'bare' }];
     await take(all, { ...front, certificates });
-    await soon(async () => expect(await met()).toEqual(['a', 'b']));
+    await eventually(async () => expect(await met()).toEqual(['a', 'b']));
     await take(all, front);
     expect([await met(), (await ask('state')).pid]).toEqual([['old-tls', 'old-tls'], pid]);
   });
 
   it('comes back after a flush, and steps aside', async () => {
     await sh('nft flush ruleset');
-    await soon(async () => expect(await who('bare.test')).toBe('a'));
+    await eventually(async () => expect(await who('bare.test')).toBe('a'));
     await take(routes);
-    await soon(async () => expect(await who('bare.test')).toBe('old'));
+    await eventually(async () => expect(await who('bare.test')).toBe('old'));
     expect((await ask('state')).troubles).toMatchObject([{ figure: 80 }, { figure: 443 }]);
   });
 
   it('takes the ports without a failed request when the old proxy is gone', async () => {
     await take(routes, front);
-    await soon(async () => expect(await who('bare.test')).toBe('a'));
+    await eventually(async () => expect(await who('bare.test')).toBe('a'));
     await Promise.all([ask('close', 'old'), ask('close', 'old-tls')]);
     expect(await visit('blog.test')).toBe(
       'No route has this host name and path, and the old proxy does not answer.',
     );
     await ask('load', 'bare.test', '10.9.0.1', false);
     await take(routes);
-    await soon(async () => expect(await sh('ss -Hltn; nft list ruleset')).not.toContain(':7455'));
+    await eventually(async () => expect(await sh('ss -Hltn; nft list ruleset')).not.toContain(':7455'));
     expect(Object.keys(await ask('counts'))).toEqual(['a']);
   });
 
   it('tells the old proxy who the visitor is, also behind a load balancer', async () => {
     await take(routes, { front: { proxyProtocol: true }, proxyFrom: ['10.9.0.2'] });
-    await soon(() => ask('echo', '10.9.0.1', 80));
+    await eventually(() => ask('echo', '10.9.0.1', 80));
     const request =
       'PROXY TCP4 192.0.2.7 192.0.2.1 5000 80\\r\\nGET / HTTP/1.0\\r\\nHost: blog.test\\r\\n\\r\\n';
     await visitor.sh(`exec 3<>/dev/tcp/10.9.0.1/80; printf '${request}' >&3; cat <&3`);

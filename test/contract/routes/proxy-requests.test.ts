@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 import {
   ask,
   certificate,
@@ -12,7 +13,6 @@ import {
   seen,
   sh,
   shows,
-  soon,
   space,
   status,
   take,
@@ -136,9 +136,9 @@ it.for(isHaproxy3 ? versions : [])('counts no error for a visitor who leaves (%s
     '-c',
     `exec ${curlCommand} ${version} 'https://${host}/{a,silent}' >/dev/null`,
   ]);
-  await soon(async () => expect(await metrics('hrsp_2xx', 'scur')).toEqual([1, 1]));
+  await eventually(async () => expect(await metrics('hrsp_2xx', 'scur')).toEqual([1, 1]));
   visitor.kill();
-  await soon(async () => expect(await metrics('scur', 'hrsp_5xx')).toEqual([0, 0]));
+  await eventually(async () => expect(await metrics('scur', 'hrsp_5xx')).toEqual([0, 0]));
 });
 
 it.for(versions)('treats a later write on a connection like the first (%s)', async (version) => {
@@ -237,19 +237,19 @@ it('tells which LRPs work on a request, also after a reload, and leaves out what
   );
   const open = async () => (await ask('requests')).open;
   try {
-    await soon(async () =>
+    await eventually(async () =>
       expect((await ask('traffic')).map((row) => row.open).filter(Boolean)).toEqual([2, 1, 1]),
     );
     for (const [at, words] of ['-d pay https://shop.test/silent', 'shop.test/events'].entries()) {
-      await soon(async () => expect(await open()).toEqual([]));
+      await eventually(async () => expect(await open()).toEqual([]));
       const visitor = visit(words);
       others.push(visitor);
-      await soon(async () => expect(await open()).toMatchObject([{ guid: 'a', count: 1 }]));
+      await eventually(async () => expect(await open()).toMatchObject([{ guid: 'a', count: 1 }]));
       await take([...routes, route(`more${at}.test`, 'b')]);
-      await soon(async () => expect((await open())[0]?.ageMs).toBeGreaterThan(0));
+      await eventually(async () => expect((await open())[0]?.ageMs).toBeGreaterThan(0));
       visitor.kill();
     }
-    await soon(async () => expect(await open()).toEqual([]));
+    await eventually(async () => expect(await open()).toEqual([]));
   } finally {
     for (const one of others) one.kill();
   }

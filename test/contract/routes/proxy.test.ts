@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 import {
   ask,
   certificate,
@@ -16,7 +17,6 @@ import {
   service,
   sh,
   shows,
-  soon,
   space,
   status,
   take,
@@ -289,11 +289,11 @@ it('fails no request and keeps a WebSocket while routes and certificates change,
     await take([...routes, route(`${serial}.test`, 'b')], await certificate(serial));
     await shows(serial);
   }
-  await soon(async () => expect((await ask('state')).gaps).toEqual([]));
+  await eventually(async () => expect((await ask('state')).gaps).toEqual([]));
   const broken = await certificate('four');
   await sh('cp key shop.pem');
   await take(routes, broken);
-  await soon(async () =>
+  await eventually(async () =>
     expect((await ask('state')).troubles[0]?.reason).toMatch(/^the certificate shop is not in use/),
   );
   expect((await ask('state')).gaps).toEqual([
@@ -311,7 +311,7 @@ it('fails no request and keeps a WebSocket while routes and certificates change,
 it('[diego 327] keeps a visitor with an instance, and follows instances without a reload', async () => {
   const runs = async (...indexes: number[]) => {
     expect(await ask('services', [service('a', 1, indexes)])).toBe(true);
-    await soon(async () => expect((await ask('state')).isBehind).toBe(false));
+    await eventually(async () => expect((await ask('state')).isBehind).toBe(false));
   };
   const visits = async () => [...new Set(await names("-b jar -c jar 'shop.test/[1-6]'"))];
   for (const index of [0, 1, 2]) await ask('serve', `i${index}`, '127.0.0.9', 30_000 + index);
@@ -341,7 +341,7 @@ it.for([false, true])(
     await take([route('late.test', 'late', { sticky })]);
     const { waiting } = await ask('state');
     const held = seen('-d order late.test');
-    await soon(async () => expect((await ask('state')).waiting).toBe(waiting + 1));
+    await eventually(async () => expect((await ask('state')).waiting).toBe(waiting + 1));
     expect(await ask('traffic')).toMatchObject([{ route: 'late.test', guid: 'late', open: 1 }]);
     await ask('services', [...usual, service('late', 2)]);
     expect(await held).toMatchObject({ name: sticky ? expect.any(String) : 'b', bytes: 5 });
@@ -362,7 +362,7 @@ it('starts HAProxy again when it is killed while its figures are being read', as
   await ask('traffic');
   const { pid = Number.NaN } = await ask('state');
   process.kill(pid, 'SIGKILL');
-  await soon(async () => {
+  await eventually(async () => {
     await ask('traffic');
     expect((await ask('state')).pid).not.toBe(pid);
     expect(await names('shop.test')).toEqual(['a']);
@@ -377,8 +377,8 @@ it('outlives the agent, starts again without a server, and leaves nothing after 
   expect((await ask('state')).pid).toBe(pid);
   process.kill(pid, 'SIGKILL');
   await ask('agent', 500);
-  await soon(async () => expect(await names('shop.test')).toEqual(['a']));
+  await eventually(async () => expect(await names('shop.test')).toEqual(['a']));
   await ask('take', { routes: [], certificates: [], proxyFrom: [] });
-  await soon(async () => expect(existsSync(join(directory, 'proxy'))).toBe(false));
+  await eventually(async () => expect(existsSync(join(directory, 'proxy'))).toBe(false));
   expect(await curl('shop.test')).toBe('exit 7');
 });

@@ -10,9 +10,9 @@ import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import type { AddressReport } from '../../../src/model/public-address.ts';
 import { type AddressHost, addressView, dutyOf } from '../../../src/server/routes/core/public-addresses.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { Namespace, noNamespaces } from '../../kit/services/namespaces.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const record = { address: '10.83.0.100', routerId: 100, at: 0, by: 'ann' };
 
@@ -66,7 +66,7 @@ class Lan {
   }
 
   async until(holder: string, standby: string[]): Promise<void> {
-    await eventually(`${holder} holds the address`, 60_000, async () => {
+    await eventually(`${holder} holds the address`, async () => {
       expect(addressView(record, this.hosts)).toMatchObject({ holders: [{ host: holder }], standby });
       expect(await this.visitor.sh(`timeout 2 bash -c '${connect}; ${ask}'`)).toBe(holder);
     });
@@ -121,7 +121,7 @@ test.skipIf(because(noNamespaces()))(
     lan.records = [];
     lan.tell();
     for (const { space, folder } of lan.hosts) {
-      await eventually('nothing is left', 60_000, async () => {
+      await eventually('nothing is left', async () => {
         expect(await space.sh('ip address; nft list ruleset')).not.toContain(record.address);
         expect(existsSync(folder)).toBe(false);
       });

@@ -10,7 +10,6 @@ import type { CellId } from '../../../src/model/ids.ts';
 import type { Kernel } from '../../../src/router/kernel-port.ts';
 import type { LocalContainer } from '../../../src/router/ports.ts';
 import { startRouter } from '../../../src/router/router.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { recordingLog } from '../../kit/recording-log.ts';
 import { freeHolder } from '../../kit/services/fake-kernel.ts';
 import {
@@ -26,6 +25,7 @@ import { kernelThere } from '../../kit/services/kernel-there.ts';
 import { Namespace, noNamespaces } from '../../kit/services/namespaces.ts';
 import { listedCells, localContainer, RouterWorld } from '../../kit/services/router-world.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const script = join(import.meta.dirname, '../../../packaging/network.sh');
 const gateway: Station = { mac: '02:42:00:00:00:01', ip: '198.19.128.1' };
@@ -53,7 +53,7 @@ async function listen(space: Namespace, program: string): Promise<(last: string)
   const { stdout } = space.spawn('perl', ['-e', program]);
   createInterface(stdout as NodeJS.ReadableStream).on('line', (name) => heard.push(name));
   const until = async (last: string): Promise<string[]> => {
-    await eventually(`"${last}" arrives`, 20_000, async () => expect(heard).toContain(last));
+    await eventually(`"${last}" arrives`, async () => expect(heard).toContain(last));
     return [...new Set(heard.splice(0))].filter((name) => name !== last);
   };
   await until('ready');
@@ -90,7 +90,7 @@ async function fixture(change: Partial<Kernel> = {}) {
     ends.push(() => stop.abort());
     router.holds([...held]);
     world.tells(1, listedCells({ a: '10.0.0.1', b: '10.0.0.2' }), []);
-    await eventually('the rules are in force', 30_000, async () => expect(router.routing.revision).toBe(1));
+    await eventually('the rules are in force', async () => expect(router.routing.revision).toBe(1));
     return { router, stop };
   }
   const { router, stop } = await startAgent();
@@ -193,7 +193,7 @@ describe.skipIf(because(noNamespaces()))('a kernel that cannot bind', () => {
         ),
       ]),
     );
-  }, 120_000);
+  });
 });
 
 describe.skipIf(because(noNamespaces()))('a container that is bound to its addresses', () => {
@@ -204,7 +204,7 @@ describe.skipIf(because(noNamespaces()))('a container that is bound to its addre
 
   beforeAll(async () => {
     it = await fixture();
-  }, 120_000);
+  });
 
   test('the kernel is asked whether it can bind', async () => {
     expect(it.router.bindsAddresses).toBe(true);
@@ -216,12 +216,12 @@ describe.skipIf(because(noNamespaces()))('a container that is bound to its addre
     const quiet = await it.place('quiet');
     await it.start(quiet);
     const claim = `"quiet" . ${quiet.mac}`;
-    await eventually('it is saved', 60_000, async () => expect(it.saved()).toContain(claim));
+    await eventually('it is saved', async () => expect(it.saved()).toContain(claim));
     await it.host.sh('ip link delete quiet');
-    await eventually('it is gone', 60_000, async () => {
+    await eventually('it is gone', async () => {
       expect(it.saved() + (await it.host.sh('nft list table bridge skep'))).not.toContain('"quiet"');
     });
-  }, 120_000);
+  });
 
   test('forges nothing from its first frame on, while no agent runs', async () => {
     [forger, late] = [await it.place('forger'), await it.place('late')];
@@ -230,7 +230,7 @@ describe.skipIf(because(noNamespaces()))('a container that is bound to its addre
     atForger = await it.start(forger);
     expect(await it.forge(atForger, forger)).toEqual([]);
     expect(await it.forge(atForger, forger)).toEqual([]);
-  }, 60_000);
+  });
 
   test('has not drawn the traffic of its neighbour, and gets none that the bridge floods', async () => {
     const forgerHears = await listen(atForger, frameListeners.frames);
@@ -240,7 +240,7 @@ describe.skipIf(because(noNamespaces()))('a container that is bound to its addre
       ip link set victim type bridge_slave learning on`);
     expect(await forgerHears('end')).toEqual([]);
     expect(await it.victimHears('for the victim')).toEqual([]);
-  }, 60_000);
+  });
 
   test('reaches its neighbours with its first connection', async () => {
     expect(await (await it.start(late)).tcp(it.victim.ip, 80)).toBe(`victim hears ${late.ip}`);
@@ -252,8 +252,8 @@ describe.skipIf(because(noNamespaces()))('a container that is bound to its addre
     await it.startAgent();
     expect(await it.forge(atForger, forger)).toEqual([]);
     await it.host.sh('nft delete table bridge skep');
-    await eventually('the rules are back', 60_000, () => it.host.sh('nft list chain bridge skep bound'));
+    await eventually('the rules are back', () => it.host.sh('nft list chain bridge skep bound'));
     expect(await it.forge(atForger, forger)).toEqual([]);
     expect(it.lines.map(({ event }) => event)).not.toContain('network.change_refused');
-  }, 120_000);
+  });
 });

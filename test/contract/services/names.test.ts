@@ -6,8 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { because, noRoot } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const file = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -76,8 +77,6 @@ async function seenBy(
   return await program.ask('lookup', `${server}:${await program.ask('port', container)}`, type, name);
 }
 
-const patiently = { timeout: 60_000, interval: 50 };
-
 describe.skipIf(because(noRoot))('names of services', () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'skep-names-'));
@@ -105,13 +104,10 @@ describe.skipIf(because(noRoot))('names of services', () => {
     writeFileSync(join(folder, 'network/range'), '198.19.0.0/16 198.19.0.1 198.19.0.2\n');
     expect(await program.ask('serve', JSON.stringify(services))).toEqual([]);
     for (const server of ['198.19.0.1', '198.19.0.2']) {
-      await vi.waitFor(
-        async () => {
-          const answer = await program.ask('lookup', server, 'A', 'db.shop.skep.internal');
-          expect(answer, `${await program.ask('log')}`).toEqual(['198.19.1.1']);
-        },
-        { timeout: 20_000, interval: 50 },
-      );
+      await eventually(async () => {
+        const answer = await program.ask('lookup', server, 'A', 'db.shop.skep.internal');
+        expect(answer, `${await program.ask('log')}`).toEqual(['198.19.1.1']);
+      });
     }
   });
 
@@ -187,22 +183,19 @@ describe.skipIf(because(noRoot))('names of services', () => {
     const pids = [await program.ask('pid', '1'), await program.ask('pid', '2')];
     await program.ask('serve', JSON.stringify([service('db', 7)]));
     for (const server of ['198.19.0.1', '198.19.0.2']) {
-      await vi.waitFor(
-        async () => {
-          const ask = (name: string): Promise<unknown> => program.ask('lookup', server, 'A', name);
-          expect(await ask('db.shop.skep.internal')).toEqual(['198.19.1.7']);
-          expect(await ask('my_sql.shop.skep.internal')).toBe('ENOTFOUND');
-          expect(await ask('ledger.bank.skep.internal')).toBe('ENOTFOUND');
-        },
-        { timeout: 60_000, interval: 20 },
-      );
+      await eventually(async () => {
+        const ask = (name: string): Promise<unknown> => program.ask('lookup', server, 'A', name);
+        expect(await ask('db.shop.skep.internal')).toEqual(['198.19.1.7']);
+        expect(await ask('my_sql.shop.skep.internal')).toBe('ENOTFOUND');
+        expect(await ask('ledger.bank.skep.internal')).toBe('ENOTFOUND');
+      });
     }
-    await vi.waitFor(async () => {
+    await eventually(async () => {
       expect([await seenBy('shop', 'A', 'db'), await seenBy('bank', 'A', 'ledger')]).toEqual([
         ['198.19.1.7'],
         'ENOTFOUND',
       ]);
-    }, patiently);
+    });
     expect(readdirSync(join(folder, 'network/names'))).toEqual(['shop']);
     expect([await program.ask('pid', '1'), await program.ask('pid', '2')]).toEqual(pids);
   });
@@ -228,10 +221,10 @@ describe.skipIf(because(noRoot))('names of services', () => {
     const port = `${await program.ask('port', 'shop')}`;
     const before = await program.ask('pid', port);
     await program.ask('kill', port);
-    await vi.waitFor(async () => {
+    await eventually(async () => {
       expect(await program.ask('pid', port)).not.toBe(before);
       expect(await seenBy('shop', 'A', 'db')).toEqual(['198.19.1.7']);
-    }, patiently);
+    });
   });
 
   it('come back when somebody has removed their folder', async () => {
@@ -239,13 +232,11 @@ describe.skipIf(because(noRoot))('names of services', () => {
     await program.ask('serve', JSON.stringify([service('db', 7), service('web', 3)]));
     // At port 53 the other server answers while one starts again.
     for (const server of ['198.19.0.1:7453', '198.19.0.2:7453']) {
-      await vi.waitFor(
-        async () =>
-          expect(await program.ask('lookup', server, 'A', 'web.shop.skep.internal')).toEqual(['198.19.1.3']),
-        { timeout: 120_000, interval: 100 },
+      await eventually(async () =>
+        expect(await program.ask('lookup', server, 'A', 'web.shop.skep.internal')).toEqual(['198.19.1.3']),
       );
     }
-    await vi.waitFor(async () => expect(await program.ask('troubles')).toEqual([]), { timeout: 60_000 });
+    await eventually(async () => expect(await program.ask('troubles')).toEqual([]));
   });
 
   it('have the same servers after a restart of the agent', async () => {
@@ -259,7 +250,7 @@ describe.skipIf(because(noRoot))('names of services', () => {
         process.kill(Number(await program.ask('pid', `${which}`)) || Number.NaN, 0);
       }
     };
-    await vi.waitFor(settled, { timeout: 60_000, interval: 50 });
+    await eventually(settled);
     const pids = [await program.ask('pid', '1'), await program.ask('pid', '2')];
     const port = await program.ask('port', 'shop');
     const pid = await program.ask('pid', `${port}`);
@@ -267,13 +258,11 @@ describe.skipIf(because(noRoot))('names of services', () => {
     program = startProgram();
     expect(await program.ask('port', 'shop', 'now')).toBe(port);
     await program.ask('serve', JSON.stringify([service('db', 8)]));
-    await vi.waitFor(
-      async () =>
-        expect(await program.ask('lookup', 'both', 'A', 'db.shop.skep.internal')).toEqual(['198.19.1.8']),
-      { timeout: 60_000, interval: 20 },
+    await eventually(async () =>
+      expect(await program.ask('lookup', 'both', 'A', 'db.shop.skep.internal')).toEqual(['198.19.1.8']),
     );
     expect([await program.ask('pid', '1'), await program.ask('pid', '2')]).toEqual(pids);
-    await vi.waitFor(async () => expect(await seenBy('shop', 'A', 'db')).toEqual(['198.19.1.8']), patiently);
+    await eventually(async () => expect(await seenBy('shop', 'A', 'db')).toEqual(['198.19.1.8']));
     expect(await program.ask('pid', `${port}`)).toBe(pid);
     expect(await program.ask('troubles')).toEqual([]);
   });

@@ -9,7 +9,6 @@ import { systemRng } from '../../../src/base/node/system-rng.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import type { Router } from '../../../src/router/ports.ts';
 import { startRouter } from '../../../src/router/router.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { freeHolder } from '../../kit/services/fake-kernel.ts';
 import { kernelThere } from '../../kit/services/kernel-there.ts';
 import { Namespace, noNamespaces } from '../../kit/services/namespaces.ts';
@@ -21,6 +20,7 @@ import {
   RouterWorld,
 } from '../../kit/services/router-world.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skep-paths-'));
 const stop = new AbortController();
@@ -44,9 +44,7 @@ describe.skipIf(because(noNamespaces()))('a host with an MTU of 1400', () => {
 
   async function tell(services: Parameters<RouterWorld['tells']>[2]): Promise<void> {
     world.tells(++revision, cells, services);
-    await eventually('the rules are in force', 30_000, async () =>
-      expect(router.routing.revision).toBe(revision),
-    );
+    await eventually('the rules are in force', async () => expect(router.routing.revision).toBe(revision));
   }
 
   beforeAll(async () => {
@@ -77,7 +75,7 @@ describe.skipIf(because(noNamespaces()))('a host with an MTU of 1400', () => {
     router = startRouter({ ...world.parts, ...tools, kernel, cellId: 'a' as CellId, address: '10.0.0.1' });
     router.holds([localContainer('db-0', '198.19.128.2', { exposed: ports })]);
     await tell([]);
-  }, 120_000);
+  });
 
   afterAll(async () => {
     stop.abort();
@@ -99,14 +97,14 @@ describe.skipIf(because(noNamespaces()))('a host with an MTU of 1400', () => {
     sender.stdout?.on('data', (text) => (heard += text));
     await inside.sh('echo >/dev/udp/10.0.0.9/8080');
     const flows = () => host.sh('conntrack -L -p udp --orig-port-dst 8080');
-    await eventually('the host knows the sender', 20_000, async () =>
+    await eventually('the host knows the sender', async () =>
       expect(await flows()).toContain('dst=10.0.0.1'),
     );
     await tell([listedService([here], { publish })]);
-    await eventually('it gets an answer', 20_000, async () => expect(heard).toContain('db hears 10.0.0.9'));
+    await eventually('it gets an answer', async () => expect(heard).toContain('db hears 10.0.0.9'));
     expect(await flows()).toContain('src=198.19.128.2 dst=10.0.0.9');
     sender.kill();
-  }, 90_000);
+  });
 
   test('a container downloads from a machine with 1500, and the other way', async () => {
     await tell([listedService([here], { publish })]);
@@ -115,16 +113,16 @@ describe.skipIf(because(noNamespaces()))('a host with an MTU of 1400', () => {
     await inside.sh(`nft 'add table ip deaf; add chain ip deaf in { type filter hook input priority 0; }
       add rule ip deaf in meta l4proto icmp drop'`);
     expect(await fetched(lan, '10.0.0.1/8081')).toBe(size);
-  }, 90_000);
+  });
 
   test('a published port prefers the instance of this host, which sees its client', async () => {
     await tell([listedService([here, listedInstance(1, 'b', { ports })], { publish })]);
     for (let n = 0; n < 8; n++) expect(await lan.tcp('10.0.0.1', 8080)).toBe('db hears 10.0.0.9');
     expect(await host.tcp('10.0.0.1', 8080)).toBe('db hears 10.0.0.1');
-    await eventually('it reaches itself', 20_000, async () => {
+    await eventually('it reaches itself', async () => {
       expect(await inside.tcp('10.0.0.1', 8080)).toBe('db hears 198.19.128.1');
     });
-  }, 90_000);
+  });
 
   test('a machine of the network cannot appear as a container', async () => {
     await host.sh('for all in /proc/sys/net/ipv4/conf/*/rp_filter; do echo 0 >$all; done');
@@ -140,8 +138,8 @@ describe.skipIf(because(noNamespaces()))('a host with an MTU of 1400', () => {
     const { stdout } = lan.spawn(process.execPath, ['-e', silent]);
     await new Promise((resolve) => stdout?.once('data', resolve));
     inside.spawn(process.execPath, ['-e', `require('node:net').connect(82, '10.0.0.9').end()`]);
-    await eventually('it is half closed', 20_000, async () => {
+    await eventually('it is half closed', async () => {
       expect(await host.sh('conntrack -L -p tcp --orig-port-dst 82')).toMatch(/ 3\d{3} CLOSE_WAIT/);
     });
-  }, 60_000);
+  });
 });

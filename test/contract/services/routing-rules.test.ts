@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Check } from '../../../src/api/status/doctor-shapes.ts';
 import type { Kernel } from '../../../src/router/kernel-port.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { kernelThere } from '../../kit/services/kernel-there.ts';
 import { Namespace, noNamespaces } from '../../kit/services/namespaces.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const range = '198.19.0.0/16';
 const stop = new AbortController();
@@ -58,7 +58,7 @@ describe.skipIf(because(noNamespaces()))('the routing rules', () => {
     let isHeard = false;
     void kernel.watch({ rules: () => (isHeard = true), links: () => undefined }, { signal });
     // Nothing says when `ip monitor` has begun to listen.
-    await eventually('the deletion is heard', 30_000, async () => {
+    await eventually('the deletion is heard', async () => {
       await kernel.prepare(range, { signal });
       await space.sh('ip rule del pref 91');
       expect(isHeard).toBe(true);

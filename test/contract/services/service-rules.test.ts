@@ -15,7 +15,6 @@ import { type EgressRule, innerGroup } from '../../../src/model/service.ts';
 import type { Kernel } from '../../../src/router/kernel-port.ts';
 import type { LocalContainer, Router } from '../../../src/router/ports.ts';
 import { startRouter } from '../../../src/router/router.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { recordingLog } from '../../kit/recording-log.ts';
 import { freeHolder } from '../../kit/services/fake-kernel.ts';
 import { kernelThere } from '../../kit/services/kernel-there.ts';
@@ -28,6 +27,7 @@ import {
   RouterWorld,
 } from '../../kit/services/router-world.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skep-rules-'));
 const stop = new AbortController();
@@ -148,13 +148,13 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     b.router.holds([localContainer('db-0', '198.19.128.11', { instance, exposed: ports })]);
     for (const { world, router } of [a, b]) {
       world.tells(7, cells, services);
-      await eventually('the rules are in force', 30_000, async () => {
+      await eventually('the rules are in force', async () => {
         expect([router.routing.revision, router.troubles]).toEqual([7, []]);
       });
     }
     // Somebody who tries knows where the addresses are.
     await lan.sh('ip route add 198.19.0.0/16 via 10.0.0.1');
-  }, 120_000);
+  });
 
   afterAll(async () => {
     stop.abort();
@@ -183,7 +183,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     const open = async () => (await b.router.connections({ signal: stop.signal })).instances;
     expect(await open()).toEqual({ 'db-0': 1 });
     client.kill();
-    await eventually('it is over', 10_000, async () => expect(await open()).toEqual({ 'db-0': 0 }));
+    await eventually('it is over', async () => expect(await open()).toEqual({ 'db-0': 0 }));
   });
 
   test('a port that nobody serves refuses at once', async () => {
@@ -257,13 +257,13 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
       ports: [{ from: 8_999, to: 9_001 }],
     });
     a.router.holds(onA({ mayReach: ['shop'], egress: [outside('udp')] }));
-    await eventually('the other application is open', 10_000, async () => {
+    await eventually('the other application is open', async () => {
       expect(await bank.tcp('198.19.1.5', 5432)).toBe('db hears 10.0.0.1');
     });
     expect(await bank.tcp('10.0.0.9', 9000)).toBe('refused');
     expect(await bank.udp('10.0.0.9', 9000)).toMatch(/^outside hears/);
     a.router.holds(onA({ instanceGuid: 'next', egress: [outside('tcp')] }));
-    await eventually('the next container has other rights', 10_000, async () => {
+    await eventually('the next container has other rights', async () => {
       expect(await bank.tcp('10.0.0.9', 9000)).toMatch(/^outside hears/);
     });
     expect(await bank.tcp('198.19.1.5', 5432)).toBe('refused');
@@ -303,7 +303,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     });
     a.router.holds([...onA(), ...all.map(({ local }) => local)]);
     a.world.tells(7, cells, [...services, far, ...all.map(({ service }) => service)]);
-    await eventually('the shared network is open', 30_000, async () => {
+    await eventually('the shared network is open', async () => {
       expect(await front.tcp('198.19.1.21', 80)).toMatch(/^both hears/);
     });
     expect(await both.tcp('198.19.1.20', 80)).toMatch(/^front hears/);
@@ -321,11 +321,11 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     for (const [address, port] of closed) expect(await front.tcp(address, port), address).toBe('refused');
     expect(await back.tcp('198.19.1.20', 80)).toBe('refused');
     a.router.holds(onA());
-    await eventually('a container that nobody knows has no right', 30_000, async () => {
+    await eventually('a container that nobody knows has no right', async () => {
       expect(await back.tcp('198.19.1.29', 5432)).toBe('refused');
     });
     a.world.tells(7, cells, services);
-  }, 120_000);
+  });
 
   test('the kernel takes all of a change or nothing, and says why', async () => {
     const { signal } = stop;
@@ -346,7 +346,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     const attempts = Array.from({ length: 10 }, () => lan.tcp('198.19.128.11', 80));
     await a.space.sh('nft flush ruleset');
     for (const answer of await Promise.all(attempts)) expect(answer).not.toMatch(/hears/);
-    await eventually('the rules are back', 10_000, async () => {
+    await eventually('the rules are back', async () => {
       expect(await shop.tcp('198.19.1.5', 5432)).toBe('db hears 10.0.0.1');
     });
   });
@@ -354,7 +354,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
   test('rules that a firewall flushes beside ours are missed, too', async () => {
     const { signal } = stop;
     // Connections work again before the router has brought back all that the last test flushed.
-    await eventually('all rules are back', 30_000, async () => {
+    await eventually('all rules are back', async () => {
       expect(await a.kernel.hasRules(true, { signal })).toBe(true);
     });
     await a.space.sh('iptables -F INPUT');
@@ -369,7 +369,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     await a.space.sh(`iptables -N ${chain}`);
     await a.kernel.prepare('198.19.0.0/16', { signal });
     await a.space.sh(`iptables -I ${chain} -i skep-1 ! -o skep-1 -j DROP`);
-    await eventually('the router puts it first', 30_000, async () => {
+    await eventually('the router puts it first', async () => {
       a.router.engineFound();
       const rules = (await a.space.sh(`iptables -S ${chain}`)).trim().split('\n').slice(1);
       expect(rules).toEqual([expect.stringContaining('0x1000'), expect.stringContaining('DROP')]);
@@ -378,7 +378,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
 
   test('a host loads its last rules when it starts, and forgets all of them in the end', async () => {
     const script = join(import.meta.dirname, '../../../packaging/network.sh');
-    await eventually('the rules are saved', 10_000, async () => {
+    await eventually('the rules are saved', async () => {
       expect(readFileSync(join(folder, 'b/rules.nft'), 'utf8')).toContain('198.19.1.5 . tcp . 5432');
     });
     stop.abort();

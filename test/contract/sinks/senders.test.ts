@@ -1,7 +1,7 @@
 /** The senders of sinks against servers on loopback, also against those that misbehave. */
 import type { ServerResponse } from 'node:http';
 import { createServer } from 'node:net';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { gapOf } from '../../../src/agent/logs/core/log-entry.ts';
 import type { SinkLine } from '../../../src/agent/sinks/sender.ts';
 import { openSender, testTarget } from '../../../src/agent/sinks/senders.ts';
@@ -13,6 +13,7 @@ import { type HttpCall, httpReceiver, listening, privateTls } from '../../kit/al
 import { logLine, logSource } from '../../kit/logs/fake-log-store.ts';
 import { syslogReceiver, textIn } from '../../kit/sinks/syslog-receiver.ts';
 import { virtualClock } from '../../kit/virtual-clock.ts';
+import { until } from '../../kit/wait.ts';
 
 const { signal } = new AbortController();
 const at = Date.parse('2026-03-04T03:12:00.123Z');
@@ -47,7 +48,7 @@ async function failureLater(
     () => (failure = 'none'),
     (error: unknown) => (failure = messageOf(error)),
   );
-  await vi.waitUntil(isWaiting, { timeout: 10_000 });
+  await until(isWaiting);
   await new Promise((resolve) => setTimeout(resolve, 50));
   await clock.advanceUntil(() => failure !== undefined, 120_000);
   return failure;
@@ -124,10 +125,10 @@ test('a syslog server that closes first confirms nothing, though the write has s
   const clock = { ...systemClock, monotonic: () => 0 };
   const opened = sender({ url: `syslog://${host}` }, clock);
   await opened.send(linesOf('a'), signal);
-  await vi.waitUntil(() => messages.length === 1, { timeout: 10_000 });
+  await until(() => messages.length === 1);
   expect(opened.isConfirmDue).toBe(false);
   for (const socket of sockets) socket.end();
-  await vi.waitUntil(() => opened.isConfirmDue, { timeout: 10_000 });
+  await until(() => opened.isConfirmDue);
   await expect(opened.confirm(signal)).rejects.toThrow('closed the connection before it had confirmed');
 });
 
@@ -251,5 +252,5 @@ test('an answer that never ends fails at the deadline, and its connection is clo
   expect(await failureLater({ url: `http://${host}` }, linesOf('a'), () => calls.length > 0)).toBe(
     'no answer within 30 s',
   );
-  await vi.waitUntil(() => sockets.size === 0, { timeout: 10_000 });
+  await until(() => sockets.size === 0);
 });

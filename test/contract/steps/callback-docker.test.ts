@@ -11,9 +11,10 @@ import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { callbackRules } from '../../../src/model/task-callback.ts';
 import { askCell } from '../../../src/server/ask-cell.ts';
 import { type Containers, dockerContainers } from '../../kit/cells/docker.ts';
-import { type DockerCell, dockerCell, until } from '../../kit/steps/docker-cell.ts';
+import { type DockerCell, dockerCell } from '../../kit/steps/docker-cell.ts';
 import { type FileServer, fileServer } from '../../kit/steps/file-server.ts';
 import { virtualClock } from '../../kit/virtual-clock.ts';
+import { until } from '../../kit/wait.ts';
 
 const { signal } = new AbortController();
 const body = '{"result":"ä"}';

@@ -4,8 +4,9 @@ import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import type { Step } from '../../../src/model/step-tree.ts';
 import { docker, testImage } from '../../kit/cells/docker.ts';
 import { longTest } from '../../kit/long-run.ts';
-import { type DockerCell, dockerCell, until } from '../../kit/steps/docker-cell.ts';
+import { type DockerCell, dockerCell } from '../../kit/steps/docker-cell.ts';
 import { parallel, serial, sh } from '../../kit/steps/steps.ts';
+import { until } from '../../kit/wait.ts';
 
 let cell: DockerCell;
 beforeAll(async () => void (cell = await dockerCell()));

@@ -16,9 +16,10 @@ import { docker, testImage } from '../../kit/cells/docker.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { recordingLog } from '../../kit/recording-log.ts';
 import { type Entry, tarOf, tgzOf, zipOf } from '../../kit/steps/archives.ts';
-import { type DockerCell, dockerCell, until } from '../../kit/steps/docker-cell.ts';
+import { type DockerCell, dockerCell } from '../../kit/steps/docker-cell.ts';
 import { type FileServer, fileServer, sumOf } from '../../kit/steps/file-server.ts';
 import { codependent, parallel, serial, sh, timeout, tried } from '../../kit/steps/steps.ts';
+import { until } from '../../kit/wait.ts';
 
 let cell: DockerCell;
 let files: FileServer;

@@ -1,12 +1,13 @@
 /** What every adapter of the Bbs port must do for those who follow it. */
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import type { Bbs, Mutation } from '../../../src/store/bbs.ts';
 import { createReplica } from '../../../src/store/follow-replica.ts';
 import type { Replica } from '../../../src/store/replica.ts';
 import { type Recording, record } from '../../kit/recording-observer.ts';
-import { at, type BbsBed, committed, options, patient, put } from './bbs.contract.ts';
+import { eventually } from '../../kit/wait.ts';
+import { at, type BbsBed, committed, options, put } from './bbs.contract.ts';
 
 /** The store's content as another client lists it. */
 async function contentOf(bbs: Bbs): Promise<Map<string, string>> {
@@ -16,14 +17,14 @@ async function contentOf(bbs: Bbs): Promise<Map<string, string>> {
 
 /** Waits until the follower knows exactly what the store holds. */
 async function caughtUp(following: Recording, bbs: Bbs): Promise<void> {
-  await vi.waitFor(async () => {
+  await eventually(async () => {
     const wanted = await contentOf(bbs);
     expect(following.content).toEqual(wanted);
-  }, patient);
+  });
 }
 
 const loaded = (following: Recording): Promise<void> =>
-  vi.waitFor(() => expect(following.snapshots).toHaveLength(1), patient);
+  eventually(() => expect(following.snapshots).toHaveLength(1));
 
 export function bbsFollowContract(name: string, open: () => Promise<BbsBed>): void {
   describe(`${name}: following`, () => {
@@ -54,11 +55,11 @@ function watching(bed: GetBed): void {
         await new Promise((resolve) => setImmediate(resolve));
       }
     })();
-    await vi.waitFor(() => expect(writes).toBeGreaterThan(5), patient);
+    await eventually(() => expect(writes).toBeGreaterThan(5));
     const followers = [record(bbs), record(bbs), record(bbs)];
-    await vi.waitFor(() => {
+    await eventually(() => {
       for (const following of followers) expect(following.batches.length).toBeGreaterThan(10);
-    }, patient);
+    });
     enough.abort();
     await writing;
     for (const following of followers) {
@@ -83,7 +84,7 @@ function watching(bed: GetBed): void {
     await other.commit([{ compare: [], puts: [{ key: '/foreign/key', value: 'x' }] }], options);
     const revision = await committed(other, put('desired/a', 'A'));
     await committed(other, { compare: [], puts: [], deletes: [at('desired/a')] });
-    await vi.waitFor(() => expect(following.batches.flatMap((b) => b.changes)).toHaveLength(2), patient);
+    await eventually(() => expect(following.batches.flatMap((b) => b.changes)).toHaveLength(2));
     expect(following.batches.flatMap((b) => b.changes)).toEqual([
       { key: at('desired/a'), record: { key: at('desired/a'), value: 'A', revision } },
       { key: at('desired/a'), record: undefined },
@@ -129,7 +130,7 @@ function resuming(bed: GetBed): void {
       await committed(other, put(`task/missed${round}`, 'x'));
       await committed(other, { compare: [], puts: [], deletes: [at(`task/seen${round}`)] });
       await caughtUp(following, other);
-      await vi.waitFor(() => expect(following.stale).toHaveLength(2 * round), patient);
+      await eventually(() => expect(following.stale).toHaveLength(2 * round));
     }
     expect(following.stale.map((reason) => typeof reason)).toEqual(
       Array(3).fill(['string', 'undefined']).flat(),
@@ -146,16 +147,16 @@ function resuming(bed: GetBed): void {
     const following = record(bbs);
     await loaded(following);
     setReachable(false);
-    await vi.waitFor(() => expect(following.stale.at(-1)).toBeTypeOf('string'), patient);
+    await eventually(() => expect(following.stale.at(-1)).toBeTypeOf('string'));
     await committed(other, { compare: [], puts: [], deletes: [at('task/old')] });
     for (const index of [1, 2, 3]) await committed(other, put('task/new', `${index}`));
     await compact();
     setReachable(true);
-    await vi.waitFor(() => expect(following.snapshots).toHaveLength(2), patient);
+    await eventually(() => expect(following.snapshots).toHaveLength(2));
     await caughtUp(following, other);
     await committed(other, put('task/after', 'x'));
     await caughtUp(following, other);
-    await vi.waitFor(() => expect(following.stale.at(-1)).toBeUndefined(), patient);
+    await eventually(() => expect(following.stale.at(-1)).toBeUndefined());
     expect(following.snapshots).toHaveLength(2);
     await following.stop();
   });
@@ -178,11 +179,11 @@ function resuming(bed: GetBed): void {
     await committed(other, put('task/a', 'x'));
     setReachable(false);
     const following = record(bbs);
-    await vi.waitFor(() => expect(following.stale[0]).toBeTypeOf('string'), patient);
+    await eventually(() => expect(following.stale[0]).toBeTypeOf('string'));
     expect(following.snapshots).toEqual([]);
     setReachable(true);
     await caughtUp(following, other);
-    await vi.waitFor(() => expect(following.stale).toEqual([following.stale[0], undefined]), patient);
+    await eventually(() => expect(following.stale).toEqual([following.stale[0], undefined]));
     await following.stop();
   });
 }
@@ -193,7 +194,7 @@ function grouping(bed: GetBed): void {
     const following = record(bbs);
     await loaded(following);
     setReachable(false);
-    await vi.waitFor(() => expect(following.stale).toHaveLength(1), patient);
+    await eventually(() => expect(following.stale).toHaveLength(1));
     const puts = (value: string): Mutation => ({
       compare: [],
       puts: Array.from({ length: 90 }, (_, i) => ({
@@ -222,7 +223,7 @@ function knowing(bed: GetBed): void {
     replica = createReplica({ bbs: bed().bbs, clock: systemClock, log: silentLog });
   });
   const says = (expected: unknown): Promise<void> =>
-    vi.waitFor(() => expect(replica.staleReason).toEqual(expected), patient);
+    eventually(() => expect(replica.staleReason).toEqual(expected));
 
   test('a copy is old when nothing answers, and current again only with all that it missed', async () => {
     const { other, setReachable } = bed();
@@ -246,10 +247,10 @@ function knowing(bed: GetBed): void {
     await says('');
     const foreign = { compare: [], puts: [{ key: '/foreign/key', value: 'x' }] };
     const revision = await committed(other, foreign);
-    await vi.waitFor(() => {
+    await eventually(() => {
       expect(replica.staleReason).toBe('');
       expect(replica.state.revision).toBeGreaterThan(revision);
-    }, patient);
+    });
     end.abort();
     await running;
   });

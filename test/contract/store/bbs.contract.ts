@@ -1,7 +1,8 @@
 /** What every adapter of the Bbs port must do: writing, reading and leases. `bbs-follow.contract.ts` has the watch. */
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Bbs, CallOptions, Mutation } from '../../../src/store/bbs.ts';
 import { record } from '../../kit/recording-observer.ts';
+import { eventually } from '../../kit/wait.ts';
 
 export interface BbsBed {
   /** The client under test. */
@@ -19,7 +20,6 @@ export interface BbsBed {
 
 export const at = (name: string): string => `/skep/v1/${name}`;
 export const options: CallOptions = { signal: new AbortController().signal };
-export const patient = { timeout: 60_000, interval: 20 };
 
 export const put = (name: string, value: string, revision?: number): Mutation => ({
   compare: revision === undefined ? [] : [{ key: at(name), revision }],
@@ -245,8 +245,8 @@ function leasing(bed: GetBed): void {
     await committed(bbs, under('cell/a/presence', leaseId));
     await committed(bbs, put('cell/b/presence', 'no lease'));
     const following = record(other);
-    await vi.waitFor(() => expect(following.content.size).toBe(2), patient);
-    await vi.waitFor(() => expect([...following.content.keys()]).toEqual([at('cell/b/presence')]), patient);
+    await eventually(() => expect(following.content.size).toBe(2));
+    await eventually(() => expect([...following.content.keys()]).toEqual([at('cell/b/presence')]));
     expect(following.snapshots).toHaveLength(1);
     expect(await bbs.keepAlive(leaseId, options)).toBe(false);
     const late = bbs.commit([under('cell/a/presence', leaseId)], options);
@@ -260,11 +260,11 @@ function leasing(bed: GetBed): void {
     const left = await bbs.grantLease(2_000, options);
     await committed(bbs, under('cell/kept/presence', kept));
     await committed(bbs, under('cell/left/presence', left));
-    const gone = vi.waitFor(async () => {
+    const gone = eventually(async () => {
       // Asked of any client, and of the lease's own.
       expect(await other.keepAlive(kept, options)).toBe(true);
       expect(await valueOf(bbs, 'cell/left/presence')).toBeUndefined();
-    }, patient);
+    });
     await gone;
     expect(await valueOf(bbs, 'cell/kept/presence')).toBeDefined();
   });
@@ -272,11 +272,11 @@ function leasing(bed: GetBed): void {
   test('the age of a lease grows until anybody extends it, and one that has ended has none', async () => {
     const { bbs, other } = bed();
     const leaseId = await bbs.grantLease(600_000, options);
-    await vi.waitFor(async () => expect(await bbs.leaseAgeMs(leaseId, options)).toBeGreaterThan(0), patient);
-    await vi.waitFor(async () => {
+    await eventually(async () => expect(await bbs.leaseAgeMs(leaseId, options)).toBeGreaterThan(0));
+    await eventually(async () => {
       await other.keepAlive(leaseId, options);
       expect(await bbs.leaseAgeMs(leaseId, options)).toBe(0);
-    }, patient);
+    });
     await bbs.revokeLease(leaseId, options);
     expect(await bbs.leaseAgeMs(leaseId, options)).toBe(0);
   });
@@ -313,7 +313,7 @@ function failing(bed: GetBed): void {
       expect(outcome).toMatchObject({ status: 'rejected', reason: { code: 'Unavailable' } });
     }
     setReachable(true);
-    await vi.waitFor(() => committed(bbs, put('task/a', 'back')), patient);
+    await eventually(() => committed(bbs, put('task/a', 'back')));
     expect(await bbs.keepAlive(leaseId, options)).toBe(true);
   });
 

@@ -1,14 +1,15 @@
 /** The Bbs contract on both adapters: in memory, and on a real etcd behind a proxy with faults. */
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { type EtcdBbs, etcdBbs } from '../../../src/store/etcd/etcd-bbs.ts';
-import { memoryBbs } from '../../../src/store/memory/memory-bbs.ts';
 import { record } from '../../kit/recording-observer.ts';
 import { startEtcd, type TestEtcd } from '../../kit/store/etcd.ts';
+import { memoryBbs } from '../../kit/store/memory/memory-bbs.ts';
 import { type TcpProxy, tcpProxy } from '../../kit/tcp-proxy.ts';
-import { at, type BbsBed, bbsContract, committed, options, patient, put } from './bbs.contract.ts';
+import { eventually } from '../../kit/wait.ts';
+import { at, type BbsBed, bbsContract, committed, options, put } from './bbs.contract.ts';
 import { bbsFollowContract } from './bbs-follow.contract.ts';
 
 async function memoryBed(): Promise<BbsBed> {
@@ -70,16 +71,16 @@ describe('etcd', () => {
   test('a connection that dies without a word is noticed, and the next one resumes', async () => {
     const { bbs, other, proxy, close } = await etcdBed();
     const following = record(bbs);
-    await vi.waitFor(() => expect(following.snapshots).toHaveLength(1), patient);
+    await eventually(() => expect(following.snapshots).toHaveLength(1));
     // One that has caught up: it would be left more time otherwise.
     await committed(other, put('task/seen', 'x'));
-    await vi.waitFor(() => expect(following.content.get(at('task/seen'))).toBe('x'), patient);
+    await eventually(() => expect(following.content.get(at('task/seen'))).toBe('x'));
     proxy.silence('everything');
     await committed(other, put('task/missed', 'x'));
-    await vi.waitFor(() => expect(following.stale[0]).toContain('no answer'), patient);
+    await eventually(() => expect(following.stale[0]).toContain('no answer'));
     proxy.dropConnections();
     proxy.silence('nothing');
-    await vi.waitFor(() => expect(following.content.get(at('task/missed'))).toBe('x'), patient);
+    await eventually(() => expect(following.content.get(at('task/missed'))).toBe('x'));
     await following.stop();
     await close();
   });
@@ -89,10 +90,10 @@ describe('etcd', () => {
     const bbs = client(proxy.address, ...etcd.endpoints);
     await empty(bbs);
     const following = record(bbs);
-    await vi.waitFor(() => expect(following.snapshots).toHaveLength(1), patient);
+    await eventually(() => expect(following.snapshots).toHaveLength(1));
     proxy.refuse(true);
-    await vi.waitFor(() => committed(bbs, put('task/a', 'x')), patient);
-    await vi.waitFor(() => expect(following.content.get(at('task/a'))).toBe('x'), patient);
+    await eventually(() => committed(bbs, put('task/a', 'x')));
+    await eventually(() => expect(following.content.get(at('task/a'))).toBe('x'));
     await following.stop();
     bbs.close();
     await proxy.close();

@@ -2,7 +2,7 @@
  * Three servers on three etcd members whose network fails: no read may be more than a second old unless it says that
  * it may be, and what was acknowledged is there at the end. The longer proof, on hosts of their own, is a row of `npm run reliability`.
  */
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
@@ -17,8 +17,8 @@ import { freePorts } from '../../kit/ports.ts';
 import { CountedReads } from '../../kit/store/counted-reads.ts';
 import { startEtcd, type TestEtcd } from '../../kit/store/etcd.ts';
 import { type TcpProxy, tcpProxy } from '../../kit/tcp-proxy.ts';
+import { eventually } from '../../kit/wait.ts';
 
-const patient = { timeout: 60_000, interval: 50 };
 /** From the moment on that a fault is noticed: long enough for a warning that is taken back too early. */
 const faultMs = 3_000;
 const names = ['one', 'two', 'three'];
@@ -90,14 +90,14 @@ function serverOn(name: string, etcd: TestEtcd, peers: TcpProxy): Server {
 }
 
 async function leader(): Promise<Server> {
-  return await vi.waitFor(async () => {
+  return await eventually(async () => {
     for (const server of servers) {
       const status = memberStatus({ clientUrl: `http://${server.etcd.endpoints[0]}`, clock });
       const { memberId, leaderId } = await status.read(over.signal).finally(() => status.close());
       if (memberId === leaderId) return server;
     }
     throw new Error('no member leads');
-  }, patient);
+  });
 }
 
 interface Answer {
@@ -129,10 +129,10 @@ function use(server: Server, seen: CountedReads): Promise<void>[] {
 const keepsAll = (server: Server, seen: CountedReads): Promise<void[]> =>
   Promise.all(
     names.map((name) =>
-      vi.waitFor(async () => {
+      eventually(async () => {
         const { count } = await ask(server, 'GET', name);
         expect(count, `${server.name} shows ${name}`).toBeGreaterThanOrEqual(seen.last(name));
-      }, patient),
+      }),
     ),
   );
 
@@ -143,19 +143,19 @@ async function othersGoOn(cut: Server, seen: CountedReads): Promise<void> {
 }
 
 const warns = (server: Server): Promise<void> =>
-  vi.waitFor(() => expect(server.last.warning, `${server.name} gives no warning`).not.toBe(''), patient);
+  eventually(() => expect(server.last.warning, `${server.name} gives no warning`).not.toBe(''));
 
 const isWell = (): Promise<void> =>
-  vi.waitFor(() => expect(servers.map(({ last }) => last.warning)).toEqual(['', '', '']), patient);
+  eventually(() => expect(servers.map(({ last }) => last.warning)).toEqual(['', '', '']));
 
 test('whatever part of the network or the store fails, no read is older than it says and no write is lost', async () => {
   for (const server of servers) {
     const payload = { guid: server.name, image: 'none/none:1', instances: 0, annotation: '0' };
-    await vi.waitFor(async () => {
+    await eventually(async () => {
       const made = await server.api.app.inject({ method: 'POST', url: '/v1/lrps', payload });
       // One that was not confirmed in time may have been made all the same.
       expect([200, 409], made.body).toContain(made.statusCode);
-    }, patient);
+    });
   }
   const enough = new AbortController();
   const seen = new CountedReads(clock, enough.signal);

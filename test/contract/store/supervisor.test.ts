@@ -5,7 +5,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { type Log, silentLog } from '../../../src/base/log.ts';
@@ -15,6 +15,7 @@ import { etcdArgs } from '../../../src/store/core/etcd-args.ts';
 import { isAlive } from '../../../src/store/etcd/etcd-process.ts';
 import type { EtcdOptions, EtcdSupervisor } from '../../../src/store/etcd/supervisor.ts';
 import { type EtcdBed, etcdBed } from '../../kit/store/etcd-member.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let bed: EtcdBed;
 beforeEach(async () => {
@@ -104,7 +105,7 @@ test('a second supervisor of the same folder starts no second etcd, also after a
     expect(second.health.state).toBe('running');
     expect(first.pid).not.toBe(pid);
   };
-  await vi.waitFor(isNew, { timeout: 30_000, interval: 50 });
+  await eventually(isNew);
   expect(etcdsOn(options.dataDir)).toHaveLength(1);
 });
 
@@ -119,7 +120,7 @@ test('a member that was killed is restarted with its data', async () => {
     expect(supervisor.pid).not.toBe(pid);
     expect(supervisor.health.state).toBe('running');
   };
-  await vi.waitFor(restarted, { timeout: 30_000, interval: 50 });
+  await eventually(restarted);
   expect(events).toContain('etcd.down');
   expect(events.filter((event) => event === 'etcd.started')).toHaveLength(2);
 });
@@ -195,7 +196,7 @@ test('an adopted member that dies is restarted', async () => {
   const supervisor = await bed.start(options);
   const { pid } = supervisor;
   await bed.kill(options);
-  await vi.waitFor(() => expect(supervisor.pid).not.toBe(pid), { timeout: 30_000, interval: 50 });
+  await eventually(() => expect(supervisor.pid).not.toBe(pid));
   await ready(supervisor);
 });
 
@@ -267,10 +268,7 @@ test('a configuration that etcd refuses ends readiness with etcd’s own words',
     message: expect.stringContaining('initial cluster') as string,
   });
   // It is tried again; between two tries the reason is that it has only been started.
-  await vi.waitFor(() => expect(supervisor.health.reason).toContain('another cluster'), {
-    timeout: 30_000,
-    interval: 20,
-  });
+  await eventually(() => expect(supervisor.health.reason).toContain('another cluster'));
 });
 
 test('damaged data are named as such, and the supervisor goes on trying', async () => {
@@ -284,7 +282,7 @@ test('damaged data are named as such, and the supervisor goes on trying', async 
     expect(supervisor.health.state).toBe('down');
     expect(supervisor.health.reason).toContain('damaged');
   };
-  await vi.waitFor(told, { timeout: 30_000, interval: 20 });
+  await eventually(told);
 });
 
 test('a member without the others says that it waits for them', async () => {

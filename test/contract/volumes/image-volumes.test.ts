@@ -17,11 +17,11 @@ import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { buildActual, buildDesired } from '../../kit/builders.ts';
 import { buildContainerSpec } from '../../kit/cells/container-spec.ts';
 import { fakeRuntime } from '../../kit/cells/fake-runtime.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const name = 'a'.repeat(64);
 const volume = { domain: 'default', name: 'data', volumeId: 'volume1', epoch: 1 };
 const owner = { clusterId: 'c', cellId: 'a' };
-const patience = { timeout: 30_000 };
 
 /** db/0 runs as an older release started it: its data lies in a volume of the engine, below its volume. */
 async function fixture(instances = 1) {
@@ -104,7 +104,7 @@ test('it is in the volume when the container has gone, and only then does the en
   await end();
   expect(text(at('data/orders'))).toBe('order-1');
   expect(fs.statSync(at('data/orders')).mode & 0o777).toBe(0o640);
-  await vi.waitFor(() => expect(fs.existsSync(source)).toBe(false), patience);
+  await eventually(() => expect(fs.existsSync(source)).toBe(false));
   expect(await kept()).toEqual([]);
 });
 
@@ -166,7 +166,7 @@ test('below a volume that instances share it is kept, and the next agent knows t
   const { files, at, end, kept } = await fixture(2);
   await end();
   expect(fs.readdirSync(at())).toEqual([]);
-  await vi.waitFor(() => expect(files.readNotes()[0]?.bytes).toBeGreaterThan(0), patience);
+  await eventually(() => expect(files.readNotes()[0]?.bytes).toBeGreaterThan(0));
   expect(await kept()).toMatchObject([{ id: name, of: 'db/0' }]);
 });
 
@@ -174,7 +174,7 @@ test('an empty directory is not kept', async () => {
   const { end, source } = await fixture(2);
   fs.rmSync(join(source, 'orders'));
   await end();
-  await vi.waitFor(() => expect(fs.existsSync(source)).toBe(false), patience);
+  await eventually(() => expect(fs.existsSync(source)).toBe(false));
 });
 
 test('what a volume has adopted is never deleted as kept data', async () => {

@@ -9,7 +9,6 @@ import type { ResticOptions } from '../../../src/agent/host/restic-program.ts';
 import { type AskOf, type Listing, type Made } from '../../../src/api/volumes/backup-asks.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import type { BackupKeys } from '../../../src/model/volume-backup.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import {
   adoptData,
   beginCell,
@@ -29,6 +28,7 @@ import {
 } from '../../kit/volumes/backup-cell.ts';
 import { fakeS3 } from '../../kit/volumes/fake-s3.ts';
 import { cheapPassword, cheapRepository } from '../../kit/volumes/restic.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let repository: { target: string; keys: BackupKeys };
 
@@ -184,7 +184,7 @@ describe('a backup', () => {
     const other = spawn('restic', ['--no-cache', 'backup', '--stdin'], { env });
     const ended = once(other, 'close');
     try {
-      await eventually('it has its lock', 60_000, async () =>
+      await eventually('it has its lock', async () =>
         expect(fs.readdirSync(join(repository.target, 'locks'))).toHaveLength(1),
       );
       await expect(backUp()).rejects.toThrow('is locked by another restic');
@@ -339,7 +339,7 @@ describe('a target on S3', () => {
     const { backup } = await backUp({ mayCreate: true });
     await serve({ action: 'fetchBackup', set, repository, backupId: backup.id });
     expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('first');
-  }, 180_000);
+  });
 
   test('that refuses the key says so', async () => {
     await onS3('wrong');

@@ -2,8 +2,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
 import { type SmallDisk, smallDisk } from '../../kit/volumes/small-disk.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 let disk: SmallDisk;
@@ -14,11 +15,11 @@ beforeAll(async () => {
     servers: 1,
     settings: { cell: { volumeDir: join(disk.path, 'volumes') } },
   });
-}, 180_000);
+});
 afterAll(async () => {
   await cluster?.stop();
   await disk?.close();
-}, 120_000);
+});
 
 async function skep(words: string, code = 0) {
   const result = await cluster.skep(words.split(' '), { deadlineMs: 400_000 });
@@ -96,7 +97,7 @@ test('up, up again, a bad update, a good one, rollback, down and up', async () =
   expect(JSON.stringify([bad, good, history, await skep('events')])).not.toMatch(/(first|second)-password/);
 
   await skep('down shop --yes');
-  await eventually('the containers are gone', 120_000, async () => expect(await ids()).toEqual([]));
+  await eventually('the containers are gone', async () => expect(await ids()).toEqual([]));
   write('first-password');
   writeFileSync(join(folder, 'seed/starts'), 'changed\n');
   expect((await skep(`${up} --yes`)).stderr).toMatch(

@@ -46,7 +46,7 @@ beforeAll(async () => {
     chmodSync(join(folder, path), 0o600);
   }
   cluster = await e2eCluster({ cells: 1, servers: 1, settings: { cell: { services: false } } });
-}, 180_000);
+});
 afterAll(async () => {
   await cluster?.stop();
   rmSync(folder, { recursive: true });
@@ -54,7 +54,7 @@ afterAll(async () => {
     .toString()
     .split('\n');
   for (const name of names) if (name.includes(image)) execFileSync('docker', ['rmi', name]);
-}, 120_000);
+});
 
 async function skep(code: number, ...args: string[]) {
   const result = await cluster.skep(args, { deadlineMs: 400_000 });
@@ -140,9 +140,7 @@ test('a service that reads its input ends, once a reload has allowed its path of
   const settings = parse(readFileSync(agent.configPath, 'utf8'));
   writeFileSync(agent.configPath, stringify({ ...settings, cell: { ...settings.cell, ...lines.cell } }));
   await skep(0, 'agent', '--reload', `${agent.process?.pid}`, '--config', agent.configPath);
-  await expect
-    .poll(async () => (await skep(0, 'ps')).stdout, { timeout: 120_000, interval: 1_000 })
-    .toContain('completed');
+  await expect.poll(async () => (await skep(0, 'ps')).stdout).toContain('completed');
   expect((await skep(0, 'logs', 'once_a')).stdout).toMatch(/oNoNewPrivs:\s+0/);
   await skep(0, 'down', 'once', '--yes', '--forget');
 }, 600_000);

@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { type HostPki, PkiDirectory } from '../../../src/daemon/pki-files.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { signedInPast } from '../../kit/past-certificates.ts';
 import { type TlsAgent, tlsCluster } from '../../kit/tls-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const pkiOf = ({ folder }: TlsAgent) => new PkiDirectory(join(folder, 'data'));
 
@@ -14,7 +14,7 @@ test('servers, a cell and a former server return by themselves, and a revoked ce
   onTestFinished(() => cluster.close(), 120_000);
   onTestFailed(() => cluster.tell());
   const until = (args: string[], isRight: (out: string) => boolean) =>
-    eventually(args.join(' '), 120_000, async () => {
+    eventually(args.join(' '), async () => {
       const { code, stdout, stderr } = await cluster.skep(args);
       if (code !== 0 || !isRight(stdout)) throw new Error(stdout + stderr);
     });
@@ -61,7 +61,7 @@ test('servers, a cell and a former server return by themselves, and a revoked ce
   cluster.start('former', '127.0.0.3', flagsOf('server'));
   const revoked = cluster.start('revoked', '127.0.0.4', flagsOf('cell'));
   await until(['events'], (out) => out.includes('former returned as a cell'));
-  await eventually('the revoked cell is refused', 120_000, async () =>
+  await eventually('the revoked cell is refused', async () =>
     expect(cluster.log(revoked)).toContain('revoked cannot return by itself'),
   );
   await until(['cells', '-o', 'json'], (out) => {

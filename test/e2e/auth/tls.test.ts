@@ -11,9 +11,10 @@ import { silentLog } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { contextSchema } from '../../../src/cli/core/context.ts';
 import { handOver } from '../../../src/store/etcd/hand-over.ts';
-import { type CliResult, eventually, run, testImage } from '../../kit/e2e-cluster.ts';
+import { type CliResult, run, testImage } from '../../kit/e2e-cluster.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { knock, type TlsAgent, type TlsCluster, tlsCluster } from '../../kit/tls-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: TlsCluster;
 let folder: string;
@@ -35,8 +36,8 @@ afterEach(({ task }) => {
 beforeAll(async () => {
   cluster = await tlsCluster();
   ({ folder, ports } = cluster);
-}, 120_000);
-afterAll(() => cluster?.close(), 120_000);
+});
+afterAll(() => cluster?.close());
 
 test('a server and a cell join with tokens, which are good once', async () => {
   tokens = {
@@ -46,14 +47,14 @@ test('a server and a cell join with tokens, which are good once', async () => {
   const to = ['--join', `127.0.0.1:${ports.api}`];
   start('b', '127.0.0.2', [...to, '--token-file', tokens.server]);
   start('c', '127.0.0.3', [...to, '--server=false', '--token-file', tokens.cell]);
-  await eventually('all three are there', 90_000, async () => {
+  await eventually('all three are there', async () => {
     const { stdout } = await skep(['status']);
     if (!/b +follower/.test(stdout) || !stdout.includes('3 present')) throw new Error(stdout);
   });
   const again = start('d', '127.0.0.3', [...to, '--server=false', '--token-file', tokens.cell]);
   await new Promise((resolve) => again.process?.once('exit', resolve));
   expect(readFileSync(join(again.folder, 'agent.log'), 'utf8')).toContain('has no uses left');
-}, 180_000);
+});
 
 test('a person with a context does what the role allows, on any server', async () => {
   for (const [name, more] of [
@@ -86,21 +87,21 @@ test('a person with a context does what the role allows, on any server', async (
   const { stdout } = await skep(['audit', '--who', 'olga']);
   expect(stdout).toMatch(/lrp\.desired .*web.*olga \(operator\+console, certificate\) from 127\.0\.0\.\d/);
   expect(stdout).toMatch(/console\.entered .*web\/0.*olga/);
-}, 180_000);
+});
 
 test('the other server answers when the first one is gone', async () => {
   const first = cluster.agent('a');
   first.process?.kill('SIGKILL');
-  await eventually('the context continues to the other server', 60_000, async () => {
+  await eventually('the context continues to the other server', async () => {
     const { code, stdout, stderr } = await asPerson('vera', ['ps', 'web']);
     if (code !== 0 || !stdout.includes('running')) throw new Error(stdout + stderr);
   });
   start('a', '127.0.0.1');
-  await eventually('it is back with its own certificate', 60_000, async () => {
+  await eventually('it is back with its own certificate', async () => {
     const { code, stderr } = await skep(['status']);
     if (code !== 0) throw new Error(stderr);
   });
-}, 180_000);
+});
 
 /** What a port says to who speaks plain HTTP to it. */
 function knockPlainly(port: number): Promise<string> {
@@ -150,7 +151,7 @@ const rotate = (verb: string, more: readonly string[] = []) => skep(['cert', 'ro
 
 /** With two servers nothing can be written while one of them restarts its etcd: what is told then is no answer. */
 async function answered(ask: () => Promise<CliResult>): Promise<CliResult> {
-  return eventually('it is answered', 60_000, async () => {
+  return eventually('it is answered', async () => {
     const result = await ask();
     if (result.code === 7) throw new Error(result.stderr);
     return result;
@@ -158,7 +159,7 @@ async function answered(ask: () => Promise<CliResult>): Promise<CliResult> {
 }
 
 async function untilPhase(phase: string, next: string): Promise<void> {
-  await eventually(`the change of the CAs is at ${phase}, next ${next}`, 90_000, async () => {
+  await eventually(`the change of the CAs is at ${phase}, next ${next}`, async () => {
     const { stdout, stderr } = await rotate('status', ['-o', 'json']);
     const now = JSON.parse(stdout || '{}') as { phase?: string; next?: string };
     if (now.phase !== phase || now.next !== next) throw new Error(stdout + stderr);
@@ -170,7 +171,7 @@ async function untilPhase(phase: string, next: string): Promise<void> {
  * This waits only for that mark to go, so a refusal still fails the test.
  */
 async function freshListOf(person: string): Promise<CliResult> {
-  return eventually('the answer is no longer marked as old', 30_000, async () => {
+  return eventually('the answer is no longer marked as old', async () => {
     const result = await asPerson(person, ['ps', 'web']);
     if (result.code === 0 && result.stderr.includes('this answer may be old')) throw new Error(result.stderr);
     return result;
@@ -179,7 +180,7 @@ async function freshListOf(person: string): Promise<CliResult> {
 
 test('the authorities are changed: nobody in order is refused, no container restarts, the old ones end', async () => {
   // The server that came back stops what was replaced meanwhile.
-  const before = await eventually('three containers run', 30_000, async () => {
+  const before = await eventually('three containers run', async () => {
     const now = await cluster.containers('web');
     if (now.trim().split('\n').length !== 3) throw new Error(now);
     return now;
@@ -196,14 +197,14 @@ test('the authorities are changed: nobody in order is refused, no container rest
   // Who was away all the time knows the old authority only: a context, and a host with a token from before.
   expect(await freshListOf('olga')).toMatchObject({ code: 0, stderr: '' });
   start('e', '127.0.0.4', ['--join', `127.0.0.1:${ports.api}`, '--server=false', '--token-file', token]);
-  await eventually('a host joined with the token of before', 60_000, async () => {
+  await eventually('a host joined with the token of before', async () => {
     const { stdout } = await skep(['status']);
     if (!stdout.includes('4 present')) throw new Error(stdout);
   });
   await untilPhase('reissue', 'finish');
   expect(await rotate('finish')).toMatchObject({ code: 0, stderr: expect.stringContaining('vera') });
   await untilPhase('steady', 'nothing');
-  await eventually('everybody is there', 30_000, async () => {
+  await eventually('everybody is there', async () => {
     const { stdout } = await skep(['status']);
     if (!/b +follower|a +follower/.test(stdout) || !stdout.includes('4 present')) throw new Error(stdout);
   });
@@ -217,11 +218,11 @@ test('the authorities are changed: nobody in order is refused, no container rest
     expect(await knock(port, { cert: oldStore, key: oldStore })).toMatch(/UNKNOWN_CA|BAD_CERTIFICATE/);
   }
   expect(await cluster.containers('web')).toBe(before);
-}, 240_000);
+});
 
 test('a cell that is revoked is out at once, and its containers run on', async () => {
   expect(await skep(['cert', 'revoke', 'c'])).toMatchObject({ code: 0 });
-  await eventually('the cell is told why', 30_000, async () => {
+  await eventually('the cell is told why', async () => {
     const log = readFileSync(join(folder, 'c/agent.log'), 'utf8');
     if (!log.includes('was revoked at')) throw new Error('not in its log yet');
   });
@@ -233,7 +234,7 @@ test('a cell that is revoked is out at once, and its containers run on', async (
     },
   );
   expect(stdout.trim()).not.toBe('');
-}, 60_000);
+});
 
 longTest(
   'a cell becomes a server over its own session, with the certificates of one, and a cell again',
@@ -241,7 +242,7 @@ longTest(
     const file = await cluster.token('cell', 'token-f');
     const to = ['--join', `127.0.0.1:${ports.api}`, '--token-file', file];
     const agent = start('f', '127.0.0.4', [...to, '--server=auto']);
-    await eventually('it votes', 60_000, async () => {
+    await eventually('it votes', async () => {
       const list = (await skep(['server', 'ls'])).stdout;
       if (!/^f +voter +answers/m.test(list)) throw new Error(list);
     });
@@ -252,7 +253,7 @@ longTest(
     expect(await knock(ports.etcdClient, { cert: held, key: held })).toContain('"health":"true"');
     await skep(['server', 'auto', 'off']);
     expect(await skep(['server', 'remove', 'f', '--yes', '--force'])).toMatchObject({ code: 0 });
-    await eventually('it has the certificate of a cell', 30_000, async () => {
+    await eventually('it has the certificate of a cell', async () => {
       expect(cluster.roles(agent)).toBe('cell');
     });
     expect(cluster.host(agent).store).toBeUndefined();
@@ -265,28 +266,23 @@ longTest(
     expect(told).toMatch(/^HTTP\/1.1 403[^]*f was removed from the servers at [^]*skep server add f/);
     await untilRefused(held, ['a', 'b']);
   },
-  150_000,
 );
 
 /** An etcd that is just being started anew opens to nobody: a server's own certificate must open it meanwhile. */
 async function untilRefused(held: string, by: readonly string[]): Promise<void> {
-  await eventually(
-    `etcd of ${by.join(' and ')} opens to its server and not to who left`,
-    60_000,
-    async () => {
-      for (const { folder: of, address: host } of by.map((name) => cluster.agent(name))) {
-        const own = readFileSync(join(of, 'data/pki/store.pem'), 'utf8');
-        const theirs = await knock(ports.etcdClient, { cert: held, key: held }, { host });
-        const ours = await knock(ports.etcdClient, { cert: own, key: own }, { host });
-        if (!ours.includes('"health":"true"') || theirs.includes('health'))
-          throw new Error(`${ours} ${theirs}`);
-      }
-    },
-  );
+  await eventually(`etcd of ${by.join(' and ')} opens to its server and not to who left`, async () => {
+    for (const { folder: of, address: host } of by.map((name) => cluster.agent(name))) {
+      const own = readFileSync(join(of, 'data/pki/store.pem'), 'utf8');
+      const theirs = await knock(ports.etcdClient, { cert: held, key: held }, { host });
+      const ours = await knock(ports.etcdClient, { cert: own, key: own }, { host });
+      if (!ours.includes('"health":"true"') || theirs.includes('health'))
+        throw new Error(`${ours} ${theirs}`);
+    }
+  });
 }
 
 async function untilLeads(name: string): Promise<void> {
-  await eventually(`${name} leads, and both vote`, 60_000, async () => {
+  await eventually(`${name} leads, and both vote`, async () => {
     const { stdout, stderr } = await skep(['status']);
     const other = name === 'a' ? 'b' : 'a';
     if (!new RegExp(`${name} +leader`).test(stdout) || !new RegExp(`${other} +follower`).test(stdout))
@@ -316,13 +312,13 @@ test('a server that is revoked leaves the store, and its certificate opens etcd 
     code: 0,
     stderr: expect.stringContaining('rotate-ca'),
   });
-  await eventually('the other one is the only server, and serves', 60_000, async () => {
+  await eventually('the other one is the only server, and serves', async () => {
     const { code, stdout, stderr } = await skep(['server', 'ls']);
     if (code !== 0 || /^b /m.test(stdout)) throw new Error(stdout + stderr);
   });
   await untilRefused(held, ['a']);
   expect(cluster.etcd(cluster.agent('a')).args.join(' ')).toContain('--client-crl-file=');
-}, 150_000);
+});
 
 test('no log holds a key or a token, and what is secret is for its owner alone', () => {
   const secrets = [tokens.server, tokens.cell].map(

@@ -5,15 +5,10 @@
 import { hostname } from 'node:os';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import type { LocalAgent } from '../../../src/cli/run/local-cluster.ts';
-import {
-  type E2eCluster,
-  e2eCluster,
-  eventually,
-  run as runProgram,
-  testImage,
-} from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, run as runProgram, testImage } from '../../kit/e2e-cluster.ts';
 import { skepProgram } from '../../kit/program.ts';
 import { openTerminal, type TestTerminal } from '../../kit/tui/pty.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 let relay: LocalAgent;
@@ -36,14 +31,14 @@ beforeAll(async () => {
   expect(result, result.stderr).toMatchObject({ code: 0 });
   const { rows } = await cluster.client().call('listInstances', { query: { guid: 'web' } }, call());
   far = `web/${rows.find((row) => row.cellId === host.name)?.index}`;
-}, 120_000);
+});
 
 afterEach(async () => {
   for (const terminal of terminals.splice(0)) await terminal.close();
   for (const { session } of await consoles()) await cluster.skep(['console', 'close', session]);
 });
 
-afterAll(() => cluster?.stop(), 60_000);
+afterAll(() => cluster?.stop());
 
 const open = (args: readonly string[], size?: Size): TestTerminal => openSkep(['console', ...args], size);
 
@@ -63,7 +58,7 @@ async function consoles(): Promise<{ session: string; clients: number; target: s
 
 /** The one console there is, once so many look at it. */
 const untilLookedAt = (clients: number): Promise<{ session: string; target: string }> =>
-  eventually(`${clients} clients look at the console`, 20_000, async () => {
+  eventually(`${clients} clients look at the console`, async () => {
     const [only, ...more] = await consoles();
     expect([only?.clients, more]).toEqual([clients, []]);
     return only as { session: string; target: string };
@@ -117,7 +112,7 @@ it('goes on after Ctrl-] d, can be watched, and ends with Ctrl-] x', async () =>
   const events = await cluster.skep(['events', '-o', 'json']);
   expect(events.stdout).toMatch(/console\.opened/);
   expect(events.stdout).toMatch(/console\.resumed/);
-  await eventually('the journal has the end', 60_000, async () => {
+  await eventually('the journal has the end', async () => {
     const told = await cluster.skep(['events', '-o', 'json']);
     expect(told.stdout).toMatch(
       /"console\.closed"[^]*closed by 127\.0\.0\.1|closed by 127\.0\.0\.1[^]*"console\.closed"/,
@@ -131,7 +126,7 @@ it('follows the size of the terminal', async () => {
   terminal.type('stty size\r');
   await terminal.untilScreen(/33 101/);
   terminal.resize(60, 20);
-  await eventually('the program knows its size', 20_000, async () => {
+  await eventually('the program knows its size', async () => {
     terminal.type('stty size\r');
     expect(await terminal.untilScreen(/stty size/)).toMatch(/20 60/);
   });
@@ -155,7 +150,7 @@ it('opens a shell on the host, which is taken up again and told in the journal',
   await again.untilScreen(/31 91/);
   again.type('exit 6\r');
   expect(await again.ended).toBe(6);
-  await eventually('the journal has its end', 20_000, async () => {
+  await eventually('the journal has its end', async () => {
     const told = await cluster.skep(['audit', '-o', 'json']);
     expect(told.stdout).toMatch(/a login shell on the host itself/);
     expect(told.stdout).toMatch(new RegExp(`console ${session} ended by itself, status 6`));
@@ -189,10 +184,10 @@ it('top shows what cells and instances use, once and live', async () => {
 it('leaves nothing running when the agent of the cell is killed', async () => {
   const terminal = open([far, '--', 'sleep', '6612']);
   await untilLookedAt(1);
-  await eventually('it runs', 20_000, async () => expect(await leftRunning()).toContain('6612'));
+  await eventually('it runs', async () => expect(await leftRunning()).toContain('6612'));
   await cluster.kill(host, 'SIGKILL');
   await terminal.ended;
   expect(await leftRunning()).toContain('6612');
   cluster.start(host);
-  await eventually('it has ended', 30_000, async () => expect(await leftRunning()).not.toContain('6612'));
-}, 60_000);
+  await eventually('it has ended', async () => expect(await leftRunning()).not.toContain('6612'));
+});

@@ -6,15 +6,10 @@ import { createHash, randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { LocalAgent } from '../../../src/cli/run/local-cluster.ts';
 import { type CliChild, startCli } from '../../kit/cli/cli-child.ts';
-import {
-  type E2eCluster,
-  e2eCluster,
-  eventually,
-  run as runProgram,
-  testImage,
-} from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, run as runProgram, testImage } from '../../kit/e2e-cluster.ts';
 import { skepProgram } from '../../kit/program.ts';
 import { openTerminal, type TestTerminal } from '../../kit/tui/pty.ts';
+import { eventually } from '../../kit/wait.ts';
 import { copyAndForward } from './copy-forward.contract.ts';
 
 let cluster: E2eCluster;
@@ -37,14 +32,14 @@ beforeAll(async () => {
   const there = rows.find((row) => row.cellId === host.name);
   if (there === undefined) throw new Error('no instance of web is on the second host');
   far = `web/${there.index}`;
-}, 120_000);
+});
 
 afterEach(async () => {
   for (const child of children.splice(0)) await child.kill();
   for (const terminal of terminals.splice(0)) await terminal.close();
 });
 
-afterAll(() => cluster?.stop(), 60_000);
+afterAll(() => cluster?.stop());
 
 async function run(name: string, ...args: string[]): Promise<void> {
   const at = args.indexOf('--');
@@ -70,10 +65,10 @@ async function commands(): Promise<string[]> {
 }
 
 const untilRuns = (words: string) =>
-  eventually(`"${words}" runs`, 20_000, async () => expect(await commands()).toContain(words));
+  eventually(`"${words}" runs`, async () => expect(await commands()).toContain(words));
 
 const untilGone = (words: string) =>
-  eventually(`no "${words}" is left`, 20_000, async () => {
+  eventually(`no "${words}" is left`, async () => {
     const left = await commands();
     expect(left.join()).toContain('sh -c');
     expect(left).not.toContain(words);
@@ -123,7 +118,7 @@ describe('exec without a terminal', () => {
     const slow = start(['exec', far, '--', 'sh', '-c', script]);
     slow.process.stdout.pause();
     // dd overwrites its own words, so that only its name is left of them.
-    await eventually('it runs', 20_000, async () =>
+    await eventually('it runs', async () =>
       expect((await commands()).some((line) => line.startsWith('/bin/dd '))).toBe(true),
     );
     for (let tries = 0; tries < 3; tries++) {
@@ -189,7 +184,7 @@ describe('exec refuses', () => {
   it('an instance that has crashed, and says how', async () => {
     const action = { kind: 'run' as const, args: ['sh', '-c', 'exit 7'] };
     await cluster.client().call('desireLrp', { body: { guid: 'fails', image: testImage, action } }, call());
-    await eventually('it is CRASHED', 30_000, async () => {
+    await eventually('it is CRASHED', async () => {
       const { rows } = await cluster.client().call('listInstances', { query: { guid: 'fails' } }, call());
       expect(rows[0]?.state).toBe('CRASHED');
     });
@@ -223,7 +218,7 @@ function terminalWith(args: string): TestTerminal {
 
 /** Asks the other side for its size until that is right: before Docker 23 it comes a moment after the start. */
 const untilSized = (terminal: TestTerminal, size: string) =>
-  eventually(`the other side has the size ${size}`, 20_000, async () => {
+  eventually(`the other side has the size ${size}`, async () => {
     terminal.type('clear; stty size\r');
     await terminal.untilScreen(/^(\d+ \d+|stty: .*)\n.*[#$] ?$/m);
     expect(await terminal.screen()).toMatch(new RegExp(`^${size}$`, 'm'));
@@ -248,9 +243,7 @@ describe('exec in a terminal', () => {
     await untilGone('/bin/sleep 1000');
     terminal.type('exit 5\r');
     await terminal.untilScreen(/status=5[\s\S]*:/);
-    await eventually('the modes are told twice', 60_000, async () =>
-      expect(modesOf(terminal)).toHaveLength(2),
-    );
+    await eventually('the modes are told twice', async () => expect(modesOf(terminal)).toHaveLength(2));
     expect(modesOf(terminal)[1]).toBe(modesOf(terminal)[0]);
   });
 
@@ -316,9 +309,7 @@ describe('a server that is killed in the middle of a session', () => {
     expect(await piped.ended).toBe(255);
     expect(piped.stderr()).toMatch(new RegExp(`^skep: ${far}: .*connection.*\\n$`));
     await terminal.untilScreen(/connection[\s\S]*status=255/);
-    await eventually('the modes are told twice', 60_000, async () =>
-      expect(modesOf(terminal)).toHaveLength(2),
-    );
+    await eventually('the modes are told twice', async () => expect(modesOf(terminal)).toHaveLength(2));
     expect(modesOf(terminal)[1]).toBe(modesOf(terminal)[0]);
     await untilGone('sleep 777');
   });

@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { startCli } from '../../kit/cli/cli-child.ts';
-import { type E2eCluster, eventually, run, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, run, testImage } from '../../kit/e2e-cluster.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { skepProgram } from '../../kit/program.ts';
+import { eventually } from '../../kit/wait.ts';
 
 interface Fixture {
   readonly cluster: E2eCluster;
@@ -62,7 +63,7 @@ export function copyAndForward(fixture: () => Fixture): void {
     expect(said).toMatch(
       new RegExp(`^Copied 2 files \\(3.* from tree to ${far}:/tmp/tree\n640 70:71\nsub/data\n$`),
     );
-  }, 120_000);
+  });
 
   it('[diego 230, 233] forward reaches ports that are not published, also on the loopback of the container', async () => {
     const { far } = fixture();
@@ -75,13 +76,11 @@ export function copyAndForward(fixture: () => Fixture): void {
       expect(await ask(at, get)).toMatch(new RegExp(`^HTTP/1.. 200 .*\r\n\r\n${id}$`, 's'));
     child.process.kill('SIGINT');
     expect([await child.ended, child.stderr()]).toEqual([130, 'Ctrl-C ends it.\n']);
-  }, 120_000);
+  });
 
-  longTest('cp follows the path rules of docker cp, and passes a tar', () => pathRules(fixture()), 300_000);
-  longTest(
-    'cp and forward reach a task and a sidecar, and say what a read-only root refuses',
-    () => others(fixture()),
-    300_000,
+  longTest('cp follows the path rules of docker cp, and passes a tar', () => pathRules(fixture()));
+  longTest('cp and forward reach a task and a sidecar, and say what a read-only root refuses', () =>
+    others(fixture()),
   );
 }
 
@@ -128,7 +127,7 @@ async function others(fixture: Fixture): Promise<void> {
   expect(said).toMatch(/\/etc is read-only in the container.*\/tmp is in the memory of the container/s);
   for (const name of ['pair', 'job']) {
     const { ask } = await forward(fixture, name, 7000);
-    await eventually(`${name} answers`, 30_000, async () => expect(await ask(0, get)).toMatch(/hello\n$/));
+    await eventually(`${name} answers`, async () => expect(await ask(0, get)).toMatch(/hello\n$/));
   }
   await script(fixture, 'skep rm pair --yes; skep task cancel job');
 }

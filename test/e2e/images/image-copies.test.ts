@@ -1,11 +1,12 @@
 /** Images on three hosts with an engine each. h1 builds them. The last test cuts the power of h2. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
 import { noRegistry } from '../../kit/images/docker-registry.ts';
 import { addLayer, registryOn } from '../../kit/images/host-images.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const reason = noRegistry ?? (await whyNoHosts());
 const hostTest = test.skipIf(because(reason));
@@ -13,8 +14,8 @@ let net: NetworkHosts;
 
 beforeAll(async () => {
   if (reason === undefined) net = await networkHosts({ servers: 1 });
-}, 300_000);
-afterAll(() => net?.remove(), 120_000);
+});
+afterAll(() => net?.remove());
 
 const skep = (words: string, ...more: string[]) => net.insist([...words.split(' '), ...more]);
 const build = (to: string, version: string) =>
@@ -23,7 +24,7 @@ const idle = ['--', 'sh', '-c', 'trap exit TERM; sleep 9999 & wait'];
 
 /** Waits until the one container of an LRP on this host has this content. */
 const runs = (host: string, guid: string, version: string) =>
-  eventually(`${host} runs ${version}`, 120_000, async () => {
+  eventually(`${host} runs ${version}`, async () => {
     const command = `docker exec $(docker ps -q --filter label=skep.guid=${guid}) cat /version`;
     expect(await net.rig.must(host, command)).toBe(version);
   });
@@ -46,9 +47,7 @@ hostTest(
     await skep(`update web --image ${image} --healthy-for 0s --yes -d`);
     await runs('h3', 'web', 'two');
 
-    await eventually('h3 gives up the old image', 60_000, () =>
-      net.rig.must('h3', `docker rmi ${pushed.id}`),
-    );
+    await eventually('h3 gives up the old image', () => net.rig.must('h3', `docker rmi ${pushed.id}`));
     await skep('rollback web --yes -d');
     await runs('h3', 'web', 'one');
     expect(await net.rig.must('h3', 'cat /var/log/agent.log')).not.toContain('image.pull');

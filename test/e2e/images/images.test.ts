@@ -1,7 +1,7 @@
 /** What a name means is decided once, when somebody names the image: the whole way from `skep run` to the container. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { docker } from '../../kit/cells/docker.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
 import {
   type DockerRegistry,
   dockerRegistry,
@@ -9,6 +9,7 @@ import {
   pushImage,
 } from '../../kit/images/docker-registry.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const call = () => ({ signal: AbortSignal.timeout(30_000), deadlineMs: 25_000 });
 const sleeper = ['--', 'sleep', '1d'];
@@ -58,10 +59,10 @@ describe.skipIf(because(noRegistry))('an image by name', () => {
       return await cluster.client().call('startUpdate', { params: { guid: 'web' }, body }, call());
     };
     expect(await update()).toMatchObject({ definition: 2, fields: ['imageDigest'] });
-    await eventually('all instances are replaced', 60_000, async () =>
+    await eventually('all instances are replaced', async () =>
       expect(await pushes('web')).toEqual(['second', 'second', 'second', 'second']),
     );
-    await eventually('the update has ended', 30_000, async () => {
+    await eventually('the update has ended', async () => {
       const { rollout } = await cluster.client().call('getLrp', { params: { guid: 'web' } }, call());
       expect(rollout?.phase ?? 'ended').toBe('ended');
     });
@@ -78,7 +79,7 @@ describe.skipIf(because(noRegistry))('an image by name', () => {
     );
     const body = { change: { image: missing }, timeoutMs: 5_000 };
     await cluster.client().call('startUpdate', { params: { guid: 'web' }, body }, call());
-    await eventually('the LRP has returned', 60_000, async () => {
+    await eventually('the LRP has returned', async () => {
       const { desired } = await cluster.client().call('getLrp', { params: { guid: 'web' } }, call());
       expect(desired).toMatchObject({ image, generation: 2 });
     });

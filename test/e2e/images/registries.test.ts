@@ -1,7 +1,7 @@
 /** A private registry with TLS and a password, and registries that misbehave: from the command to the container. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { docker } from '../../kit/cells/docker.ts';
-import { type E2eCluster, e2eCluster, eventually } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster } from '../../kit/e2e-cluster.ts';
 import {
   type DockerRegistry,
   dockerRegistry,
@@ -10,6 +10,7 @@ import {
 } from '../../kit/images/docker-registry.ts';
 import { startRegistry } from '../../kit/images/registry.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 describe.skipIf(because(noRegistry))('registries', () => {
   let cluster: E2eCluster;
@@ -45,7 +46,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
     let runs = 0;
     // On a slow machine the lookup may be late, and then nothing is pinned.
     const pins = (wanted: string) =>
-      eventually('the digest is pinned', 90_000, async () =>
+      eventually('the digest is pinned', async () =>
         expect(await skep(`run web-${runs++} ${host}/web:1 -m 16 --disk 0 -o json -- sleep 1d`)).toContain(
           wanted,
         ),
@@ -99,9 +100,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
     onTestFinished(() => odd.close());
     await skep(`registry set ${odd.host} --plain-http`);
     const running = skep(`task run slow ${odd.image}`, 1);
-    await eventually('the pull shows', 50_000, async () =>
-      expect(await skep('why slow')).toContain('0 of 1 layer'),
-    );
+    await eventually('the pull shows', async () => expect(await skep('why slow')).toContain('0 of 1 layer'));
     send();
     onTestFinished(async () => void (await docker('rmi', '-f', await docker('images', '-q', odd.image))));
     expect(await running).toMatch(/pulling image \(0 of 1 layer\).*its image is made for s390x/s);

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { run } from '../../kit/e2e-cluster.ts';
 import {
   breakProgram,
@@ -24,6 +24,7 @@ import {
 } from '../../kit/install/install.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { because, noRoot } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let here: Installation;
 const others: string[] = [];
@@ -198,10 +199,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(await here.containers()).toEqual([]);
     const result = await here.install([]);
     expect(result.code, result.stdout + result.stderr).toBe(0);
-    await vi.waitFor(async () => expect((await here.skep('ps')).stdout).toMatch(/hello +3\/3 +running/), {
-      timeout: 120_000,
-      interval: 1_000,
-    });
+    await eventually(async () => expect((await here.skep('ps')).stdout).toMatch(/hello +3\/3 +running/));
     expect(await pages()).toEqual(['Hello from hello/0', 'Hello from hello/1', 'Hello from hello/2']);
   });
 

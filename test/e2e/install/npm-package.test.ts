@@ -42,7 +42,7 @@ beforeAll(async () => {
   const modules = join(checkout, 'node_modules');
   const own = [`node-linux-${process.arch}`, `@lydell/node-pty-linux-${process.arch}`];
   npm(folder, 'install', `./${archive}`, ...own.map((name) => join(modules, name)));
-}, 300_000);
+});
 
 afterAll(async () => {
   if (dev?.exitCode === null) {
@@ -112,7 +112,7 @@ it('runs a cluster with containers, whatever Node the host has, and its client n
   dev.stderr?.on('data', (data: Buffer) => {
     said += data.toString();
   });
-  await expect.poll(() => said, { timeout: 90_000 }).toContain('Ready');
+  await expect.poll(() => said).toContain('Ready');
   const call = async (...args: string[]): Promise<string> => {
     const options = { env: { ...env, SKEP_SERVER: `127.0.0.1:${port}` }, deadlineMs: 90_000 };
     const { code, stdout, stderr } = await run(skep, args, options);

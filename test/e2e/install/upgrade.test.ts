@@ -9,11 +9,12 @@ import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type CliResult, eventually, run } from '../../kit/e2e-cluster.ts';
+import { type CliResult, run } from '../../kit/e2e-cluster.ts';
 import { type Installation, installation } from '../../kit/install/install.ts';
 import { type ReleaseFactory, releaseFactory } from '../../kit/install/release.ts';
 import { isLongRun, longTest } from '../../kit/long-run.ts';
 import { because, noRoot } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let releases: ReleaseFactory;
 let server: Installation;
@@ -39,7 +40,7 @@ async function leader(): Promise<string> {
 
 /** `ID STARTED` of every container, once so many run. */
 async function containers(count: number): Promise<string[]> {
-  return eventually(`${count} containers run`, 60_000, async () => {
+  return eventually(`${count} containers run`, async () => {
     const ids = await server.containers();
     const args = ['inspect', '-f', '{{.State.Running}} {{.Id}} {{.State.StartedAt}}', ...ids];
     const { stdout } = await run('docker', args, { deadlineMs: 30_000 });
@@ -83,7 +84,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     await joined('three', first);
     const scaled = await server.skep('scale', 'hello', '6');
     expect(scaled.code, scaled.stderr).toBe(0);
-    await eventually('three servers vote', 60_000, async () => {
+    await eventually('three servers vote', async () => {
       const { stdout } = await server.skep('server', 'ls');
       if (stdout.match(/ (voter|leader) +answers/g)?.length !== 3) throw new Error(stdout);
     });
@@ -94,7 +95,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
   afterAll(async () => {
     for (const each of made) await each.remove();
     releases.remove();
-  }, 300_000);
+  });
 
   it('is not begun on a host that could not join: install.sh says why, and changes nothing', async () => {
     const stranger = await installation(second);

@@ -4,13 +4,13 @@
  */
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
 import { readBackup, verifyBackup } from '../../../src/store/backup-file.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { isLongRun } from '../../kit/long-run.ts';
 import { type MeshHosts, meshHosts, meshRig } from '../../kit/mesh-hosts.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import { spotsOf } from '../../kit/services/spots.ts';
 import { idler, webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const reason = isLongRun ? await whyNoHosts() : 'it takes minutes, so it is a part of the long run';
 const rig = meshRig();
@@ -40,7 +40,7 @@ async function restartAgent(host: string): Promise<void> {
 }
 
 const untilServed = (): Promise<void> =>
-  eventually('the container on h1 reaches the one on h2', 90_000, async () => {
+  eventually('the container on h1 reaches the one on h2', async () => {
     const answer = await spotsOf(rig).at({ host: 'h1', in: 'visitor' }, 'timeout 5 wget -qO- http://web');
     expect(answer.stdout.trim(), answer.stderr).toBe('0');
   });
@@ -58,7 +58,7 @@ hostTest('hosts get addresses, and a service crosses the tunnel', async () => {
       { body: { guid: 'web', domain: 'shop', expose: [{ port: 80 }], ...webServer(80) } },
       limits(),
     );
-  await eventually('web runs on h2', 60_000, async () => {
+  await eventually('web runs on h2', async () => {
     expect(await rig.must('h2', 'docker ps -q --filter label=skep.guid=web')).not.toBe('');
   });
   await net.insist(['cell', 'uncordon', 'h1']);
@@ -84,7 +84,7 @@ hostTest('a packet from outside with a source in the mesh reaches nothing', asyn
     ip route add 10.77.0.12 dev eth0 src 198.18.0.1; bash --norc -c 'echo forged >/dev/udp/10.77.0.12/9'
     ip route del 10.77.0.12; ip address del 198.18.0.1/32 dev lo; bash --norc -c 'echo honest >/dev/udp/10.77.0.12/9'`,
   );
-  const seen = await eventually('the honest packet arrives', 30_000, async () => {
+  const seen = await eventually('the honest packet arrives', async () => {
     await rig.must('h3', `bash --norc -c 'echo honest >/dev/udp/10.77.0.12/9'`);
     const text = await rig.must('h2', 'nft list table ip seen');
     expect(text).toMatch(/10\.77\.0\.13 .* packets [1-9]/);
@@ -96,7 +96,7 @@ hostTest('a packet from outside with a source in the mesh reaches nothing', asyn
 hostTest('a host changes its key, and no private key is in a backup', async () => {
   const before = await net.keyOf('h2');
   await net.insist(['mesh', 'rekey', 'h2']);
-  await eventually('h2 uses the key of its record', 30_000, async () => {
+  await eventually('h2 uses the key of its record', async () => {
     expect((await listed())[1]?.publicKey).toBe(await net.keyOf('h2'));
   });
   expect(await net.keyOf('h2')).not.toBe(before);
@@ -129,9 +129,7 @@ hostTest('a host with the key of another is refused', async () => {
 hostTest('a host says so when nobody answers at the endpoint, and gets in when that is mended', async () => {
   await edit('h1', 's/"endpoint":"10.77.0.11"/"endpoint":"10.77.0.11:7499"/');
   await restartAgent('h1');
-  await eventually('h1 has moved', 60_000, async () =>
-    expect((await listed())[0]?.endpoint).toMatch(/:7499/),
-  );
+  await eventually('h1 has moved', async () => expect((await listed())[0]?.endpoint).toMatch(/:7499/));
   await net.join('h3', { meshEndpoints: ['h1'] });
   await net.untilLogged('h3', 'WireGuard gets no answer from h1 at 10.77.0.11:7499');
   await untilServed();
@@ -146,7 +144,7 @@ hostTest('a host that returns with an old list learns the new keys, and drops a 
   await net.insist(['mesh', 'rekey', 'h1']);
   await net.insist(['cert', 'revoke', 'h3', '--yes']);
   await rig.run(['start', 'h2']);
-  await eventually('h2 has only the new key of h1', 90_000, async () =>
+  await eventually('h2 has only the new key of h1', async () =>
     expect((await rig.must('h2', 'wg show skepwg peers')).trim()).toBe(await net.keyOf('h1')),
   );
   await net.untilReaches('h2', 'h1');
@@ -168,7 +166,7 @@ hostTest(
 
 hostTest('flushed rules and a dead wireguard-go are repaired', async () => {
   await rig.must('h2', 'nft delete table ip skep-mesh; kill -s KILL $(pidof wireguard-go)');
-  await eventually('the rules are back', 60_000, () => rig.must('h2', 'nft list table ip skep-mesh'));
+  await eventually('the rules are back', () => rig.must('h2', 'nft list table ip skep-mesh'));
   await untilServed();
 });
 
@@ -189,7 +187,7 @@ hostTest('a new machine restores the cluster, and the others find it', async () 
 hostTest('a revoked host reaches nothing', async () => {
   expect(await net.reaches('h2', '198.18.0.1')).toBe(true);
   await net.insist(['cert', 'revoke', 'h2', '--yes']);
-  await eventually('h1 has dropped h2', 30_000, async () => {
+  await eventually('h1 has dropped h2', async () => {
     expect(await rig.must('h1', 'wg show skepwg peers')).not.toContain(await net.keyOf('h2'));
   });
   expect(await net.reaches('h2', '198.18.0.1')).toBe(false);

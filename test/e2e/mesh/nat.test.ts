@@ -1,8 +1,8 @@
 /** Two public hosts, and two that are 60 ms away behind NAT. h1 is the only server. */
 import { afterAll, expect, onTestFailed } from 'vitest';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { onlyLongTest } from '../../kit/long-run.ts';
 import { meshHosts, meshRig } from '../../kit/mesh-hosts.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const rig = meshRig();
 afterAll(() => rig.run(['down']));
@@ -15,7 +15,7 @@ onlyLongTest(
     onTestFailed(async () => void process.stderr.write(await net.logs()));
     const untilPath = async (relay?: string): Promise<void> => {
       const began = Date.now();
-      await eventually(`the path goes through ${relay ?? 'no relay'}`, 90_000, async () => {
+      await eventually(`the path goes through ${relay ?? 'no relay'}`, async () => {
         expect([await net.nextHop('h3', 'h4'), await net.nextHop('h4', 'h3')]).toEqual([
           relay ?? 'h4',
           relay ?? 'h3',

@@ -1,9 +1,10 @@
 /** `skep host rm --no-uninstall` with real agents, etcd and Docker. Row 102 has the part with ssh. */
 import { expect, onTestFinished } from 'vitest';
 import type { Servers } from '../../../src/api/auth/server-shapes.ts';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
 import { onlyLongTest } from '../../kit/long-run.ts';
 import { tlsCluster } from '../../kit/tls-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 onlyLongTest(
   'a server that still runs is removed, and then a dead one',
@@ -32,7 +33,7 @@ onlyLongTest(
     };
     await join('b', '127.0.0.2', 'server');
     await join('c', '127.0.0.3', 'server');
-    await eventually('three servers vote', 120_000, async () => expect(await servers()).toBe('a,b,c'));
+    await eventually('three servers vote', async () => expect(await servers()).toBe('a,b,c'));
     const refused = await cluster.skep(['host', 'rm', 'a', '--no-uninstall', '--plan'], {}, 'b');
     expect([refused.code, refused.stdout]).toEqual([4, expect.stringContaining('REFUSED: with 2 servers')]);
 
@@ -42,17 +43,17 @@ onlyLongTest(
     await must(`run db ${testImage} -m 16 -v data:/data -- sh -c`, program);
     await must('cell uncordon b');
     await join('d', '127.0.0.4', 'cell');
-    await eventually('d is there', 120_000, async () => expect(await must('status')).toContain('4 present'));
+    await eventually('d is there', async () => expect(await must('status')).toContain('4 present'));
     await must('cell cordon c');
 
     await must('host rm a --no-uninstall --yes');
     expect([await servers(), await must('cells -o name')]).toEqual(['b,c,d', 'b\nc\nd\n']);
-    await eventually('db has its data', 60_000, async () =>
+    await eventually('db has its data', async () =>
       expect(await must('exec db -- cat /data/starts')).toBe('start\nstart\n'),
     );
 
     await cluster.kill(cluster.agent('c'));
-    await eventually('c is lost', 120_000, async () => expect(await must('cells')).toMatch(/^c .*lost/m));
+    await eventually('c is lost', async () => expect(await must('cells')).toMatch(/^c .*lost/m));
     await must('host rm c --no-uninstall --yes');
     expect([await servers(), await must('cells -o name')]).toEqual(['b,d', 'b\nd\n']);
   },

@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { tlsCluster } from '../../kit/tls-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 test('it ends by itself after SIGTERM', async () => {
   const cluster = await tlsCluster();
@@ -21,23 +21,23 @@ test('it ends by itself after SIGTERM', async () => {
     '--token-file',
     token,
   ]);
-  await eventually('both servers vote', 90_000, async () => {
+  await eventually('both servers vote', async () => {
     expect(cluster.log(dead)).toContain('server.ready');
     expect((await cluster.skep(['server', 'ls'])).stdout).toMatch(/^b +(leader|voter) +answers/m);
   });
   await cluster.kill(dead);
   // Behind a tunnel, a dead host does not even refuse a connection.
-  await eventually('its port is free', 10_000, async () => {
+  await eventually('its port is free', async () => {
     await once(silent.listen(cluster.ports.etcdClient, dead.address), 'listening');
   });
-  await eventually('the last server asks the dead one', 60_000, async () => {
+  await eventually('the last server asks the dead one', async () => {
     await cluster.skep(['server', 'ls']);
     expect(held).not.toEqual([]);
   });
 
   const last = cluster.agent('a');
   last.process?.kill('SIGTERM');
-  await eventually('the agent has ended', 55_000, async () => expect(last.process?.exitCode).toBe(0));
+  await eventually('the agent has ended', async () => expect(last.process?.exitCode).toBe(0));
   // All parts had ended, and only that connection held the process.
   expect(cluster.log(last)).toMatch(/agent\.stopped[\s\S]*TCPSocketWrap.*agent\.exit_forced/);
-}, 240_000);
+});

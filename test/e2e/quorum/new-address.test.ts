@@ -1,7 +1,7 @@
 /** The way from the demo to a cluster: the only server gets another address, and then a second one joins. */
 import { expect, onTestFinished, test } from 'vitest';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { tlsCluster } from '../../kit/tls-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 test('a server joins a founder that has changed its address', async () => {
   const cluster = await tlsCluster('127.0.0.1');
@@ -10,7 +10,7 @@ test('a server joins a founder that has changed its address', async () => {
   await cluster.stop(cluster.agent('a'));
   cluster.start('a', '127.0.0.3');
   cluster.start('b', '127.0.0.2', ['--join', `127.0.0.3:${cluster.ports.api}`, '--token-file', token]);
-  await eventually('two servers vote', 90_000, async () => {
+  await eventually('two servers vote', async () => {
     const { stdout } = await cluster.skep(['server', 'ls']);
     expect(stdout.match(/^[ab] +(leader|voter) +answers/gm), stdout).toHaveLength(2);
   });

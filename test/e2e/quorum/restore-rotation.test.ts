@@ -2,9 +2,9 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { onlyLongTest } from '../../kit/long-run.ts';
 import { tlsCluster } from '../../kit/tls-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 onlyLongTest(
   'the rotation stays finished, and the other servers join again',
@@ -20,11 +20,11 @@ onlyLongTest(
       return stdout;
     };
     const untilThree = () =>
-      eventually('three servers vote', 120_000, async () => {
+      eventually('three servers vote', async () => {
         expect((await must('server', 'ls')).match(/^[abc] +(leader|voter) +answers/gm)).toHaveLength(3);
       });
     const untilRotation = (wanted: object) =>
-      eventually(JSON.stringify(wanted), 150_000, async () => {
+      eventually(JSON.stringify(wanted), async () => {
         expect(JSON.parse(await must('cert', 'rotate-ca', 'status', '-o', 'json'))).toMatchObject(wanted);
       });
     const to = ['--join', `127.0.0.1:${cluster.ports.api}`];

@@ -4,7 +4,8 @@
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { LocalAgent } from '../../../src/cli/run/local-cluster.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 let first: LocalAgent;
@@ -17,7 +18,7 @@ beforeAll(async () => {
   cluster = await e2eCluster({ cells: 4, servers: 1, settings: { server: 'auto' } });
   first = cluster.agents[0] as LocalAgent;
 });
-afterAll(() => cluster?.stop(), 60_000);
+afterAll(() => cluster?.stop());
 
 async function write(agent: LocalAgent): Promise<void> {
   const name = `kept-${written.length}`;
@@ -39,7 +40,7 @@ const started = async (without = '') =>
  * what was replaced meanwhile until it is told to stop it.
  */
 const startedOnce = (agent: LocalAgent): Promise<string[]> =>
-  eventually('the four that the store names run, and no other', 60_000, async () => {
+  eventually('the four that the store names run, and no other', async () => {
     const { rows } = await cluster.client(agent).call('listInstances', { query: { guid: 'web' } }, call());
     const named = rows.map(({ state, containerId }) => `${state} ${containerId}`).sort();
     const running = (await cluster.containers()).map(({ id }) => `RUNNING ${id}`).sort();
@@ -60,7 +61,7 @@ it('three hosts become servers by themselves, one after the other, and no contai
   const result = await cluster.skep(run);
   expect(result, result.stderr).toMatchObject({ code: 0 });
   const before = await startedOnce(first);
-  await eventually('three servers vote', 60_000, async () => expect(await voters(first)).toHaveLength(3));
+  await eventually('three servers vote', async () => expect(await voters(first)).toHaveLength(3));
   await write(first);
   expect(await started()).toEqual(before);
 });
@@ -74,7 +75,7 @@ it('a server that is lost is replaced by the fourth host, and comes back as a ce
   const etcd = cluster.etcdPid(lost);
   await cluster.kill(lost, 'SIGKILL');
   if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
-  await eventually('the fourth host replaces it', 60_000, async () => {
+  await eventually('the fourth host replaces it', async () => {
     const now = await voters(first);
     expect(now).toHaveLength(3);
     expect(now).not.toContain(lost.name);
@@ -84,7 +85,7 @@ it('a server that is lost is replaced by the fourth host, and comes back as a ce
   const told = rows.filter(({ type }) => type.startsWith('server.')).map(({ message }) => message);
   expect(told.join('\n')).toMatch(/silent for 4 s; cell-\d replaces it/);
   cluster.start(lost);
-  await eventually('the lost host is back as a cell', 60_000, async () => {
+  await eventually('the lost host is back as a cell', async () => {
     const { standby } = await cluster.client(first).call('listServers', {}, call());
     expect(standby).toEqual([{ host: lost.name, canServe: true }]);
     expect(cluster.etcdPid(lost)).toBeUndefined();
@@ -105,7 +106,7 @@ it('the leader is removed by hand: what breaks the quorum is refused, and it is 
   const removed = await cluster.skep(['server', 'remove', gone, '--yes', '--force'], { agent: other });
   expect(removed, removed.stderr).toMatchObject({ code: 0 });
   await write(other);
-  await eventually('it is a cell only', 60_000, async () => {
+  await eventually('it is a cell only', async () => {
     const { standby } = await cluster.client(other).call('listServers', {}, call());
     expect(standby).toContainEqual(expect.objectContaining({ host: gone, canServe: true }));
     expect(cluster.etcdPid(cluster.agentNamed(gone))).toBeUndefined();

@@ -6,9 +6,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { type CliResult, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type CliResult, testImage } from '../../kit/e2e-cluster.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { knock, type TlsAgent, type TlsCluster, tlsCluster } from '../../kit/tls-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: TlsCluster;
 let containers: string;
@@ -26,7 +27,7 @@ interface Servers {
 
 /** By whichever of the servers answers: the others may be dead just now. */
 async function asked(args: readonly string[]): Promise<CliResult> {
-  return await eventually(`${args.join(' ')} is answered`, 60_000, async () => {
+  return await eventually(`${args.join(' ')} is answered`, async () => {
     const said: string[] = [];
     for (const name of serverNames.filter((one) => one !== away)) {
       const result = await cluster.skep(args, {}, name);
@@ -39,7 +40,7 @@ async function asked(args: readonly string[]): Promise<CliResult> {
 
 /** What may be asked once only: an answer that was lost is no reason to ask again. */
 async function done(args: readonly string[], isDone: () => Promise<boolean>): Promise<void> {
-  await eventually(`${args.join(' ')} is done`, 90_000, async () => {
+  await eventually(`${args.join(' ')} is done`, async () => {
     for (const by of serverNames.filter((one) => one !== away)) {
       if (await isDone()) return;
       const { code, stderr } = await cluster.skep(args, {}, by);
@@ -53,7 +54,7 @@ const servers = async (): Promise<Servers> =>
   JSON.parse((await asked(['server', 'ls', '-o', 'json'])).stdout) as Servers;
 
 async function leader(): Promise<TlsAgent> {
-  return await eventually('one of the servers leads', 60_000, async () => {
+  return await eventually('one of the servers leads', async () => {
     const found = (await servers()).rows.find(({ isLeader }) => isLeader);
     if (found === undefined) throw new Error('none leads');
     return cluster.agent(found.server);
@@ -61,14 +62,14 @@ async function leader(): Promise<TlsAgent> {
 }
 
 async function untilThree(): Promise<void> {
-  await eventually('three servers vote', 120_000, async () => {
+  await eventually('three servers vote', async () => {
     const { stdout } = await asked(['server', 'ls']);
     if (stdout.match(/^[abc] +(leader|voter) +answers/gm)?.length !== 3) throw new Error(stdout);
   });
 }
 
 async function untilPresent(cells: number): Promise<void> {
-  await eventually(`${cells} cells are there`, 90_000, async () => {
+  await eventually(`${cells} cells are there`, async () => {
     const { stdout } = await asked(['status']);
     if (!stdout.includes(`${cells} present`)) throw new Error(stdout);
   });
@@ -83,7 +84,7 @@ const rotation = async (): Promise<Rotation> =>
   JSON.parse((await asked(['cert', 'rotate-ca', 'status', '-o', 'json'])).stdout) as Rotation;
 
 async function untilRotation(wanted: Partial<Rotation>): Promise<void> {
-  await eventually(`the change of the CAs is at ${JSON.stringify(wanted)}`, 150_000, async () => {
+  await eventually(`the change of the CAs is at ${JSON.stringify(wanted)}`, async () => {
     expect(await rotation()).toMatchObject(wanted);
   });
 }
@@ -114,14 +115,14 @@ beforeAll(async () => {
   expect(made, made.stderr).toMatchObject({ code: 0 });
   containers = await cluster.containers('web');
   expect(containers.trim().split('\n')).toHaveLength(3);
-}, 240_000);
-afterAll(() => cluster?.close(), 120_000);
+});
+afterAll(() => cluster?.close());
 
 /** Kills a server, its etcd too, and starts it again once another one leads. */
 async function lose(gone: TlsAgent): Promise<void> {
   away = gone.name;
   await cluster.kill(gone);
-  await eventually('another one leads', 60_000, async () => {
+  await eventually('another one leads', async () => {
     if ((await leader()).name === gone.name) throw new Error('it still does');
   });
   cluster.start(gone.name, gone.address);
@@ -146,7 +147,7 @@ longTest(
     await loseInTheMidst('spread', () =>
       done(['cert', 'rotate-ca', 'start'], async () => (await rotation()).phase !== 'steady'),
     );
-    await eventually('the new ones sign', 150_000, async () => {
+    await eventually('the new ones sign', async () => {
       expect((await rotation()).phase).toBe('reissue');
     });
     await lose(await leader());
@@ -158,7 +159,7 @@ longTest(
     await untilRotation({ phase: 'steady', next: 'nothing' });
     await untilThree();
     for (const agent of cluster.agents) {
-      await eventually(`${agent.name} knows the new CA, and no other`, 60_000, async () => {
+      await eventually(`${agent.name} knows the new CA, and no other`, async () => {
         const { cluster: held, store } = cluster.host(agent);
         expect(authoritiesOf(held.ca)).toBe(1);
         expect(held.ca).not.toBe(old);
@@ -186,7 +187,7 @@ test('a server that is removed while it is dead comes back as a cell: the store 
   await done(['server', 'remove', gone.name, '--yes', '--force'], async () =>
     (await servers()).rows.every(({ server }) => server !== gone.name),
   );
-  await eventually('the etcd of the others refuses it', 60_000, async () => {
+  await eventually('the etcd of the others refuses it', async () => {
     for (const { folder, address } of others) {
       const own = readFileSync(join(folder, 'data/pki/store.pem'), 'utf8');
       const theirs = await knock(cluster.ports.etcdClient, { cert: held, key: held }, { host: address });
@@ -200,7 +201,7 @@ test('a server that is removed while it is dead comes back as a cell: the store 
     new RegExp(`auth\\.certificate +${gone.name}: .*revoked for use as a server`),
   );
   cluster.start(gone.name, gone.address);
-  await eventually('it has the certificate of a cell', 120_000, async () => {
+  await eventually('it has the certificate of a cell', async () => {
     expect(cluster.roles(gone)).toBe('cell');
     expect(cluster.host(gone).store).toBeUndefined();
   });
@@ -210,4 +211,4 @@ test('a server that is removed while it is dead comes back as a cell: the store 
     others.map(({ name }) => name).sort(),
   );
   expect(await cluster.containers('web')).toBe(containers);
-}, 300_000);
+});

@@ -11,8 +11,9 @@ import type { LocalAgent } from '../../../src/cli/run/local-cluster.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import { presenceKey } from '../../../src/store/core/keys.ts';
 import { etcdBbs } from '../../../src/store/etcd/etcd-bbs.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
 import { startEtcd, type TestEtcd } from '../../kit/store/etcd.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const call = () => ({ signal: AbortSignal.timeout(20_000), deadlineMs: 15_000 });
 const program = ['--', 'sh', '-c', 'trap "exit 0" TERM; sleep 100000 & wait'];
@@ -25,17 +26,6 @@ async function run(cluster: E2eCluster, agent: LocalAgent, name: string, instanc
 
 const statusFrom = (cluster: E2eCluster, agent: LocalAgent) =>
   cluster.client(agent).call('status', {}, call());
-
-async function untilAllPresent(cluster: E2eCluster, agent: LocalAgent): Promise<void> {
-  await eventually('all cells are present', 60_000, async () => {
-    const { cells, leader, stale } = await statusFrom(cluster, agent);
-    expect({ present: cells.present, stale, led: leader !== undefined }).toEqual({
-      present: 2,
-      stale: '',
-      led: true,
-    });
-  });
-}
 
 /** Whether a process runs. One that has ended and that nobody has asked for does not. */
 function isRunning(pid: number | undefined): boolean {
@@ -53,8 +43,8 @@ describe('one server and a host that is a cell only', () => {
   beforeAll(async () => {
     cluster = await e2eCluster({ cells: 2, servers: 1 });
     [server, cell] = cluster.agents as [LocalAgent, LocalAgent];
-  }, 120_000);
-  afterAll(() => cluster?.stop(), 60_000);
+  });
+  afterAll(() => cluster?.stop());
 
   const containersOf = async (name: string) =>
     (await cluster.containers())
@@ -75,7 +65,7 @@ describe('one server and a host that is a cell only', () => {
     const endpoints = [`http://${server.address}:${cluster.ports.etcdClient}`];
     const bbs = etcdBbs({ endpoints, clock: systemClock, log: silentLog, rng: seededRng(1) });
     try {
-      await eventually('the lease of the cell has ended', 30_000, async () => {
+      await eventually('the lease of the cell has ended', async () => {
         const { records } = await bbs.read([presenceKey(cell.name as CellId)], { signal: call().signal });
         expect(records).toEqual([undefined]);
       });
@@ -91,7 +81,7 @@ describe('one server and a host that is a cell only', () => {
     expect(isRunning(etcd)).toBe(true);
     await untilLeaseHasEnded();
     cluster.start(server);
-    await untilAllPresent(cluster, server);
+    await cluster.settled();
     expect(cluster.etcdPid(server)).toBe(etcd);
     await run(cluster, server, 'after', 1);
     expect(await containersOf('web')).toEqual(before);
@@ -110,7 +100,7 @@ describe('one server and a host that is a cell only', () => {
     const without = await cluster.skep(['ps']);
     expect(without.code).toBe(7);
     cluster.start(server);
-    await untilAllPresent(cluster, server);
+    await cluster.settled();
     expect(await containersOf('web')).toEqual(before);
     expect((await cluster.skep(['scale', 'web', '6'])).code).toBe(0);
     expect((await cluster.skep(['rm', 'web', '--yes'])).code).toBe(0);
@@ -124,7 +114,7 @@ describe('one server and a host that is a cell only', () => {
     await cluster.kill(cell, 'SIGTERM');
     expect(agent?.exitCode, cluster.logTail(cell)).toBe(0);
     cluster.start(cell);
-    await untilAllPresent(cluster, server);
+    await cluster.settled();
     expect(await containersOf('kept')).toEqual(before);
   });
 });
@@ -136,11 +126,11 @@ describe('two servers on an etcd of the operator’s own', () => {
     etcd = await startEtcd();
     const etcdEndpoints = etcd.endpoints.map((endpoint) => `http://${endpoint}`);
     cluster = await e2eCluster({ cells: 2, servers: 2, settings: { etcdEndpoints } });
-  }, 120_000);
+  });
   afterAll(async () => {
     await cluster?.stop();
     await etcd?.stop();
-  }, 60_000);
+  });
 
   const leaderOf = async (agent: LocalAgent): Promise<string> =>
     (await statusFrom(cluster, agent)).leader?.server ?? '';
@@ -152,10 +142,10 @@ describe('two servers on an etcd of the operator’s own', () => {
     const leader = cluster.agentNamed(await leaderOf(first));
     const other = leader === first ? second : first;
     await cluster.kill(leader, 'SIGKILL');
-    await eventually('the other leads', 30_000, async () => expect(await leaderOf(other)).toBe(other.name));
+    await eventually('the other leads', async () => expect(await leaderOf(other)).toBe(other.name));
     await run(cluster, other, 'more', 1);
     cluster.start(leader);
-    await untilAllPresent(cluster, leader);
+    await cluster.settled();
     expect(await leaderOf(leader)).toBe(other.name);
   });
 
@@ -166,8 +156,8 @@ describe('two servers on an etcd of the operator’s own', () => {
     const { process } = leader;
     await cluster.kill(leader, 'SIGTERM');
     expect(process?.exitCode, cluster.logTail(leader)).toBe(0);
-    await eventually('the other leads', 30_000, async () => expect(await leaderOf(other)).toBe(other.name));
+    await eventually('the other leads', async () => expect(await leaderOf(other)).toBe(other.name));
     cluster.start(leader);
-    await untilAllPresent(cluster, leader);
+    await cluster.settled();
   });
 });

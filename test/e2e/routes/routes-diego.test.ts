@@ -3,13 +3,14 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import { serviceSettingsSchema } from '../../../src/model/service.ts';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
 import { isLongRun } from '../../kit/long-run.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import type { Visits } from '../../kit/routes/clients.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const reason = isLongRun ? await whyNoHosts() : undefined;
 let net: NetworkHosts;
@@ -91,9 +92,7 @@ describe.skipIf(because(reason)).each(isLongRun ? ['two hosts'] : [])('on %s', (
 
   test('[diego 327] a cookie keeps a visitor with one instance, and without it all answer', async () => {
     await skep('route add sticky.test web --port 80 --https off --sticky');
-    await eventually('all answer', 60_000, async () =>
-      expect(await visit('sticky.test', 30)).toHaveLength(3),
-    );
+    await eventually('all answer', async () => expect(await visit('sticky.test', 30)).toHaveLength(3));
     const jar = (await net.rig.must('client', 'mktemp')).trim();
     expect(await visit('sticky.test', 30, `-b ${jar} -c ${jar}`)).toHaveLength(1);
     await net.rig.must('client', `rm ${jar}`);
@@ -107,7 +106,7 @@ describe.skipIf(because(reason)).each(isLongRun ? ['two hosts'] : [])('on %s', (
 
   test('[diego 115] a request that is open when the LRP is scaled to 0 gets its answer', async () => {
     const slow = visit('web.test/slow');
-    await eventually('it has arrived', 60_000, () => skep('exec web/0 -- test -e /busy'));
+    await eventually('it has arrived', () => skep('exec web/0 -- test -e /busy'));
     await skep('scale web 0 --yes');
     expect(await slow).toEqual(['80/0']);
   });
@@ -160,7 +159,7 @@ describe.skipIf(because(reason)).each(isLongRun ? ['two hosts'] : [])('on %s', (
       await skep(`task run closed --like limited-0 --callback ${url}closed -- true`);
       await skep(`task run friend ${testImage} --callback http://web/ -- true`);
       await skep(`task run stranger ${testImage} --app bank --callback ${web} -- true`);
-      await eventually('two are delivered, and two are refused', 120_000, async () => {
+      await eventually('two are delivered, and two are refused', async () => {
         const { rows } = await net
           .api()
           .call('listTasks', { query: {} }, { signal: AbortSignal.timeout(20_000) });

@@ -1,12 +1,12 @@
 /** Routes on three hosts, as visitors from outside meet them. test/contract/routes/proxy.test.ts has each feature. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import type { Visits } from '../../kit/routes/clients.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const reason = await whyNoHosts();
 const hostTest = test.skipIf(because(reason));
@@ -31,7 +31,7 @@ async function run(guid: string, more: Partial<DesiredLrpInput>): Promise<void> 
 }
 
 const answers = (host: string) =>
-  eventually(`${host} answers`, 60_000, () =>
+  eventually(`${host} answers`, () =>
     net.rig.must('client', `curl -fsS --noproxy '*' -H 'Host: ${host}' ${net.rig.addressOf('h1')}`),
   );
 
@@ -65,7 +65,7 @@ hostTest('status and doctor name the program that has port 80', async () => {
     until busybox httpd -p 80; do sleep 0.1; done; kill -CONT $(cat /run/agent.pid)`,
   );
   for (const command of ['status', 'doctor']) {
-    await eventually(`${command} tells`, 60_000, async () => {
+    await eventually(`${command} tells`, async () => {
       const { stdout } = await net.skep([command]);
       expect(stdout.replace(/\s+/g, ' ')).toContain('port 80 here, because it belongs to busybox');
     });

@@ -28,12 +28,13 @@ import { secretsIn } from '../../../src/daemon/backup-secrets.ts';
 import type { SecretsKeyFile } from '../../../src/daemon/pki-files.ts';
 import { inspectBackup, readBackup } from '../../../src/store/backup-file.ts';
 import { docker } from '../../kit/cells/docker.ts';
-import { ensureTestImage, eventually, run, testImage } from '../../kit/e2e-cluster.ts';
+import { ensureTestImage, run, testImage } from '../../kit/e2e-cluster.ts';
 import { control, marker, Planter } from '../../kit/secrets/plant-passwords.ts';
 import { formsOf, withoutRoom } from '../../kit/secrets/search-bytes.ts';
 import { hiddenFields } from '../../kit/secrets/text-fields.ts';
 import { ViewerAnswers, viewerTargets } from '../../kit/secrets/viewer-answers.ts';
 import { type TlsCluster, tlsCluster } from '../../kit/tls-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const draw = (): string => `x${randomBytes(16).toString('base64url')}`;
 const [secret, password, passphrase, sinkPassword] = [draw(), draw(), draw(), draw()] as const;
@@ -91,7 +92,7 @@ async function ask(name: RouteName, input: object = {}): Promise<string> {
 }
 
 const until = (name: RouteName, wanted: string, input?: object) =>
-  eventually(`${name} says ${wanted}`, waitMs, async () => expect(await ask(name, input)).toContain(wanted));
+  eventually(`${name} says ${wanted}`, async () => expect(await ask(name, input)).toContain(wanted));
 
 async function skep(line: string, codes = [0]): Promise<string> {
   const { code, stdout, stderr } = await cluster.skep(line.split(' '));
@@ -115,7 +116,7 @@ async function expectOpens(name: string): Promise<void> {
 /** For the test, a server decrypts the URL again. */
 async function expectSinkWorks(name: string): Promise<void> {
   await skep(`task run ${name} ${testImage} -m 16 -- echo line-of-${name}`);
-  await eventually('the sink has the line', waitMs, async () =>
+  await eventually('the sink has the line', async () =>
     expect(placesOf(`line-of-${name}`)).toContain('sink'),
   );
   await skep('sink test kept');
@@ -140,7 +141,7 @@ beforeAll(async () => {
   await ask('addSink', { body: { name: 'kept', url } });
   writeFileSync(at('phrase'), `${passphrase}\r\n`);
   await expectOpens('db');
-}, 300_000);
+});
 afterEach(({ task }) => {
   if (task.result?.state === 'fail') cluster?.tell();
 });
@@ -161,7 +162,7 @@ test('new authorities give every value a new key, and it still opens', async () 
   await until('getRotation', '"next":"finish"');
   await until('finishRotation', 'revision', { body: { force: false } });
   await until('getRotation', 'steady');
-  await eventually('the values have the new key', waitMs, async () =>
+  await eventually('the values have the new key', async () =>
     expect(cluster.log(cluster.agent('a'))).toContain('vault.encrypted_again'),
   );
   await expectOpens('rotated');
@@ -198,9 +199,7 @@ test('a viewer reads the stored lines of what was removed, and can find no secre
   const flags = `run gone ${testImage} -m 16 --stop-grace 1s --secret db --`.split(' ');
   expect(await cluster.skep([...flags, ...command])).toMatchObject({ code: 0 });
   await skep('rm gone --yes');
-  await eventually('its container is gone', waitMs, async () =>
-    expect(await cluster.containers('gone')).toBe(''),
-  );
+  await eventually('its container is gone', async () => expect(await cluster.containers('gone')).toBe(''));
   const servers = [`127.0.0.1:${cluster.ports.api}`];
   const viewer = createClient({ servers, tls: await viewerTls('val'), dial: wsDial, clock: systemClock });
   const found = async (query: LogSearch): Promise<string> =>
@@ -253,7 +252,7 @@ test('a viewer gets no password, whatever fails', async () => {
   const routesWith = (text: string) =>
     [...viewer.seen].flatMap(([name, all]) => (all.includes(text) ? name : []));
   const streams = viewerTargets().flatMap(({ name, isSocket }) => (isSocket ? name : []));
-  await eventually('each stream has sent', waitMs, async () =>
+  await eventually('each stream has sent', async () =>
     expect(routesWith(control)).toEqual(
       expect.arrayContaining([...streams, 'why', 'listEvents', 'debugState']),
     ),
@@ -281,10 +280,10 @@ test('a viewer gets no password, whatever fails', async () => {
 test('a server that joins gets the key, and deletes it when it is removed', async () => {
   const token = await cluster.token('server', 'token');
   cluster.start('b', '127.0.0.2', ['--join', `127.0.0.1:${cluster.ports.api}`, '--token-file', token]);
-  await eventually('b has the key', waitMs, async () => expect(existsSync(at(keyFile('b/data')))).toBe(true));
+  await eventually('b has the key', async () => expect(existsSync(at(keyFile('b/data')))).toBe(true));
   await until('doctor', 'every server has the key');
   await until('removeServer', 'revision', { params: { server: 'b' }, body: { force: true } });
-  await eventually('b is only a cell', waitMs, async () =>
+  await eventually('b is only a cell', async () =>
     expect(cluster.log(cluster.agent('b'))).toContain('server.stood_down'),
   );
   expect(existsSync(at(keyFile('b/data')))).toBe(false);

@@ -6,13 +6,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { packDirectory } from '../../../src/base/directory-archive.ts';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 beforeAll(async () => {
   cluster = await e2eCluster({ cells: 1, servers: 1 });
-}, 180_000);
-afterAll(() => cluster?.stop(), 120_000);
+});
+afterAll(() => cluster?.stop());
 
 async function skep(words: string, { input = '', script = '' } = {}): Promise<string> {
   const args = [...words.split(' '), ...(script === '' ? [] : ['--', '/bin/sh', '-c', script])];
@@ -43,17 +44,18 @@ test('a container reads them from memory, follows new versions, and leaves nothi
   const agent = cluster.agentNamed('cell-1');
   await cluster.kill(agent, 'SIGKILL');
   cluster.start(agent);
-  await eventually('the agent is back', 120_000, () => skep('file set app.conf', { input: 'level 2\n' }));
-  await eventually('the program got the signal', 120_000, async () => {
+  await cluster.settled();
+  await skep('file set app.conf', { input: 'level 2\n' });
+  await eventually('the program got the signal', async () => {
     expect(await skep('logs web/0')).toMatch(/uses \[secret shop_db-password\]\n.*level 2\n$/);
   });
 
   await skep('secret set -d shop_db-password', { input: 'second-password' });
-  await eventually('a new instance has the new value', 120_000, async () => {
+  await eventually('a new instance has the new value', async () => {
     expect(await skep('exec web/0', { script })).toBe('70 400\nsecond-passwordlevel 2\n');
   });
   await skep('rm -y web');
-  await eventually('the values are gone', 120_000, async () => expect(existsSync(source)).toBe(false));
+  await eventually('the values are gone', async () => expect(existsSync(source)).toBe(false));
 }, 600_000);
 
 test("references are filled in and never shown, a folder arrives, and the image's check runs", async () => {
@@ -98,7 +100,7 @@ test("references are filled in and never shown, a folder arrives, and the image'
   };
   await cluster.client().call('desireLrp', { body }, limits);
   const shows = (words: string, text: string) =>
-    eventually(`skep ${words}`, 120_000, async () => {
+    eventually(`skep ${words}`, async () => {
       const { stdout } = await cluster.skep(words.split(' '));
       expect(stdout).toContain(text);
       return stdout;
@@ -115,6 +117,7 @@ test("references are filled in and never shown, a folder arrives, and the image'
   await cluster.kill(agent, 'SIGKILL');
   execFileSync('docker', ['exec', container ?? '', '/bin/sh', '-c', 'echo other > /expected']);
   cluster.start(agent);
+  await cluster.settled();
   expect(await shows('ps cache -o json', 'refused [secret pw]')).not.toContain('open-sesame');
   await skep('exec cache/0', { script: 'touch /sick' });
   expect(await shows('ps cache -o json', "test (hidden)' exited with status 1")).not.toContain('open-sesame');

@@ -5,9 +5,10 @@
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
 import { freePorts } from '../../kit/ports.ts';
 import { knock, type TlsCluster, tlsCluster } from '../../kit/tls-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: TlsCluster;
 const names = ['a', 'b', 'c'];
@@ -17,8 +18,8 @@ afterEach(({ task }) => {
 });
 beforeAll(async () => {
   cluster = await tlsCluster('::1');
-}, 120_000);
-afterAll(() => cluster?.close(), 120_000);
+});
+afterAll(() => cluster?.close());
 
 const done = async (...args: string[]): Promise<string> => {
   const result = await cluster.skep(args);
@@ -33,12 +34,12 @@ test('hosts join with tokens', async () => {
     const to = ['--join', `[::1]:${cluster.ports.api}`, '--token-file', token];
     cluster.start(name, '::1', to, { api, etcdClient, etcdPeer });
   }
-  await eventually('three servers vote', 120_000, async () => {
+  await eventually('three servers vote', async () => {
     const stdout = await done('server', 'ls');
     if (stdout.match(/^[abc] +(leader|voter) +answers/gm)?.length !== 3) throw new Error(stdout);
   });
   expect(await knock(cluster.ports.api, {})).toBe('ECONNREFUSED');
-}, 180_000);
+});
 
 test('what runs there is reached, read and entered', async () => {
   const program = ['--', 'sh', '-c', 'echo alive; exec httpd -f -p 80 -h /etc'];
@@ -65,7 +66,7 @@ test('what runs there is reached, read and entered', async () => {
   }
   expect((await done('logs', 'web')).match(/alive/g)).toHaveLength(3);
   expect(await done('exec', 'web/2', '--', 'echo', 'inside')).toContain('inside');
-}, 180_000);
+});
 
 test('a person with a context goes on when a server is lost', async () => {
   const file = join(cluster.folder, 'olga.json');
@@ -74,15 +75,15 @@ test('a person with a context goes on when a server is lost', async () => {
   const leader = /^([abc]) +leader/m.exec(await done('server', 'ls'))?.[1] ?? 'a';
   await cluster.kill(cluster.agent(leader));
   const left = names.filter((name) => name !== leader);
-  await eventually('another server takes the change', 90_000, async () => {
+  await eventually('another server takes the change', async () => {
     const asOlga = ['--context', 'olga', 'scale', 'web', '4', '--detach'];
     const { code, stderr } = await cluster.skep(asOlga, { SKEP_SERVER: '' });
     if (code !== 0) throw new Error(stderr);
   });
-  await eventually('all run on the others', 120_000, async () => {
+  await eventually('all run on the others', async () => {
     const { stdout, stderr } = await cluster.skep(['ps', 'web', '-o', 'json'], {}, left[0]);
     const rows = (stdout === '' ? [] : JSON.parse(stdout)) as readonly ActualLrp[];
     const well = rows.filter(({ state, cellId = '' }) => state === 'RUNNING' && left.includes(cellId));
     if (well.length !== 4) throw new Error(stdout + stderr);
   });
-}, 240_000);
+});

@@ -10,7 +10,6 @@ import type { Examination } from '../../../src/cli/run/examine.ts';
 import { askCellDoctors } from '../../../src/client/cell-doctors.ts';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import type { LoadReport } from '../../kit/services/connection-load.ts';
 import { dbAt } from '../../kit/services/name-questions.ts';
@@ -18,6 +17,7 @@ import { type NetworkHosts, networkHosts } from '../../kit/services/network-host
 import type { Running, Spot } from '../../kit/services/spots.ts';
 import { idler, webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const reason = await whyNoHosts();
 const hostTest = test.skipIf(because(reason));
@@ -65,7 +65,7 @@ async function instances(guid: string) {
 }
 
 async function runs(guid: string, count: number): Promise<void> {
-  await eventually(`${count} instances of ${guid} are ready`, 60_000, async () => {
+  await eventually(`${count} instances of ${guid} are ready`, async () => {
     const rows = await instances(guid);
     const ready = rows.filter(({ state, routable }) => state === 'RUNNING' && routable);
     if (ready.length !== count || rows.length !== count) {
@@ -160,7 +160,7 @@ hostTest('UDP finds its way too', async () => {
   const { host } = await database();
   const server = await net.start({ host, in: 'db' }, 'udp-talk', 'serve', '5353', 'I am db');
   for (const name of hosts) {
-    await eventually(`${name} gets an answer`, 60_000, async () => {
+    await eventually(`${name} gets an answer`, async () => {
       const asked = await net.start({ host: name, in: 'visitor' }, 'udp-talk', 'ask', 'db', '5353');
       expect(await asked.stop()).toBe('I am db');
     });
@@ -191,14 +191,14 @@ async function closedTargets(): Promise<{ db: Database; fromOutside: string[]; f
 
 hostTest('an operator sees who is connected, and what is in the way', async () => {
   await net.at({ host: 'h1', in: 'visitor' }, '(sleep 30 | nc db 5432) >/dev/null 2>&1 &');
-  await eventually('the connection is counted', 20_000, async () => {
+  await eventually('the connection is counted', async () => {
     expect(await net.insist(['services', 'shop'])).toMatch(
       /\ndb +shop +198\.19\.\S+ +1\/1 +1 +5432, 5433, 5353\/udp/,
     );
   });
   expect(await net.skep(['why', 'db:5432', '--from', 'shop'])).toMatchObject({ code: 0 });
   expect(await net.skep(['why', 'db:5432', '--from', 'bank'])).toMatchObject({ code: 1 });
-  await eventually('the port without a listener is named', 30_000, async () => {
+  await eventually('the port without a listener is named', async () => {
     const { stdout } = await net.skep(['why', 'db:5433', '--from', 'shop']);
     expect(stdout).toMatch(/does not listen on port 5433.*it listens: 5432\n/s);
   });
@@ -211,7 +211,7 @@ hostTest('an operator sees who is connected, and what is in the way', async () =
   }
   expect((await net.skep(['doctor'])).stdout).toMatch(/server h1\b.*network\.rules.*cell h2/s);
   await net.rig.must('h2', '(sleep 30 | timeout 30 busybox nc -l -p 9999) >/dev/null 2>&1 &');
-  await eventually('the program listens', 60_000, () => net.rig.must('h2', 'ss -Hltn | grep :9999'));
+  await eventually('the program listens', () => net.rig.must('h2', 'ss -Hltn | grep :9999'));
   const body = {
     guid: 'late',
     ...webServer(80),
@@ -256,7 +256,7 @@ hostTest('the doctor and `why URL` name a port at which no packet arrives', asyn
 hostTest('another application on the same host gets in after a restart of Docker, if it may', async () => {
   const { host, address } = await database();
   await net.rig.run(['restart-docker', host]);
-  await eventually('the friend is answered', 60_000, async () => {
+  await eventually('the friend is answered', async () => {
     expect(await answers({ host, in: 'friend' }, address)).toEqual(['0']);
   });
 });
@@ -312,7 +312,7 @@ hostTest('applications on a shared network reach each other there, and nothing e
   expect(notes).toEqual([expect.stringContaining('"app" points to blog_app, which is older')]);
   const gate = { host: 'h1', in: 'gate_in' };
   const full = 'blog_app._proxy_net.skep.internal';
-  await eventually('the names answer', 20_000, async () => {
+  await eventually('the names answer', async () => {
     const all = await answers(gate, 'blog_app:80', 'news.:80', '1.news:80', 'gate_host:8099');
     expect(all).toEqual([index, index, '1', '0']);
   });
@@ -367,19 +367,17 @@ hostTest('nor while somebody flushes the firewall', async () => {
   const rulesAreBack = async () => {
     for (const host of hosts) expect(await answers({ host, in: 'visitor' }, 'db:5432')).toEqual(['0']);
   };
-  await eventually('the rules are back', 20_000, rulesAreBack);
+  await eventually('the rules are back', rulesAreBack);
 
   // Until Docker restarts, the cell gets no new containers.
   await net.rig.run(['restart-docker', db.host]);
-  await eventually('they outlast the restart of Docker', 20_000, rulesAreBack).catch(
-    async (cause: unknown) => {
-      const log = await net.rig.must(
-        db.host,
-        "grep -A20 '^panic' /var/log/dockerd.log; tail /var/log/dockerd.log",
-      );
-      throw new Error(`the rules are not back. Docker logs:\n${log}`, { cause });
-    },
-  );
+  await eventually('they outlast the restart of Docker', rulesAreBack).catch(async (cause: unknown) => {
+    const log = await net.rig.must(
+      db.host,
+      "grep -A20 '^panic' /var/log/dockerd.log; tail /var/log/dockerd.log",
+    );
+    throw new Error(`the rules are not back. Docker logs:\n${log}`, { cause });
+  });
 });
 
 /** Constant load on the name and on the published port, from every host and from outside. */
@@ -410,7 +408,7 @@ hostTest('no request fails while instances come, move and go', async () => {
     await scale(3);
     const change = { env: [{ name: 'COLOUR', value: 'blue' }] };
     await net.api().call('startUpdate', { params, body: { change, steadyMs: 0, watchMs: 0 } }, limits);
-    await eventually('the update has ended', 90_000, async () => {
+    await eventually('the update has ended', async () => {
       const { rollout } = await net.api().call('getLrp', { params }, limits);
       if (rollout?.endedAt === undefined) throw new Error(JSON.stringify(rollout));
       expect(rollout.problem).toBeUndefined();
@@ -422,7 +420,7 @@ hostTest('no request fails while instances come, move and go', async () => {
 hostTest('a host that loses its power takes no new connection with it', async () => {
   const reports = await underLoad(async () => {
     await net.rig.run(['kill', 'h3']);
-    await eventually('all run elsewhere', 60_000, async () => {
+    await eventually('all run elsewhere', async () => {
       const rows = (await instances('web')).filter(({ cellId }) => cellId !== ('h3' as CellId));
       if (rows.filter(({ routable }) => routable).length < 3) throw new Error(`${rows.length} do`);
     });
@@ -433,7 +431,7 @@ hostTest('a host that loses its power takes no new connection with it', async ()
     expect(refused, told(report)).toEqual([]);
   }
   await net.rig.run(['start', 'h3']);
-  await eventually('h3 serves again', 60_000, async () => {
+  await eventually('h3 serves again', async () => {
     expect(await answers('client', `${net.rig.addressOf('h3')}:8080`)).toEqual([index]);
     expect(await answers({ host: 'h3', in: 'visitor' }, 'web:80')).toEqual([index]);
   });

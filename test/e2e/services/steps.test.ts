@@ -1,8 +1,9 @@
 /** Downloads, set-ups and uploads from the command line, on two hosts with names and network rules. */
 import { expect } from 'vitest';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
 import { onlyLongTest } from '../../kit/long-run.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const on = (host: string) => ['--constraint', `node.hostname == ${host}`];
 
@@ -14,7 +15,7 @@ printf '#!/bin/sh\\nprintf "Status: 302 Found\\\\r\\\\nLocation: http://$QUERY_S
 chmod +x cgi-bin/*; exec httpd -f -p 80`;
 
 const shows = (net: NetworkHosts, words: string, text: string) =>
-  eventually(`skep ${words} says ${text}`, 90_000, async () =>
+  eventually(`skep ${words} says ${text}`, async () =>
     expect((await net.skep(words.split(' '))).stdout).toContain(text),
   );
 

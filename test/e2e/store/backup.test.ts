@@ -7,14 +7,9 @@ import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import type { LocalAgent } from '../../../src/cli/run/local-cluster.ts';
-import {
-  type DockerContainer,
-  type E2eCluster,
-  e2eCluster,
-  eventually,
-  testImage,
-} from '../../kit/e2e-cluster.ts';
+import { type DockerContainer, type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
 import { longTest } from '../../kit/long-run.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 afterEach(() => cluster?.stop());
@@ -29,13 +24,13 @@ async function run(name: string, instances: number, agent?: LocalAgent): Promise
 }
 
 const untilRunning = (name: string, count: number, agent?: LocalAgent): Promise<void> =>
-  eventually(`${count} instances of ${name} run`, 60_000, async () => {
+  eventually(`${count} instances of ${name} run`, async () => {
     const view = await cluster.client(agent).call('getLrp', { params: { guid: name as never } }, limits());
     if (view.counts.running !== count) throw new Error(JSON.stringify(view.counts));
   });
 
 const untilBack = (agent: LocalAgent, cells: number): Promise<void> =>
-  eventually(`${agent.name} leads and ${cells} cells are back`, 60_000, async () => {
+  eventually(`${agent.name} leads and ${cells} cells are back`, async () => {
     const status = await cluster.client(agent).call('status', {}, limits());
     if (status.leader === undefined) throw new Error('nobody leads');
     if (status.cells.present < cells) throw new Error(`${status.cells.present} cells`);
@@ -84,7 +79,7 @@ test('a restore restarts no container, not even one that the backup does not kno
   cluster.start(first);
   await untilBack(first, 2);
   await untilRunning('web', 4);
-  await eventually('both late containers are told', 60_000, async () => {
+  await eventually('both late containers are told', async () => {
     const kept = await eventsOf(first, 'instance.kept');
     if (kept.length < 2) throw new Error(`told of ${kept.join(', ')}`);
     expect([...kept].sort()).toEqual(['late/0', 'late/1']);
@@ -153,7 +148,7 @@ longTest(
     cluster.start(joined);
     try {
       await untilBack(third, 2);
-      await eventually('it votes', 60_000, async () => {
+      await eventually('it votes', async () => {
         const { servers } = await cluster.client(third).call('status', {}, limits());
         const health = servers.map(({ server, health: is }) => `${server} ${is}`).sort();
         expect(health).toEqual([`${second.name} follower`, `${third.name} leader`]);

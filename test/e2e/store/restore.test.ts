@@ -7,7 +7,8 @@ import { connect, type TcpNetConnectOpts } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { LocalAgent } from '../../../src/cli/run/local-cluster.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 let first: LocalAgent;
@@ -19,8 +20,8 @@ let ports: TcpNetConnectOpts[];
 beforeAll(async () => {
   cluster = await e2eCluster({ cells: 3, servers: 3 });
   [first, second, away] = cluster.agents as [LocalAgent, LocalAgent, LocalAgent];
-}, 120_000);
-afterAll(() => cluster?.stop(), 60_000);
+});
+afterAll(() => cluster?.stop());
 
 const call = () => ({ signal: AbortSignal.timeout(20_000), deadlineMs: 15_000 });
 const serves = '/bin/busybox httpd -p 8080 -h /etc; trap "exit 0" TERM; sleep 100000 & wait';
@@ -79,7 +80,7 @@ it('a host that is still away is not heard of, and nothing is placed there', unh
   await skep('backup', 'restore', file, '--config', first.configPath, '--yes');
   cluster.start(first);
   cluster.start(second);
-  await eventually('two cells are back and the third is waited for', 60_000, async () => {
+  await eventually('two cells are back and the third is waited for', async () => {
     const { leader, cells } = await cluster.client().call('status', {}, call());
     expect([leader?.server, cells]).toEqual([first.name, { present: 2, engineDown: 0, lost: 1 }]);
   });
@@ -92,7 +93,7 @@ it('a host that is still away is not heard of, and nothing is placed there', unh
 });
 
 it('what the backup does not know is named, and ends with its LRP on every host', unhurried, async () => {
-  await eventually('the two that are heard of are named', 30_000, async () => {
+  await eventually('the two that are heard of are named', async () => {
     expect(await skep('status')).toMatch(/unknown containers still running: 2 \(late\/\d, late\/\d\)/);
   });
   expect(await Promise.all(ports.map(isTaken))).toEqual([true, true, true]);
@@ -100,12 +101,12 @@ it('what the backup does not know is named, and ends with its LRP on every host'
   expect(await skep('status')).not.toContain('unknown containers');
   expect((await containersOf('late')).map((line) => line.split(' ')[0])).toEqual([away.name]);
   cluster.start(away);
-  await eventually('the third ends its own too', 60_000, async () => {
+  await eventually('the third ends its own too', async () => {
     expect(await containersOf('late')).toEqual([]);
   });
   expect(await Promise.all(ports.map(isTaken))).toEqual([false, false, false]);
   // The cell reports the end only after the container has gone.
-  await eventually('the servers know that', 60_000, async () => {
+  await eventually('the servers know that', async () => {
     const status = await cluster.client().call('status', {}, call());
     expect(status.strays).toBeUndefined();
     expect(status.notes).toEqual([]);

@@ -3,14 +3,14 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { LocalAgent } from '../../../src/cli/run/local-cluster.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
 
 let cluster: E2eCluster;
 
 beforeAll(async () => {
   cluster = await e2eCluster({ cells: 1, servers: 1 });
-}, 120_000);
-afterAll(() => cluster?.stop(), 60_000);
+});
+afterAll(() => cluster?.stop());
 
 async function skep(...args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await cluster.skep(args);
@@ -54,7 +54,7 @@ it('a migration runs once, and the plan says when its data has gone back', { tim
   if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
   await skep('backup', 'restore', backup, '--config', agent.configPath, '--yes');
   cluster.start(agent);
-  await eventually('the cell is back', 60_000, async () => void (await runs()));
+  await cluster.settled();
   expect(await up('v2')).toContain('has completed before the store was restored');
   expect(await runs()).toBe('v1\nv2\n');
 

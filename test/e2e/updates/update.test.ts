@@ -7,9 +7,10 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest
 import type { LrpView } from '../../../src/api/endpoints.ts';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
 import { skepProgram } from '../../kit/program.ts';
 import { type HttpLoad, readyOf, startHttpLoad } from '../../kit/routes/http-load.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 let load: HttpLoad;
@@ -21,8 +22,8 @@ beforeAll(async () => {
   const flags = ['-n', String(count), '-p', '8080', '--check', 'tcp:8080'];
   const made = await cluster.skep(['run', 'web', testImage, ...flags, ...httpd]);
   expect(made, made.stderr).toMatchObject({ code: 0 });
-}, 180_000);
-afterAll(() => cluster?.stop(), 120_000);
+});
+afterAll(() => cluster?.stop());
 beforeEach(() => {
   load = startHttpLoad(async () => readyOf(await instances(), '/passwd'));
 });
@@ -37,13 +38,13 @@ const containersNow = async () => new Set((await cluster.containers()).map(({ id
 
 /** Waits until it has ended and the last old instance has stopped. */
 async function ended(id: string | undefined): Promise<NonNullable<LrpView['rollout']>> {
-  const rollout = await eventually('it has ended', 120_000, async () => {
+  const rollout = await eventually('it has ended', async () => {
     const now = (await viewOf()).rollout;
     if (now?.endedAt === undefined || (id !== undefined && now.id !== id))
       throw new Error(JSON.stringify(now));
     return now;
   });
-  await eventually('only the replacements are left', 60_000, async () => {
+  await eventually('only the replacements are left', async () => {
     expect(await instances()).toHaveLength(count);
     expect(await cluster.containers()).toHaveLength(count);
   });
@@ -52,7 +53,7 @@ async function ended(id: string | undefined): Promise<NonNullable<LrpView['rollo
 
 /** Also for a while after a change that took only a moment. */
 async function failedNothing(): Promise<void> {
-  await eventually('clients have asked often', 30_000, async () => {
+  await eventually('clients have asked often', async () => {
     expect(load.asked).toBeGreaterThan(5 * count);
   });
   await load.stop();
@@ -91,7 +92,7 @@ test('a restart outlives the client that asked for it, and fails no request', as
   expect(events.stdout).toMatch(
     /restart of 4 instances, 1 at a time[\s\S]*has ended: 4 of 4 instances are new/,
   );
-}, 300_000);
+});
 
 test('an update gives all instances the new definition, and fails no request', async () => {
   const old = await containersNow();
@@ -107,7 +108,7 @@ test('an update gives all instances the new definition, and fails no request', a
     definition: 2,
     fields: [],
   });
-}, 300_000);
+});
 
 test('a definition that crashes is taken back without an operator, and no old instance has stopped', async () => {
   const old = await containersNow();
@@ -120,7 +121,7 @@ test('a definition that crashes is taken back without an operator, and no old in
   expect((await viewOf()).desired).toMatchObject({ generation: 2, env: [{ name: 'COLOUR', value: 'blue' }] });
   expect(await containersNow()).toEqual(old);
   await failedNothing();
-}, 300_000);
+});
 
 test('an image that nobody has stops no old instance, and the reason says so', async () => {
   const old = await containersNow();
@@ -129,4 +130,4 @@ test('an image that nobody has stops no old instance, and the reason says so', a
   expect(rollout.problem?.text).toContain('localhost:1/skep-test/missing');
   expect(await containersNow()).toEqual(old);
   await failedNothing();
-}, 300_000);
+});

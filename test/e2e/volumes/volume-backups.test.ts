@@ -5,8 +5,9 @@ import { access } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
 import { cheapPassword, cheapRepository } from '../../kit/volumes/restic.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 let backups: string;
@@ -17,12 +18,12 @@ beforeAll(async () => {
   backups = mkdtempSync(join(tmpdir(), 'skep-backups-'));
   cluster = await e2eCluster({ cells: 2, servers: 1, settings: { cell: { backupFolders: [backups] } } });
   execFileSync('docker', ['tag', testImage, olderImage]);
-}, 180_000);
+});
 afterAll(async () => {
   await cluster?.stop();
   execFileSync('docker', ['rmi', '--no-prune', olderImage]);
   rmSync(backups, { recursive: true, force: true });
-}, 120_000);
+});
 
 async function skep(words: string, { input = '', script = '', last = '', code = 0 } = {}): Promise<string> {
   const args = [...words.split(' '), ...(script === '' ? [] : ['--', '/bin/sh', '-c', script])];
@@ -47,9 +48,7 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   const settings = `--to ${target} --password-stdin --pause-limit 5m --before`;
   const backingUp = skep(`volume backup data ${settings}`, { input: cheapPassword, last: before });
   const [home, { data }] = [cluster.agentNamed('cell-2'), await volume()];
-  await eventually('the command runs', 120_000, () =>
-    access(join(home.folder, 'data/volumes', data, 'data/dump')),
-  );
+  await eventually('the command runs', () => access(join(home.folder, 'data/volumes', data, 'data/dump')));
   await cluster.kill(home, 'SIGKILL');
   cluster.start(home);
   expect(await backingUp).toMatch(/its own host cell-2.*made backup.*verified 100 %/s);
@@ -77,7 +76,7 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
 
   await skep('rm db --yes');
   await cluster.kill(home, 'SIGKILL');
-  await eventually('the home is away', 120_000, async () => expect((await volume()).homeState).toBe('away'));
+  await eventually('the home is away', async () => expect((await volume()).homeState).toBe('away'));
   expect(await skep('volume restore data --yes', { code: 7 })).toContain('--cell');
   expect(await skep('volume restore data --cell cell-1 --yes')).toContain('may still be writing');
   expect(await volume()).toMatchObject({ home: 'cell-1', epoch: 3 });

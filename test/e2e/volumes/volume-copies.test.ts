@@ -1,18 +1,19 @@
 /** A ledger on three hosts with an engine each: it moves, gets a standby copy, loses its home, and is taken over. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const reason = await whyNoHosts();
 let net: NetworkHosts;
 
 beforeAll(async () => {
   if (reason === undefined) net = await networkHosts({ servers: 1 });
-}, 300_000);
-afterAll(() => net?.remove(), 120_000);
+});
+afterAll(() => net?.remove());
 
 const skep = (words: string, ...more: string[]) => net.insist([...words.split(' '), ...more]);
 const attempt = (words: string) => net.skep(words.split(' '));
@@ -34,7 +35,7 @@ async function rowsOn(host: string, set: string): Promise<string[]> {
 
 /** Waits until the ledger has grown beyond these rows, at its home. */
 const goesOn = (host: string, before: readonly string[]) =>
-  eventually(`the ledger continues at ${host}`, 180_000, async () => {
+  eventually(`the ledger continues at ${host}`, async () => {
     const { home, data } = await volume();
     expect(home).toBe(host);
     const rows = await rowsOn(host, data);
@@ -81,7 +82,7 @@ test.skipIf(because(reason))(
     await goesOn('h2', copied);
     await net.rig.must('h2', 'sync -f /var/lib/skep/volumes');
     await net.rig.run(['kill', 'h2']);
-    await eventually('the journal offers the takeover', 120_000, async () =>
+    await eventually('the journal offers the takeover', async () =>
       expect(await skep('events data')).toContain('skep volume takeover data'),
     );
     for (const question of ['why db', 'status'])
@@ -96,13 +97,13 @@ test.skipIf(because(reason))(
 
     await net.rig.run(['start', 'h2']);
     await net.whole();
-    await eventually('the journal tells of the old data', 120_000, async () =>
+    await eventually('the journal tells of the old data', async () =>
       expect(await skep('events data')).toContain('h2 is back. data@2 there'),
     );
     expect(await skep('volume show data')).toMatch(/data@2 .* old copy, on h2/);
     const kept = await rowsOn('h2', second.data);
     expect(kept.length).toBeGreaterThan(copied.length);
-    await eventually('h2 runs nothing', 120_000, async () =>
+    await eventually('h2 runs nothing', async () =>
       expect(await net.rig.must('h2', 'docker ps -q --filter label=skep.guid=db')).toBe(''),
     );
     await goesOn('h3', copied);

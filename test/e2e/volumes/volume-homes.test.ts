@@ -2,14 +2,15 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 
 beforeAll(async () => {
   cluster = await e2eCluster({ cells: 2, servers: 1, settings: { cell: { services: false } } });
-}, 180_000);
-afterAll(() => cluster?.stop(), 120_000);
+});
+afterAll(() => cluster?.stop());
 
 async function skep(words: string, script = '', code = 0): Promise<string> {
   const command = script === '' ? [] : ['--', '/bin/sh', '-c', script];
@@ -19,11 +20,10 @@ async function skep(words: string, script = '', code = 0): Promise<string> {
 }
 
 const limits = () => ({ signal: AbortSignal.timeout(60_000) });
-const soon = (what: string, attempt: () => Promise<unknown>) => eventually(what, 120_000, attempt);
 const volume = (): Promise<VolumeView> =>
   cluster.client().call('getVolume', { params: { domain: 'default', name: 'data' } }, limits());
 const holds = (text: string) =>
-  soon(`the volume holds ${text}`, async () =>
+  eventually(`the volume holds ${text}`, async () =>
     expect(readFileSync(`${(await volume()).folder}/log`, 'utf8')).toBe(text),
   );
 const runsOn = async (): Promise<string[]> =>
@@ -47,7 +47,7 @@ test('[diego 320] an instance follows its volume, and never starts on an empty o
   await skep('volume rm data@1 -y');
 
   await cluster.kill(cluster.agentNamed(other), 'SIGKILL');
-  await soon('its replacement waits', async () => {
+  await eventually('its replacement waits', async () => {
     const { rows } = await cluster.client().call('listInstances', { query: {} }, limits());
     expect(JSON.stringify(rows)).toContain('which is away');
   });
@@ -56,11 +56,11 @@ test('[diego 320] an instance follows its volume, and never starts on an empty o
   await skep('volume rm --lost data -y');
   await holds('+2\n');
   cluster.start(cluster.agentNamed(other));
-  await soon('the old home gives up', async () => expect(await runsOn()).toEqual([server]));
+  await eventually('the old home gives up', async () => expect(await runsOn()).toEqual([server]));
 
   const { folder = '' } = await volume();
   expect(await skep('rm db -y')).toContain('The volume data stays');
   expect(existsSync(`${folder}/log`)).toBe(true);
   await skep('volume rm data -y');
-  await soon('the data is deleted', async () => expect(existsSync(folder)).toBe(false));
+  await eventually('the data is deleted', async () => expect(existsSync(folder)).toBe(false));
 }, 900_000);

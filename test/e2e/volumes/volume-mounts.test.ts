@@ -5,8 +5,9 @@ import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFile
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docker, imageWithVolume } from '../../kit/cells/docker.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
 import { type SmallDisk, smallDisk } from '../../kit/volumes/small-disk.ts';
+import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 let disk: SmallDisk;
@@ -21,14 +22,14 @@ beforeAll(async () => {
   const cell = { volumeDir: on('volumes'), allowFolders: [on('shared')], services: false };
   cluster = await e2eCluster({ cells: 1, servers: 1, settings: { cell } });
   volumeImage = await imageWithVolume(imageData);
-}, 180_000);
+});
 afterAll(async () => {
   await cluster?.stop();
   await disk?.close();
   if (recovered) await docker('rm', '-f', `skep-keeps-${recovered}`);
   if (recovered) await docker('volume', 'rm', recovered);
   if (volumeImage) await docker('rmi', volumeImage);
-}, 120_000);
+});
 
 async function skep(words: string, script = '', code = 0): Promise<string> {
   const result = await cluster.skep([
@@ -44,7 +45,6 @@ const volume = (name: string) =>
     .client()
     .call('getVolume', { params: { domain: 'default', name } }, { signal: AbortSignal.timeout(60_000) });
 const fileOf = async (name: string, file: string) => on('volumes', (await volume(name)).data, 'data', file);
-const soon = (what: string, attempt: () => Promise<unknown>) => eventually(what, 120_000, attempt);
 const logs = 'echo "v$V" >>/data/log; exec sleep 3600';
 
 test('a volume begins with the files of the image, and an instance waits while its data is away', async () => {
@@ -62,10 +62,10 @@ test('a volume begins with the files of the image, and an instance waits while i
   renameSync(on('volumes'), on('unmounted'));
   mkdirSync(on('volumes'));
   execFileSync('docker', ['kill', first?.id ?? '']);
-  await soon('why says it', async () => expect(await skep('why db/0')).toContain('Mount its disk'));
+  await eventually('why says it', async () => expect(await skep('why db/0')).toContain('Mount its disk'));
   expect(await cluster.containers()).toEqual([]);
   renameSync(on('unmounted'), on('volumes'));
-  await soon('it runs on its data', async () =>
+  await eventually('it runs on its data', async () =>
     expect(readFileSync(await fileOf('data', 'log'), 'utf8')).toBe('v1\nv1\n'),
   );
 }, 600_000);
@@ -81,19 +81,20 @@ test('an update keeps a snapshot, and an undo returns to it although the leader 
   );
 
   await skep('rollback db --data -y -d');
-  await soon('it is held', async () =>
+  await eventually('it is held', async () =>
     expect((await volume('data')).hold ?? (await volume('data')).ended).toBeDefined(),
   );
   const agent = cluster.agentNamed('cell-1');
   await cluster.kill(agent, 'SIGKILL');
   cluster.start(agent);
-  await soon('it has returned', async () =>
+  await cluster.settled();
+  await eventually('it has returned', async () =>
     expect(readFileSync(await fileOf('data', 'log'), 'utf8')).toBe('v1\nv1\nv1\n'),
   );
   expect(readFileSync(newer, 'utf8')).toBe('v1\nv1\nv2\n');
 
   await skep('volume use data data@1 -y');
-  await soon('it runs on the newer data', async () =>
+  await eventually('it runs on the newer data', async () =>
     expect(readFileSync(newer, 'utf8')).toBe('v1\nv1\nv2\nv1\n'),
   );
 }, 600_000);
@@ -150,14 +151,14 @@ test('data in a VOLUME without a mount survives a crash and a restart, and is ke
   );
   expect(await skep('status')).toContain(`NOTE  loose has data in ${imageData}`);
   await docker('kill', await docker('ps', '-q', '--filter', `ancestor=${volumeImage}`));
-  await soon('it runs again', async () => expect(await logOf('loose')).toBe('image\nstart\nstart\n'));
+  await eventually('it runs again', async () => expect(await logOf('loose')).toBe('image\nstart\nstart\n'));
   await skep('restart loose');
   expect(await logOf('loose')).toBe('image\nstart\nstart\nstart\n');
 
   await skep('update loose -e A=1 --delete-data -y --healthy-for 0s --watch-for 0s');
   expect(await logOf('loose')).toBe('image\nstart\n');
   const kept = async () => (await cluster.skep(['volume', 'kept', '-o', 'name'])).stdout.match(/\w+/g) ?? [];
-  await soon('the first is kept', async () => expect(await kept()).toHaveLength(1));
+  await eventually('the first is kept', async () => expect(await kept()).toHaveLength(1));
   [recovered] = await kept();
   await skep(`volume kept ${recovered} --to saved`);
   expect(await skep(`task run looks ${testImage} -v saved:/in`, 'cat /in/log')).toContain(
@@ -165,7 +166,7 @@ test('data in a VOLUME without a mount survives a crash and a restart, and is ke
   );
 
   expect(await skep('rm loose -y')).toContain(`loose leaves its data in ${imageData} behind`);
-  await soon('status says it', async () =>
+  await eventually('status says it', async () =>
     expect(await skep('status')).toContain(`loose/0 in ${imageData} on cell-1`),
   );
   const [second = ''] = await kept();
@@ -185,7 +186,7 @@ test('the VOLUME of a sidecar survives a restart, and an update asks for it, als
     sidecars,
   };
   await cluster.client().call('desireLrp', { body }, { signal: AbortSignal.timeout(60_000) });
-  await soon('status says it', async () =>
+  await eventually('status says it', async () =>
     expect(await skep('status')).toContain(`pair has data in db:${imageData}`),
   );
   await skep('restart pair');
@@ -215,4 +216,4 @@ test('the agent ends when it is told to, also after it has filled a volume', asy
   const child = agent.process;
   await cluster.kill(agent, 'SIGTERM');
   expect(child?.exitCode).toBe(0);
-}, 200_000);
+});

@@ -14,9 +14,9 @@ import { put } from '../../../src/server/write.ts';
 import type { Put } from '../../../src/store/bbs.ts';
 import { leaderKey, presenceKey } from '../../../src/store/core/keys.ts';
 import { createReplica } from '../../../src/store/follow-replica.ts';
-import { memoryBbs } from '../../../src/store/memory/memory-bbs.ts';
 import { knowingCell } from '../applications/application-world.ts';
 import { testVault } from '../secrets/vault.ts';
+import { memoryBbs } from '../store/memory/memory-bbs.ts';
 import { virtualClock } from '../virtual-clock.ts';
 import { FakeSender } from './fake-sender.ts';
 

@@ -15,8 +15,8 @@ import { answerCellRequest } from '../../../src/server/dispatcher/cell-requests.
 import { decode } from '../../../src/store/core/codec.ts';
 import { type ActualSlot, actualKey } from '../../../src/store/core/keys.ts';
 import { createReplica } from '../../../src/store/follow-replica.ts';
-import { type MemoryBbs, memoryBbs } from '../../../src/store/memory/memory-bbs.ts';
 import type { Replica } from '../../../src/store/replica.ts';
+import { type MemoryBbs, memoryBbs } from '../store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from '../virtual-clock.ts';
 
 export const web = 'web' as ProcessGuid;

@@ -7,7 +7,8 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureTestImage, eventually, run, testImage } from '../e2e-cluster.ts';
+import { ensureTestImage, run, testImage } from '../e2e-cluster.ts';
+import { eventually } from '../wait.ts';
 
 export interface OwnEngine {
   /** For the setting `dockerHost`. */
@@ -54,7 +55,7 @@ export async function ownEngine(folder: string): Promise<OwnEngine> {
     rmSync(state, { recursive: true, force: true });
   };
   try {
-    await eventually('the engine answers', 60_000, () => docker('docker -H $OWN version'));
+    await eventually('the engine answers', () => docker('docker -H $OWN version'));
     await docker(`docker save ${testImage} | docker -H $OWN load`);
     const inside = ['nsenter', `--net=/proc/${daemon.pid}/ns/net`];
     await run('nsenter', [...inside.slice(1), 'ip', 'link', 'set', 'lo', 'up'], { deadlineMs: 10_000 });

@@ -4,10 +4,8 @@
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
-import { eventually } from '../e2e-cluster.ts';
 import { skepProgram } from '../program.ts';
-
-const untilWithinMs = 30_000;
+import { eventually } from '../wait.ts';
 
 export interface CliChild {
   readonly process: ChildProcessByStdio<Writable, Readable, Readable>;
@@ -45,7 +43,7 @@ export function startCli(server: string, args: readonly string[]): CliChild {
     stderr: () => text.stderr,
     ended,
     until: (pattern) =>
-      eventually(`${pattern} is printed`, untilWithinMs, async () => {
+      eventually(`${pattern} is printed`, async () => {
         if (pattern.test(text.stdout) || pattern.test(text.stderr)) return;
         throw new Error(`it printed ${JSON.stringify(text)}; status ${child.exitCode ?? child.signalCode}`);
       }),

@@ -5,7 +5,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { docker, ensureTestImage, freePort, testImage } from '../cells/docker.ts';
-import { eventually, run } from '../e2e-cluster.ts';
+import { run } from '../e2e-cluster.ts';
+import { eventually } from '../wait.ts';
 
 export const noRegistry =
   spawnSync('docker-registry', ['--version']).status === 0 ? undefined : 'docker-registry is not installed';
@@ -58,7 +59,7 @@ export async function dockerRegistry({ wantsLogin = false, hasTls = false } = {}
     const command = (...words: string[]) => [...inside, ...words];
     const child = spawn('env', command('docker-registry', 'serve', settingsPath), { stdio: 'ignore' });
     running = { kill: () => void child.kill(), ended: once(child, 'exit') };
-    await eventually('the registry answers', 60_000, async () => {
+    await eventually('the registry answers', async () => {
       const { code, stderr } = await run('env', command(process.execPath, '-e', look), { deadlineMs: 5_000 });
       if (code !== 0) throw new Error(stderr || 'it does not answer');
     });

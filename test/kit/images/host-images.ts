@@ -1,7 +1,7 @@
 /** Images and a private registry on the hosts of a rig. */
 
-import { eventually } from '../e2e-cluster.ts';
 import type { Rig } from '../rig.ts';
+import { eventually } from '../wait.ts';
 import { users } from './docker-registry.ts';
 
 /**
@@ -43,6 +43,6 @@ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=r
   await rig.run(['spawn', host, 'registry', 'docker-registry', 'serve', '/root/registry.yml']);
   const folder = `/etc/docker/certs.d/${address}`;
   const login = `mkdir -p ${folder}; echo '${certificate}' >${folder}/ca.crt; docker login -u ann -p secret ${address}`;
-  for (const one of loggedIn) await eventually(`${one} logs in`, 60_000, () => rig.must(one, login));
+  for (const one of loggedIn) await eventually(`${one} logs in`, () => rig.must(one, login));
   return { address, stop: () => rig.must(host, 'kill -KILL $(cat /run/registry.pid)') };
 }

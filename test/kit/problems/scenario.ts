@@ -1,5 +1,5 @@
 /** A cluster that has a problem, with the commands that its hint advises there. */
-import { expect, onTestFinished, vi } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { packFrame } from '../../../src/api/cells/stream-frames.ts';
 import type { ProblemCode } from '../../../src/api/status/problem-codes.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
@@ -13,6 +13,7 @@ import { type ApiServer, startApiServer } from '../api-server.ts';
 import { type ClusterRecords, clusterRecords } from '../builders.ts';
 import { testVault } from '../secrets/vault.ts';
 import { volumeCell } from '../volumes/volume-play.ts';
+import { until } from '../wait.ts';
 
 export interface Scenario {
   /** Besides the leader and the cell `a`. */
@@ -56,6 +57,6 @@ export async function startScenario({ records = [], context, prepare }: Scenario
 
 /** Plays the cell for the next question of the server. */
 export async function answerCell({ opened }: ApiServer, answer: object): Promise<void> {
-  const { cell: socket } = await vi.waitUntil(() => opened.pop(), { timeout: 100_000, interval: 5 });
+  const { cell: socket } = await until(() => opened.pop());
   await socket.send(packFrame('stdout', Buffer.from(JSON.stringify(answer))));
 }

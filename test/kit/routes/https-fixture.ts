@@ -1,6 +1,6 @@
 /** An API whose leader keeps certificates, with one edge host. The keeper's time of day can jump. */
 
-import { afterEach, beforeEach, vi } from 'vitest';
+import { afterEach, beforeEach } from 'vitest';
 import { silentLog } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { systemRng } from '../../../src/base/node/system-rng.ts';
@@ -18,8 +18,7 @@ import { edgeSettingsKey, leaderKey, routeKey } from '../../../src/store/core/ke
 import { buildCell } from '../builders.ts';
 import { cliFixture } from '../cli/cli-fixture.ts';
 import { testVault } from '../secrets/vault.ts';
-
-export const soon = <T>(look: () => T) => vi.waitUntil(look, 60_000);
+import { until } from '../wait.ts';
 
 /** Called once at the top of a test file. */
 export function httpsFixture(acme: () => Acme) {
@@ -74,8 +73,8 @@ export function httpsFixture(acme: () => Acme) {
     },
     /** Waits for a certificate other than `old`, and returns its fingerprint. */
     issued: (name: string, old?: string) =>
-      soon(() => record(name)?.held?.fingerprint !== old && record(name)?.held?.fingerprint),
-    reason: (name: string) => soon(() => record(name)?.attempt?.reason),
+      until(() => record(name)?.held?.fingerprint !== old && record(name)?.held?.fingerprint),
+    reason: (name: string) => until(() => record(name)?.attempt?.reason),
     pem: async (name: string, cellId = 'edge') =>
       (await certificateForCell({ ...scene.api, vault, cellId } as never, { name })).pem,
     journal: (type: string) =>

@@ -14,8 +14,8 @@ import { encode } from '../../../src/store/core/codec.ts';
 import { leaderKey } from '../../../src/store/core/keys.ts';
 import type { ClusterState } from '../../../src/store/core/state.ts';
 import { createReplica } from '../../../src/store/follow-replica.ts';
-import { type MemoryBbs, memoryBbs } from '../../../src/store/memory/memory-bbs.ts';
 import { builtAt, type ClusterRecords, clusterRecords } from '../builders.ts';
+import { type MemoryBbs, memoryBbs } from '../store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from '../virtual-clock.ts';
 
 export const forever: AbortSignal = new AbortController().signal;

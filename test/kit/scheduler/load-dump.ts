@@ -3,7 +3,7 @@
  * that begins with what a real cluster had. A file may hold several pages, one JSON object a line.
  */
 import { parseKey } from '../../../src/store/core/keys.ts';
-import type { MemoryStore } from '../../../src/store/memory/memory-store.ts';
+import type { MemoryStore } from '../store/memory/memory-store.ts';
 
 export interface DumpPage {
   readonly v: number;

@@ -4,7 +4,8 @@ import type { RouteInput, RouteName } from '../../../src/api/endpoints.ts';
 import { x509Maker } from '../../../src/base/node/x509-maker.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { allTargets } from '../../attack/targets.ts';
-import { eventually, testImage } from '../e2e-cluster.ts';
+import { testImage } from '../e2e-cluster.ts';
+import { eventually } from '../wait.ts';
 import { textsOf } from './text-fields.ts';
 
 export const marker = 'MARKx7';
@@ -22,7 +23,6 @@ export interface Places {
 type Work = Omit<RouteInput<'desireTask'>['body'], 'guid'>;
 
 const limits = { signal: new AbortController().signal, deadlineMs: 120_000 };
-const waitMs = 150_000;
 const mark = (name: string): string => `${marker}${name}`;
 const sh = (line: string) => ({ kind: 'run' as const, args: ['sh', '-c', line, mark('arg')] });
 const share = {
@@ -132,7 +132,7 @@ export class Planter {
   }
 
   #until<N extends RouteName>(name: N, input: RouteInput<N>, words: string): Promise<void> {
-    return eventually(`${name} ${JSON.stringify(input)} says ${words}`, waitMs, async () => {
+    return eventually(`${name} ${JSON.stringify(input)} says ${words}`, async () => {
       const text = JSON.stringify(await this.#client.call(name, input, limits));
       if (!text.includes(words)) throw new Error(text);
     });

@@ -5,7 +5,7 @@
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { readlinkSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { eventually } from '../e2e-cluster.ts';
+import { eventually } from '../wait.ts';
 
 /** Why there can be none here. Undefined: there can. */
 export function noNamespaces(): string | undefined {
@@ -45,7 +45,7 @@ export class Namespace {
     const space = new Namespace(holder);
     const ours = readlinkSync('/proc/self/ns/net');
     // Nothing runs in it before it is known to be another one than that of this machine.
-    await eventually('the namespace is made', 60_000, async () => {
+    await eventually('the namespace is made', async () => {
       const theirs = await promisify(execFile)('readlink', [`/proc/${space.#pid}/ns/net`]);
       if (theirs.stdout.trim() === ours) throw new Error('it is still that of this machine');
     });

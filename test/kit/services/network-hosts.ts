@@ -6,10 +6,10 @@
 import { cpSync, existsSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { eventually } from '../e2e-cluster.ts';
 import { foundCluster, type HostCluster, type HostClusterOptions, hostCluster } from '../host-cluster.ts';
 import { skepProgram } from '../program.ts';
 import { type Rig, rigOf } from '../rig.ts';
+import { eventually } from '../wait.ts';
 import { type Spots, spotsOf } from './spots.ts';
 
 const checkout = fileURLToPath(new URL('../../../', import.meta.url)).replace(/\/$/, '');
@@ -84,7 +84,7 @@ async function clear(cluster: HostCluster, rig: Rig): Promise<void> {
     if (desired.removedAt !== undefined) continue;
     await cluster.api().call('removeLrp', { params: { guid: desired.guid } }, limits);
   }
-  await eventually('all containers are gone', 60_000, async () => {
+  await eventually('all containers are gone', async () => {
     for (const host of cluster.hosts) {
       const left = await rig.must(host, 'docker ps -q --filter label=skep.kind=lrp');
       if (left !== '') throw new Error(`${host} still has ${left}`);

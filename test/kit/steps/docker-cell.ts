@@ -2,7 +2,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { vi } from 'vitest';
 import { startCell } from '../../../src/agent/cell.ts';
 import { dockerCommands } from '../../../src/agent/docker/commands.ts';
 import { dockerRuntime } from '../../../src/agent/docker/docker-runtime.ts';
@@ -17,9 +16,7 @@ import { FakeServers } from '../cells/fake-cell-server.ts';
 import { fakeMeter } from '../cells/fake-meter.ts';
 import { fakeEmulator } from '../console/fake-emulator.ts';
 import { recordingLog } from '../recording-log.ts';
-
-export const until = (condition: () => unknown): Promise<unknown> =>
-  vi.waitUntil(condition, { timeout: 90_000, interval: 100 });
+import { until } from '../wait.ts';
 
 export async function dockerCell() {
   await ensureTestImage();

@@ -4,9 +4,7 @@
  */
 import { type IPty, spawn } from '@lydell/node-pty';
 import xterm from '@xterm/headless';
-import { eventually } from '../e2e-cluster.ts';
-
-const untilWithinMs = 90_000;
+import { eventually } from '../wait.ts';
 
 export interface TestTerminal {
   readonly pid: number;
@@ -77,7 +75,7 @@ export function openTerminal(
     output: () => output,
     screen,
     untilScreen: (pattern) =>
-      eventually(`the terminal shows ${pattern}`, untilWithinMs, async () => {
+      eventually(`the terminal shows ${pattern}`, async () => {
         const seen = await screen();
         if (pattern.test(seen)) return seen;
         throw new Error(`it ${running ? 'runs' : 'has ended'} and shows\n${seen}`);

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { eventually } from '../e2e-cluster.ts';
+import { eventually } from '../wait.ts';
 
 export interface SmallDisk {
   /** Where it is mounted. */
@@ -64,7 +64,7 @@ export function smallDisk(megabytes: number, type: 'ext4' | 'xfs' = 'ext4'): Sma
     remount: (how) => run('mount', '-o', `remount,${how}`, path),
     async close() {
       thaw();
-      await eventually('the disk is free', 30_000, async () => run('umount', path));
+      await eventually('the disk is free', async () => run('umount', path));
       rmSync(folder, { recursive: true });
     },
   };

@@ -4,9 +4,10 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import type { FollowView } from '../../../src/api/follow/follow-shapes.ts';
 import { type Files, GitServer } from '../../kit/applications/git-server.ts';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
 import { buildProgram } from '../../kit/program.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { Notes } from '../notes.ts';
 
@@ -19,8 +20,6 @@ export const followRow: Playable = {
   packages: ['git', 'openssh-server', 'openssh-client'],
   play: playFollow,
 };
-
-const patienceMs = 300_000;
 
 /** It ends at once when its volume has the line that `$REFUSE` names. */
 const composeFile = (version: string, { more = '', refuse = 'nothing' } = {}): string => `
@@ -70,7 +69,7 @@ class Fixture {
   status = () => this.cluster.api(this.host).call('status', {}, this.#limits);
 
   until(name: string, commit: string, state: string): Promise<FollowView> {
-    return eventually(`the commit of ${name} is ${state}`, patienceMs, async () => {
+    return eventually(`the commit of ${name} is ${state}`, async () => {
       const { rows } = await this.cluster.api(this.host).call('listFollows', {}, this.#limits);
       const view = rows.find((one) => one.name === name);
       if (view?.head?.commit === commit && view.head.state === state) return view;
@@ -116,9 +115,7 @@ async function playFollow(notes: Notes): Promise<void> {
       '-oPidFile=none',
     ];
     sshd = spawn('nsenter', [`--net=${rig.networkOf('client')}`, ...serve], { stdio: 'ignore' });
-    await eventually('sshd answers', 60_000, () =>
-      rig.must('h1', `ssh-keyscan ${address} | grep ssh-ed25519`),
-    );
+    await eventually('sshd answers', () => rig.must('h1', `ssh-keyscan ${address} | grep ssh-ed25519`));
     await play(new Fixture(notes, cluster, git, `ssh://root@${address}${git.at('stacks.git')}`));
   } finally {
     sshd?.kill();
@@ -220,7 +217,7 @@ async function withoutLeader(fixture: Fixture): Promise<string> {
   const leader = (await fixture.status()).leader?.server ?? '';
   fixture.host = cluster.hosts.find((host) => host !== leader) ?? '';
   await cluster.signalAgent(leader, 'KILL');
-  await eventually('another server leads', patienceMs, async () => {
+  await eventually('another server leads', async () => {
     if (((await fixture.status()).leader?.server ?? leader) === leader) throw new Error('not yet');
   });
   await cluster.startAgent(leader);

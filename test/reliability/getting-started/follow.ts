@@ -1,5 +1,6 @@
 /** A part of row 100. Row 107 shows what following does; here git, ssh and the reader run within the limits of the unit. */
-import { eventually } from '../../kit/e2e-cluster.ts';
+
+import { eventually } from '../../kit/wait.ts';
 import { laptop } from '../hosts/laptop.ts';
 import { bareRig as rig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
@@ -33,6 +34,6 @@ export async function followUnderSystemd(notes: Notes): Promise<void> {
   await type(notes, 'skep app sync blog');
   notes.holds('a server under systemd follows a repository', (await type(notes, read)) === 'first\n');
   await commit('second');
-  await eventually('the next commit is in force', 180_000, () => rig.must(laptop, `${read} | grep second`));
+  await eventually('the next commit is in force', () => rig.must(laptop, `${read} | grep second`));
   await type(notes, 'skep app status blog');
 }

@@ -1,8 +1,8 @@
 /** Row 100: the two lines of the README from a checkout, and then what goes wrong later. */
 
 import { writeFileSync } from 'node:fs';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { checkout } from '../../kit/install/install.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { laptop, useNextVersion } from '../hosts/laptop.ts';
 import { nextVersion } from '../hosts/releases.ts';
@@ -66,7 +66,7 @@ async function addOverBadLine(notes: Notes): Promise<void> {
     'Host far\nHostName h4\nUser ann\nProxyJump root@host-b\n',
   );
   const cut = (when: string): Promise<string> =>
-    eventually(when, 300_000, () => rig.must('h4', `${when} && kill $(pgrep -u ann -x sshd)`));
+    eventually(when, () => rig.must('h4', `${when} && kill $(pgrep -u ann -x sshd)`));
   await rig.run(['rate', 'h2', '40mbit']);
   // The first run ends with Ctrl-C while install.sh works.
   const first = type(notes, 'echo $$ >/run/add.pid; exec skep host add far --yes', 130);

@@ -3,8 +3,8 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { checkout, otherCheckout } from '../../kit/install/install.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { laptop } from '../hosts/laptop.ts';
 import { fileOn, bareRig as rig } from '../hosts/rig.ts';
@@ -53,7 +53,7 @@ async function installPackage(): Promise<void> {
 /** Types the command on a terminal, and answers its questions. The row adds the new key on nas, as the reader would. */
 async function backUpTo(notes: Notes, command: string): Promise<void> {
   const shows = (text: string) =>
-    eventually(text, 300_000, async () => {
+    eventually(text, async () => {
       const screen = readFileSync(fileOn(laptop, 'root/shop/screen'), 'utf8');
       if (!screen.includes(text)) throw new Error(screen);
       return screen;
@@ -88,7 +88,7 @@ async function follow(notes: Notes, command: string): Promise<unknown> {
     await type(notes, usePebble);
   }
   // The reader waits for the certificate too.
-  if (command.startsWith('curl ')) return eventually(command, 120_000, () => type(notes, command));
+  if (command.startsWith('curl ')) return eventually(command, () => type(notes, command));
   return type(notes, command);
 }
 
@@ -98,6 +98,6 @@ async function checkRestore(notes: Notes): Promise<void> {
   await type(notes, 'skep backup now');
   await sql('DROP TABLE orders');
   await type(notes, 'skep volume restore shop/data --yes');
-  const found = await eventually('db answers', 60_000, () => sql('SELECT id FROM orders'));
+  const found = await eventually('db answers', () => sql('SELECT id FROM orders'));
   notes.holds('a restore from nas brings a dropped table back', found.trim() === '81', found);
 }

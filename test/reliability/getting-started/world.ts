@@ -5,7 +5,7 @@
 
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { imageOf, loadImage } from '../hosts/images.ts';
 import { laptop } from '../hosts/laptop.ts';
 import { fileOn, bareRig as rig } from '../hosts/rig.ts';
@@ -85,7 +85,7 @@ async function startPebble(): Promise<string> {
   };
   for (const [name, line] of Object.entries(programs))
     await rig.run(['spawn', laptop, name, ...line.split(' ')]);
-  return eventually('pebble answers', 60_000, () =>
+  return eventually('pebble answers', () =>
     rig.must(laptop, `curl -fsS --cacert pebble.pem https://${address}:15000/roots/0`),
   );
 }
@@ -93,7 +93,7 @@ async function startPebble(): Promise<string> {
 export async function checkCluster(notes: Notes): Promise<void> {
   for (const host of hosts) {
     const ask = `curl -sS --resolve shop.example.com:443:${rig.addressOf(host)} https://shop.example.com`;
-    const answer = await eventually(ask, 120_000, () => type(notes, ask));
+    const answer = await eventually(ask, () => type(notes, ask));
     notes.holds(`${host} serves web with the certificate of the CA`, answer === 'nginx', answer);
   }
   const dialled = await rig.shell(laptop, `skep exec shop_web/0 -- sh -c 'nc -w 5 db 5432 </dev/null'`);

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import PostalMime from 'postal-mime';
 import { tcpProblem } from '../../../src/base/node/tcp-probe.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { clientAddress } from './rig.ts';
 
 const [smtpPort, httpPort] = [2525, 7998];
@@ -78,7 +78,7 @@ export async function startReceivers(): Promise<Receivers> {
   };
   try {
     await once(http.listen(httpPort, clientAddress), 'listening');
-    await eventually('the SMTP server of python3-aiosmtpd listens', 30_000, async () => {
+    await eventually('the SMTP server of python3-aiosmtpd listens', async () => {
       const problem = await tcpProblem(`${clientAddress}:${smtpPort}`);
       if (problem !== '') throw new Error(problem);
     });

@@ -11,7 +11,7 @@ import { wsDial } from '../../../src/base/node/ws-socket.ts';
 import { tlsOf } from '../../../src/cli/contexts.ts';
 import { type Context, parseContext } from '../../../src/cli/core/context.ts';
 import { type Client, createClient } from '../../../src/client/client.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually, within } from '../../kit/wait.ts';
 import { addressOf, fileOn, must, rig, rootOf, shell } from './rig.ts';
 import type { StoreFiles } from './store-watch.ts';
 
@@ -77,7 +77,7 @@ export async function openCluster(folder: string): Promise<Cluster> {
 }
 
 async function whole(status: Cluster['status'], withinMs: number): Promise<void> {
-  await eventually('the cluster is whole', withinMs, async () => {
+  await within(withinMs, 'the cluster is whole', async () => {
     for (const server of servers) {
       const { cells, leader, stale, servers: known } = await status(server);
       if (leader === undefined || stale !== '') throw new Error(`${server}: ${stale || 'nobody leads'}`);
@@ -110,7 +110,7 @@ export async function startAgent(host: string): Promise<void> {
 export async function stopAgent(host: string): Promise<void> {
   if (hasSystemd(host)) return void (await must(host, 'systemctl stop skep'));
   await signalAgent(host, 'TERM', false);
-  await eventually(`the agent of ${host} has ended`, 30_000, async () => {
+  await eventually(`the agent of ${host} has ended`, async () => {
     const left = await shell(host, 'kill -0 $(cat /run/skep/agent.pid) 2>/dev/null || pidof etcd');
     if (left.code === 0) throw new Error('it runs');
   });

@@ -6,7 +6,8 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually, run } from '../../kit/e2e-cluster.ts';
+import { run } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { EngineEvent } from '../checker/evidence.ts';
 import type { Engines } from './engines.ts';
 import { rootOf } from './rig.ts';
@@ -55,7 +56,7 @@ export class Ledger {
 
   /** The table is made only here. So a database that starts empty later takes no row. */
   async start(): Promise<void> {
-    await eventually('the ledger has its table', 60_000, () => this.ask(this.#dialect.schema));
+    await eventually('the ledger has its table', () => this.ask(this.#dialect.schema));
     this.#writing = (async () => {
       while (!this.#end.signal.aborted) await this.#session().then(() => sleep(300));
     })();
@@ -70,7 +71,7 @@ export class Ledger {
   /** Waits until the database has acknowledged so many more rows. */
   async grows(rows = 20): Promise<void> {
     const wanted = this.acknowledged + rows;
-    await eventually('the database takes rows', 120_000, async () => {
+    await eventually('the database takes rows', async () => {
       if (this.acknowledged < wanted) throw new Error(this.#complaint.slice(-500));
     });
   }
@@ -91,7 +92,7 @@ export class Ledger {
 
   async ask(sql: string): Promise<string> {
     const words = this.#words(this.#container());
-    const { code, stdout, stderr } = await eventually('the container is not paused', patienceMs, async () => {
+    const { code, stdout, stderr } = await eventually('the container is not paused', async () => {
       const result = await run('docker', words, { input: `${sql}\n`, deadlineMs: 60_000 });
       // A refresh of the standby copy may come at any time.
       if (result.code !== 0 && /paused/.test(result.stdout + result.stderr)) throw new Error(result.stderr);

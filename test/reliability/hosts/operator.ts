@@ -1,5 +1,6 @@
 /** Types the commands of the manual on a server, and shows them with their answers. */
-import { eventually } from '../../kit/e2e-cluster.ts';
+
+import { eventually } from '../../kit/wait.ts';
 import type { Row } from '../row.ts';
 import { must, shell } from './rig.ts';
 
@@ -14,7 +15,7 @@ export async function types(row: Row, command: string, status = 0): Promise<stri
 
 /** Returns what the command says before its question, and only then agrees. */
 export async function decides(row: Row, command: string): Promise<string> {
-  const question = await eventually(`${command} asks`, 60_000, async () => {
+  const question = await eventually(`${command} asks`, async () => {
     const { stdout } = await shell('h1', `exec 2>&1; ${command}`);
     if (!stdout.includes('nobody can answer')) throw new Error(stdout);
     return stdout;
@@ -27,5 +28,5 @@ export async function decides(row: Row, command: string): Promise<string> {
 export async function clearAway(guids: readonly string[], volumes: readonly string[]): Promise<void> {
   for (const guid of guids) await must('h1', `skep rm ${guid} --yes`);
   for (const volume of volumes)
-    await eventually(`${volume} is removed`, 60_000, () => must('h1', `skep volume rm ${volume} --yes`));
+    await eventually(`${volume} is removed`, () => must('h1', `skep volume rm ${volume} --yes`));
 }

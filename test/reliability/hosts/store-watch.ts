@@ -4,7 +4,8 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { eventually, run } from '../../kit/e2e-cluster.ts';
+import { run } from '../../kit/e2e-cluster.ts';
+import { within } from '../../kit/wait.ts';
 import type { StoreChange, StoreHistory } from '../checker/evidence.ts';
 import { addressOf } from './rig.ts';
 
@@ -66,7 +67,7 @@ export function watchStore(files: StoreFiles, servers: readonly string[], fromRe
   return {
     history: () => ({ changes: changes(), faults: [...faults, ...gaps([...revisions.keys()])] }),
     until(what, withinMs, from, test) {
-      return eventually(what, withinMs, async () => {
+      return within(withinMs, what, async () => {
         const found = changes().find((change) => change.seenAt >= from && test(change));
         if (found === undefined) throw new Error('the store shows no such change');
         return found;
@@ -74,13 +75,13 @@ export function watchStore(files: StoreFiles, servers: readonly string[], fromRe
     },
     async caughtUp() {
       const value = String(Date.now());
-      await eventually('the watches have caught up', catchUpWithinMs, async () => {
+      await within(catchUpWithinMs, 'the watches have caught up', async () => {
         const options = [...storeOptions(files, servers), '--command-timeout=3s'];
         const put = await run('etcdctl', [...options, 'put', '/skep-reliability/mark', value], {
           deadlineMs: 10_000,
         });
         if (put.code !== 0) throw new Error(put.stderr);
-        await eventually('the mark is seen', 10_000, async () => {
+        await within(10_000, 'the mark is seen', async () => {
           if (!changes().some((change) => change.value === value)) throw new Error('not yet');
         });
       });

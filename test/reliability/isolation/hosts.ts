@@ -1,9 +1,9 @@
 /** The hosts of row 93: h1 has crun and gVisor, h2 has userns-remap, and on h3 an ordinary user runs Podman. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { foundCluster } from '../../kit/host-cluster.ts';
 import type { Rig } from '../../kit/rig.ts';
+import { eventually } from '../../kit/wait.ts';
 
 export const hostScript = fileURLToPath(new URL('isolated-host.sh', import.meta.url));
 export const user = 'skep-hpc';
@@ -38,5 +38,5 @@ export async function prepareHosts(rig: Rig, program: readonly string[]): Promis
     '-c',
     `echo ${token.trim()} | ${hostScript} as ${user} ${agent}`,
   ]);
-  await eventually('h3 has joined', 90_000, () => rig.must('h1', 'skep cells | grep "^h3.*ready"'));
+  await eventually('h3 has joined', () => rig.must('h1', 'skep cells | grep "^h3.*ready"'));
 }

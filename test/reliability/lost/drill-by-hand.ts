@@ -2,7 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { allEnded } from '../../../src/base/all-ended.ts';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { loadTestImage } from '../hosts/images.ts';
 import { addHosts, attempt, laptop, type } from '../hosts/laptop.ts';
@@ -53,7 +54,7 @@ export const drillByHand: Playable = {
     notes.holds('it calls no host lost', !status.includes('lost with'));
     await type(notes, /skep volume cancel .*--context \w+/.exec(first.output)?.[0] ?? 'false');
     const read = 'skep exec --context drill notes_app -- cat /data/note';
-    const note = await eventually('the service runs', 120_000, () => must(laptop, read));
+    const note = await eventually('the service runs', () => must(laptop, read));
     notes.holds('the drill has the data', note === 'milk\n', note);
 
     const second = await atTerminal(notes, drill, { 'Continue the drill': 'y', 'Wipe root': 'y' });

@@ -1,7 +1,7 @@
 /** Rows 130 and 131: a cluster comes back from its backups, on other hosts and from another laptop. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { addHosts, attempt, laptop, type } from '../hosts/laptop.ts';
 import { addressOf, must, rig, shell } from '../hosts/rig.ts';
@@ -47,7 +47,7 @@ async function follow(notes: Notes, heading: string): Promise<void> {
     await type(notes, command, host);
     // The reader looks at skep status too.
     if (command === 'systemctl start skep')
-      await eventually('a server leads', 120_000, () => must(host, `skep cells | grep -E '^${host} +ready'`));
+      await eventually('a server leads', () => must(host, `skep cells | grep -E '^${host} +ready'`));
   }
 }
 
@@ -73,7 +73,7 @@ export const thingsAreLost: Playable = {
     await drill(notes, { living: ['h1', 'h2', 'h3'], spare: 'h5', nas }, commandsOf('A drill'), first);
 
     await rig('kill', 'h1');
-    await eventually('h1 is lost', 120_000, () => must('h2', "skep cells | grep -E '^h1 +lost'"));
+    await eventually('h1 is lost', () => must('h2', "skep cells | grep -E '^h1 +lost'"));
     await follow(notes, 'A host');
     notes.holds('without a host, the shop has its rows', (await visit('h2')).page === first.page);
     await Promise.all([rig('kill', 'h3'), rig('kill', 'h4')]);
@@ -207,7 +207,7 @@ async function serveS3(host: string): Promise<string> {
   const address = `${addressOf(host)}:9000`;
   const serve = `rclone serve s3 /srv/s3 --addr ${address} --auth-key shop,the-secret-of-the-bucket`;
   await rig('spawn', host, 's3', ...serve.split(' '));
-  await eventually('the S3 server answers', 60_000, () => must(laptop, `curl -s http://${address}/`));
+  await eventually('the S3 server answers', () => must(laptop, `curl -s http://${address}/`));
   return `s3:http://${address}/backups/skep`;
 }
 
@@ -249,7 +249,7 @@ async function withDamagedVolume(notes: Notes, restore: string): Promise<void> {
 
 async function letOldHostReturn(notes: Notes): Promise<void> {
   await rig('start', 'h1');
-  await eventually('the old cluster runs', 180_000, () => must('h1', "skep cells | grep -E '^h1 +ready'"));
+  await eventually('the old cluster runs', () => must('h1', "skep cells | grep -E '^h1 +ready'"));
   const old = await attempt(notes, 'skep backup now', 'h1');
   notes.holds('the old cluster writes no backup', old.code !== 0 && old.output.includes('own'), old.output);
   const script = `const { cluster } = JSON.parse(require("fs").readFileSync("/var/lib/skep/pki/host.json"));

@@ -1,7 +1,7 @@
 /** The application of rows 130 and 131, and the machine `nas` that keeps its backups. */
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { imageOf, loadImage } from '../hosts/images.ts';
 import { laptop, type } from '../hosts/laptop.ts';
 import { addressOf, fileOn, must, rigDirectory } from '../hosts/rig.ts';
@@ -109,7 +109,7 @@ export async function placeOrders(count: number): Promise<void> {
 /** What a client gets from this host. */
 export async function visit(host: string): Promise<{ page: string; certificate: string }> {
   const ask = `curl -fsSk -m 20 -w '%{certs}' --resolve ${site}:443:${addressOf(host)} https://${site}`;
-  const answer = await eventually(`${host} answers for ${site}`, 180_000, () => must(laptop, ask));
+  const answer = await eventually(`${host} answers for ${site}`, () => must(laptop, ask));
   const [certificate] = /-----BEGIN CERTIFICATE[^]*?END CERTIFICATE-----/.exec(answer) ?? [];
   if (certificate === undefined) throw new Error(`curl showed no certificate: ${answer.slice(0, 300)}`);
   return { page: answer.split('\n')[0] ?? '', certificate };
@@ -146,7 +146,7 @@ export async function checkShop(
     'no instance has crashed, so each has waited for what it needs',
     events.includes('instance.running') && !events.includes('instance.crashed'),
   );
-  await eventually('the schedule has run', 180_000, async () => {
+  await eventually('the schedule has run', async () => {
     const text = await must(laptop, 'skep schedule show shop_db_tidy -o json');
     const { runs } = JSON.parse(text) as { runs: { at: number; result?: string }[] };
     if (!runs.some(({ at, result }) => result === 'succeeded' && at > from)) throw new Error(text);

@@ -2,8 +2,9 @@
 
 import { writeFileSync } from 'node:fs';
 import type { MeshPath } from '../../../src/api/mesh/path-routes.ts';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
 import { checkout } from '../../kit/install/install.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { makeWorld, type } from '../getting-started/world.ts';
 import { laptop, useNextVersion } from '../hosts/laptop.ts';
@@ -60,10 +61,10 @@ async function playMeshUpkeep(notes: Notes): Promise<void> {
 
 async function served(notes: Notes, when: string, hosts: readonly string[]): Promise<void> {
   for (const host of hosts)
-    await eventually(`${host} reaches db`, 120_000, () =>
+    await eventually(`${host} reaches db`, () =>
       rig.must(host, `curl -fsS -m 5 http://db.shop.skep.internal | grep -q ${word}`),
     );
-  const direct = await eventually('all paths are direct', 120_000, async () => {
+  const direct = await eventually('all paths are direct', async () => {
     const { rows } = JSON.parse(await rig.must(laptop, 'skep mesh paths -o json')) as { rows: MeshPath[] };
     if (rows.some(({ state }) => state !== 'direct')) throw new Error(JSON.stringify(rows));
     return rows.length;
@@ -104,7 +105,7 @@ async function remove(notes: Notes): Promise<void> {
 /** Each removal restarts the etcd of the others, so a command may have to wait for that. */
 async function revokeOneOfTwo(notes: Notes): Promise<void> {
   const onLast = (words: string, status = 0): Promise<string> =>
-    eventually(words, 120_000, () => type(notes, `ssh root@host-d skep ${words} --yes`, status));
+    eventually(words, () => type(notes, `ssh root@host-d skep ${words} --yes`, status));
   await onLast('server remove h2 --force');
   const said = await onLast('cert revoke h3', 5);
   notes.holds('one of two servers must leave before it is revoked', said.includes('skep server remove h3'));

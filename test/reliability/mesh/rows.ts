@@ -5,8 +5,9 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
 import { messageOf } from '../../../src/base/core/errors.ts';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
 import { spotsOf } from '../../kit/services/spots.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { releaseFile } from '../hosts/releases.ts';
 import { Notes } from '../notes.ts';
@@ -142,7 +143,7 @@ async function outerAddresses(notes: Notes): Promise<void> {
   notes.count('addresses that skep ps prints', printed.length, 2, true);
   const stop = await capture();
   for (const address of printed) {
-    const answers = await eventually(address, 30_000, () => isWeb(address));
+    const answers = await eventually(address, () => isWeb(address));
     notes.holds(`${address} answers the laptop`, answers && address.startsWith(rig.addressOf('h2')));
   }
   notes.count('words that a capture finds outside the mesh', timesIn(await stop(), secretWord), 1, true);
@@ -158,9 +159,9 @@ async function relayLost(notes: Notes): Promise<void> {
   const relay = (await relayOf()) ?? '';
   await rig.run(['kill', relay]);
   const from = Date.now();
-  await eventually('h3 reaches db', 120_000, () => fromContainer('h3', 'timeout 2 wget -qO- http://db/'));
+  await eventually('h3 reaches db', () => fromContainer('h3', 'timeout 2 wget -qO- http://db/'));
   notes.time(`the relay ${relay} loses power → h3 reaches db on h4`, Date.now() - from, 30_000);
-  await eventually('the laptop sees the other relay', 60_000, async () => {
+  await eventually('the laptop sees the other relay', async () => {
     const next = await relayOf();
     if (next === undefined || next === relay) throw new Error(`the relay is ${next}`);
   });
@@ -186,7 +187,7 @@ async function reboots(notes: Notes): Promise<void> {
 
 /** @param asked one that still reaches a majority */
 const problemOf = (code: string, subject: RegExp, asked: string) =>
-  eventually(`skep status has ${code}`, 150_000, async () => {
+  eventually(`skep status has ${code}`, async () => {
     const { stdout } = await rig.shell(asked, 'skep status -o json');
     const { problemList = [] } = JSON.parse(stdout) as Status;
     const found = problemList.find((one) => one.code === code && subject.test(one.subject));
@@ -237,7 +238,7 @@ async function revoked(notes: Notes): Promise<void> {
   await skep(`cert revoke ${cell} --yes`);
   const from = Date.now();
   for (const { name } of others)
-    await eventually(`${name} has dropped ${cell}`, 60_000, async () => {
+    await eventually(`${name} has dropped ${cell}`, async () => {
       if ((await rig.must(name, 'wg show skepwg peers')).includes(key)) throw new Error('it has the key');
     });
   notes.time(`${cell} is revoked → no host has its key`, Date.now() - from, 10_000);

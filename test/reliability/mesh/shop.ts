@@ -1,6 +1,7 @@
 /** The application of row 104: `web` on each host, and `db` behind NAT. Their answers have a word to look for. */
 import { writeFileSync } from 'node:fs';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { fileOn } from '../hosts/rig.ts';
 import { rig, skep } from './world.ts';
 
@@ -58,7 +59,7 @@ export async function served(from: readonly string[]): Promise<void> {
   const both = 'timeout 5 wget -qO- http://db/ && timeout 5 wget -qO- http://web/';
   await Promise.all(
     from.map((host) =>
-      eventually(`${host} reaches web and db`, 180_000, () =>
+      eventually(`${host} reaches web and db`, () =>
         fromContainer(host, `for n in 1 2 3 4 5 6 7 8 9 10; do ${both} || exit 1; done`),
       ),
     ),

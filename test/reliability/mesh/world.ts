@@ -3,8 +3,8 @@
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import type { MeshPath } from '../../../src/api/mesh/path-routes.ts';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { rigOf } from '../../kit/rig.ts';
+import { eventually } from '../../kit/wait.ts';
 import { bootHook } from '../hosts/install.ts';
 import { fileOn, rigName } from '../hosts/rig.ts';
 
@@ -43,7 +43,7 @@ export async function install(release: string): Promise<void> {
     const joins = host === 'h1' ? '' : `cell --join ${rig.addressOf('h1')}:7400 --token-file token`;
     await rig.must(host, `sh skep.run --mesh ${endpoint} ${joins}`);
   }
-  await eventually('three hosts have become servers', 180_000, async () => {
+  await eventually('three hosts have become servers', async () => {
     const found = votersOf(JSON.parse(await rig.must('h1', 'skep status -o json || true')) as Status);
     if (found.length < 3) throw new Error(`the servers are ${found.join(', ')}`);
   });
@@ -54,7 +54,7 @@ export async function install(release: string): Promise<void> {
 
 /** Waits until all hosts are there, all paths work, and nothing is wrong. */
 export async function whole(): Promise<void> {
-  await eventually('the cluster is whole', 180_000, async () => {
+  await eventually('the cluster is whole', async () => {
     const status = await ask<Status>('status');
     if (status.cells.present < hosts.length || votersOf(status).length < 3)
       throw new Error(`${status.cells.present} cells, and the servers ${votersOf(status).join(', ')}`);

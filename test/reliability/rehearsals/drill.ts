@@ -1,7 +1,7 @@
 /** Row 109: drills of a backup of PostgreSQL, with real restic. One passes, and two fail. */
 
 import type { Volume } from '../../../src/model/volume.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { type Fixture, homes, isClean, makeHosts, query, up } from './hosts.ts';
 
@@ -22,7 +22,7 @@ const volumeOf = async ({ rig }: Fixture): Promise<Volume> =>
   JSON.parse(await rig.must('h1', `skep volume show ${application}/data -o json`)) as Volume;
 
 const until = (what: string, isSo: () => Promise<boolean>) =>
-  eventually(what, 300_000, async () => {
+  eventually(what, async () => {
     if (!(await isSo())) throw new Error('not yet');
   }).then(
     () => true,

@@ -7,10 +7,11 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../../src/base/core/errors.ts';
-import { type CliResult, eventually } from '../../kit/e2e-cluster.ts';
+import { type CliResult } from '../../kit/e2e-cluster.ts';
 import { foundCluster } from '../../kit/host-cluster.ts';
 import { buildProgram } from '../../kit/program.ts';
 import { type Rig, rigOf } from '../../kit/rig.ts';
+import { eventually } from '../../kit/wait.ts';
 import { loadImage } from '../hosts/images.ts';
 import { rigName } from '../hosts/rig.ts';
 import { Notes } from '../notes.ts';
@@ -106,7 +107,7 @@ export async function isClean({ rig, notes }: Fixture, what: string): Promise<vo
       .filter((line) => line.includes('-rehearsal-'))
       .join(' ');
   };
-  const rest = await eventually('nothing is left', 90_000, async () => {
+  const rest = await eventually('nothing is left', async () => {
     const found = await left();
     if (found !== '') throw new Error(found);
     return '';

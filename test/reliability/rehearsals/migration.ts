@@ -1,7 +1,7 @@
 /** Row 108: PostgreSQL with a migration that fails only on the real rows. The real service works all the time. */
 
 import type { Rehearsal } from '../../../src/model/rehearsal.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { type Fixture, homes, isClean, makeHosts, query, up } from './hosts.ts';
 
@@ -117,7 +117,7 @@ async function play(fixture: Fixture): Promise<void> {
     const instances = () => rig.must(home, `docker ps -q --filter label=skep.guid=${real}_db`);
     const before = await instances();
     const writing = rig.shell('h1', `skep exec ${real}_web -- sh -c '${writer}'`, 900_000);
-    await eventually('the client writes', 60_000, async () => {
+    await eventually('the client writes', async () => {
       if (Number(await query(fixture, real, 'SELECT count(*) FROM people')) <= seeded)
         throw new Error('not yet');
     });

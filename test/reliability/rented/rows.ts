@@ -1,5 +1,6 @@
 /** Rows 140 and 141: `skep host add` on hosts with firewalls behind 1:1 NAT, with a mesh and in a private network. */
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { threeHosts } from '../getting-started/page.ts';
 import { checkCluster, loadImages, makeWorld, type, usePebble } from '../getting-started/world.ts';
@@ -59,7 +60,7 @@ async function planNames(notes: Notes, add: string, host: string, port: string):
 
 /** @param look throws what it sees instead */
 async function holdsSoon(notes: Notes, what: string, look: () => Promise<void>): Promise<void> {
-  const failure = await eventually(what, 90_000, look).then(() => '', String);
+  const failure = await eventually(what, look).then(() => '', String);
   notes.holds(what, failure === '', failure);
 }
 
@@ -74,7 +75,7 @@ const doctorNames = (notes: Notes, host: string, port: string, words: RegExp): P
   );
 
 const untilWell = (): Promise<void> =>
-  eventually('no problems', 240_000, async () => {
+  eventually('no problems', async () => {
     const { problems } = JSON.parse(await rig.must(laptop, 'skep status -o json')) as { problems: string[] };
     if (problems.length > 0) throw new Error(problems.join('; '));
   });

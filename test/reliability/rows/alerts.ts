@@ -1,5 +1,6 @@
 /** Row 82: things break, and a mail server and a webhook hear of it. The row prints each mail. */
-import { eventually } from '../../kit/e2e-cluster.ts';
+
+import { within } from '../../kit/wait.ts';
 import { type Hook, type Receivers, startReceivers, urls } from '../hosts/alert-receivers.ts';
 import { servers, signalAgent, startAgent } from '../hosts/cluster.ts';
 import { image } from '../hosts/load.ts';
@@ -34,7 +35,7 @@ async function arrives(
 ): Promise<Hook> {
   const { row, receivers, expected } = scene;
   const limitMs = state === 'firing' ? firstWithinMs : endWithinMs;
-  const { hook, mail } = await eventually(`${state} ${problem}`, limitMs + 60_000, async () => {
+  const { hook, mail } = await within(limitMs + 60_000, `${state} ${problem}`, async () => {
     const hook = receivers.hooks.find(
       ({ at, type, data }) =>
         at > from && type === `alert.${state}` && `${data.code} ${data.subject}`.trim() === problem,

@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import type { LoadReport } from '../../kit/services/connection-load.ts';
+import { eventually } from '../../kit/wait.ts';
 import { hosts } from '../hosts/cluster.ts';
 import { loadImage } from '../hosts/images.ts';
 import { clearAway, types } from '../hosts/operator.ts';
@@ -74,7 +74,7 @@ export class Shop {
     );
     const inside = (service: string, command: string): Promise<string> =>
       must('h1', `skep exec ${this.guidOf(service)} -- ${command}`);
-    await eventually('the worker has emptied the queue', 60_000, async () => {
+    await eventually('the worker has emptied the queue', async () => {
       if (Number(await inside('redis', 'redis-cli LLEN queue')) !== 0) throw new Error('not yet');
     });
     const stored = await inside('db', `psql -U postgres -Atc 'SELECT id FROM orders'`);

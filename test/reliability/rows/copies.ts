@@ -3,7 +3,7 @@
  * lies on XFS and one on ext4, and both go through their rounds at the same time.
  */
 import { messageOf } from '../../../src/base/core/errors.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { outside, timeAfter } from '../checker/periods.ts';
 import { imageOf, loadImage } from '../hosts/images.ts';
 import { type Dialect, Ledger } from '../hosts/ledger.ts';
@@ -93,7 +93,7 @@ async function takeOver(lane: Lane): Promise<Outcome> {
 
 async function moveHome(lane: Lane): Promise<Outcome> {
   const { row, volume, home } = lane;
-  await eventually(`${home} is back`, 60_000, async () => {
+  await eventually(`${home} is back`, async () => {
     const { rows } = await row.lab.cluster.client('h1').call('listCells', { query: {} }, call());
     if (!rows.some(({ presence }) => presence.cellId === home)) throw new Error('it is away');
   });

@@ -1,7 +1,7 @@
 /** Rows 31 and 44: the disk of the leader's host is full, or slow. */
 import { availableParallelism } from 'node:os';
 import { runShortProgram } from '../../../src/base/short-program.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { servers } from '../hosts/cluster.ts';
 import { must, rig } from '../hosts/rig.ts';
 import { storeOptions } from '../hosts/store-watch.ts';
@@ -26,7 +26,7 @@ async function writeMuch(row: Row, server: string, isOver: () => boolean): Promi
 }
 
 async function saysFull(row: Row, server: string, host: string): Promise<void> {
-  await eventually(`${server} says that the disk of ${host} is full`, 30_000, async () => {
+  await eventually(`${server} says that the disk of ${host} is full`, async () => {
     const { problems } = await row.lab.cluster.status(server);
     if (!problems.some((problem) => new RegExp(`^${host}: the disk of .* is full`).test(problem)))
       throw new Error(JSON.stringify(problems));
@@ -67,7 +67,7 @@ export const diskFull: RowDefinition = {
     const freedAt = Date.now();
     await must(leader, `rm ${filler}`);
     await row.timeWhole('space again → whole', freedAt, 90_000, 30_000);
-    await eventually('nothing is wrong any more', 30_000, async () => {
+    await eventually('nothing is wrong any more', async () => {
       const { problemList = [] } = await row.lab.cluster.status(leader);
       // Crashes, and tasks that the full disk has failed, stay in the list for a while.
       const left = problemList.filter(({ code }) => code !== 'task.failed' && code !== 'lrp.unhealthy');

@@ -3,8 +3,9 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { eventually, run } from '../../kit/e2e-cluster.ts';
+import { run } from '../../kit/e2e-cluster.ts';
 import { skepProgram } from '../../kit/program.ts';
+import { eventually } from '../../kit/wait.ts';
 import { imageOf, loadImage } from '../hosts/images.ts';
 import { clearAway, types } from '../hosts/operator.ts';
 import { must, rootOf } from '../hosts/rig.ts';
@@ -56,7 +57,7 @@ async function throughFaults(row: Row, here: Laptop, db: string): Promise<void> 
 
   const server = (await here.types('skep ctx show -o json')).match(/\d+\.\d+\.\d+\.1(\d):7400/)?.[1];
   const waiting = here.types(`psql -c 'SELECT pg_sleep(150)'`, 2);
-  await eventually('the long query runs', 30_000, async () => {
+  await eventually('the long query runs', async () => {
     const { stdout } = await run(
       'psql',
       ['-Atc', "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"],
@@ -111,7 +112,7 @@ export const forward: RowDefinition = {
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (text: Buffer) => row.say(`skep forward: ${text.toString().trim()}`));
     try {
-      await eventually('PostgreSQL answers', 60_000, async () => {
+      await eventually('PostgreSQL answers', async () => {
         const { code, stdout } = await run('pg_isready', [], { env: here.env, deadlineMs: 20_000 });
         if (code !== 0) throw new Error(stdout);
       });

@@ -1,7 +1,7 @@
 /** Row 89: `skep why --at` tells of a kill for memory after the containers are gone. The row prints each page. */
 import { timeWord } from '../../../src/api/story/story-command.ts';
 import type { ClusterEvent } from '../../../src/model/event.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { startReceivers, urls } from '../hosts/alert-receivers.ts';
 import { image } from '../hosts/load.ts';
 import { clearAway, types } from '../hosts/operator.ts';
@@ -21,7 +21,7 @@ async function runs(row: Row, name: string, flags: string, program: string): Pro
 }
 
 const firstEvent = (name: string, type: string): Promise<ClusterEvent> =>
-  eventually(`${type} of ${name}`, 240_000, async () => {
+  eventually(`${type} of ${name}`, async () => {
     const events = JSON.parse(await must('h1', `skep events ${name} --since 1h -o json`)) as ClusterEvent[];
     const found = events.find((event) => event.type === type);
     if (found === undefined) throw new Error('not yet');
@@ -51,7 +51,7 @@ async function killedForMemory(row: Row): Promise<void> {
   };
   shows(row, await types(row, why), { ...evidence, 'it has the diff': /env CACHE_MB 4 → 500/ });
   await clearAway([web, db], []);
-  await eventually('the definitions are gone', 60_000, async () => {
+  await eventually('the definitions are gone', async () => {
     if ((await shell('h1', `skep history ${web}`)).code === 0) throw new Error('not yet');
   });
   const page = await types(row, why);
@@ -82,7 +82,7 @@ async function hostLost(row: Row): Promise<void> {
       'a calm time has no crash': /recorded no crash/,
     });
     const start = await row.cutPower(host);
-    const story = await eventually('the alert', 120_000, async () => {
+    const story = await eventually('the alert', async () => {
       const command = receivers.hooks.find(({ data }) => data.code === 'cell.lost')?.data.story;
       if (!command) throw new Error('not yet');
       return command;

@@ -1,5 +1,6 @@
 /** Row 53: PostgreSQL has its data in the `VOLUME` of its image, below a volume and without any mount. */
-import { eventually } from '../../kit/e2e-cluster.ts';
+
+import { eventually } from '../../kit/wait.ts';
 import { imageOf, loadImage } from '../hosts/images.ts';
 import { clearAway, types } from '../hosts/operator.ts';
 import { must } from '../hosts/rig.ts';
@@ -10,7 +11,7 @@ const cells = ['h4', 'h5'];
 const patienceMs = 120_000;
 
 const ask = (guid: string, sql: string): Promise<string> =>
-  eventually(`${guid} answers`, patienceMs, async () => {
+  eventually(`${guid} answers`, async () => {
     const psql = `env PGPASSWORD=x psql -qAt -h 127.0.0.1 -U postgres -c "${sql}"`;
     return (await must('h1', `skep exec ${guid}/0 -- ${psql}`)).trim();
   });
@@ -49,7 +50,7 @@ async function loose(row: Row): Promise<void> {
   row.holds('another host replaces it, without the table', (await tablesOf(guid)) === '0');
   await start();
   await row.lab.cluster.whole();
-  await eventually('skep status names the data', patienceMs, () =>
+  await eventually('skep status names the data', () =>
     must('h1', `skep status | grep '${guid}/0 in ${folder} on ${host}'`),
   );
   const keptId = async () =>

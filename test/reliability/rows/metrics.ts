@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { MetricHistory } from '../../../src/api/metrics/history-shapes.ts';
 import { metricsPath } from '../../../src/api/paths.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { image } from '../hosts/load.ts';
 import { clearAway, types } from '../hosts/operator.ts';
 import { addressOf, must, shell } from '../hosts/rig.ts';
@@ -65,7 +65,7 @@ async function showsCharts(row: Row, guid: string): Promise<void> {
   const tmux = (...words: string[]): string =>
     spawnSync('tmux', ['-u', '-L', row.prefix, ...words], { encoding: 'utf8' }).stdout;
   const shows = (pattern: RegExp): Promise<string> =>
-    eventually(`the screen shows ${pattern}`, 60_000, async () => {
+    eventually(`the screen shows ${pattern}`, async () => {
       const screen = tmux('capture-pane', '-p');
       if (!pattern.test(screen)) throw new Error(screen);
       return screen;
@@ -97,7 +97,7 @@ async function play(row: Row): Promise<void> {
     `skep run ${guid} ${common} -m 48 --cpus 0.2 --constraint node.hostname==h5 -- sh -c '${greedy}'`,
   );
   await countsRequests(row, web);
-  const crashed = await eventually('the history has the crash', 180_000, async () => {
+  const crashed = await eventually('the history has the crash', async () => {
     const { series } = await top(`${guid} --every 1m`);
     if (!series[0]?.total.restarts) throw new Error(JSON.stringify(series));
     return series[0];
@@ -110,7 +110,7 @@ async function play(row: Row): Promise<void> {
   await types(row, `skep update ${guid} -m 256 ${elsewhere} --healthy-for 1s --watch-for 2s --yes`);
   await row.wait(65_000);
   const start = await row.cutPower('h5');
-  await eventually('the answer names h5', 60_000, () =>
+  await eventually('the answer names h5', () =>
     must('h1', `skep top ${guid} --since 1h 2>&1 | grep 'h5 is away'`),
   );
   await types(row, `skep top ${guid} --every 1m; ${partial}`);

@@ -1,7 +1,7 @@
 /** Row 70: nginx with `resolver` finds the `db` of its own application on another host, whatever happens to its own. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { startAgent, stopAgent } from '../hosts/cluster.ts';
 import { imageOf, loadImage } from '../hosts/images.ts';
 import { types } from '../hosts/operator.ts';
@@ -10,7 +10,6 @@ import type { Row, RowDefinition } from '../row.ts';
 
 const [frontHost, dbHost] = ['h4', 'h5'];
 const ports = [8071, 8072];
-const patienceMs = 120_000;
 
 /** By the path that asks this way: the name servers, and the name. */
 const waysOf = (application: string) => ({
@@ -88,7 +87,7 @@ export const plainNames: RowDefinition = {
     await start();
     await row.lab.cluster.whole();
     for (const port of ports)
-      await eventually('nginx is back', patienceMs, () =>
+      await eventually('nginx is back', () =>
         must('client', `curl -s -m 2 http://${addressOf(frontHost)}:${port}/`),
       );
     await check('after a power cut');

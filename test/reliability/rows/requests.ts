@@ -11,8 +11,9 @@ import { messageOf } from '../../../src/base/core/errors.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
 import { HaproxyProcess } from '../../../src/router/routes/proxy/haproxy-process.ts';
-import { eventually, run } from '../../kit/e2e-cluster.ts';
+import { run } from '../../kit/e2e-cluster.ts';
 import { webServer } from '../../kit/services/web-lrps.ts';
+import { eventually } from '../../kit/wait.ts';
 import { hosts, servers } from '../hosts/cluster.ts';
 import { addressOf, clientAddress, must, rootOf, shell } from '../hosts/rig.ts';
 import type { Row, RowDefinition } from '../row.ts';
@@ -90,7 +91,7 @@ const containersOf = async (row: Row, web: ProcessGuid): Promise<number> =>
   (await row.lab.engines.running()).filter(({ guid }) => guid === web).length;
 
 const untilOneRuns = (row: Row, web: ProcessGuid) =>
-  eventually('the old instances have stopped', 90_000, async () => {
+  eventually('the old instances have stopped', async () => {
     if ((await containersOf(row, web)) !== 1) throw new Error('not yet');
   });
 
@@ -112,7 +113,7 @@ async function idleConnection(row: Row, web: ProcessGuid): Promise<void> {
 async function killedInstance(row: Row, web: ProcessGuid, visitors: Visitors): Promise<void> {
   const before = visitors.arrivals.size;
   const sent = versions.map((version) => visitors.send([version, '-d', 'pay'], [0, 25]));
-  await eventually('the writes have arrived', 20_000, async () => {
+  await eventually('the writes have arrived', async () => {
     if (visitors.arrivals.size < before + 4) throw new Error('not yet');
   });
   const [instance] = await row.instances(web);
@@ -148,7 +149,7 @@ async function play(row: Row, version: RegExp): Promise<void> {
     };
     const web = await desire(row, 'long', lrp, 1);
     await must('h1', `skep route add ${name} ${web} --port 80`);
-    await eventually('every edge host has the certificate', 90_000, async () => {
+    await eventually('every edge host has the certificate', async () => {
       for (const _ of servers) {
         const [answer] = await visitors.send([], [0]);
         if (answer !== 'done 200') throw new Error(answer);
@@ -167,7 +168,7 @@ async function play(row: Row, version: RegExp): Promise<void> {
 
 /** It ends a moment after the last route. The next one is the program that is installed then. */
 const untilNoProxy = () =>
-  eventually('HAProxy has ended', 90_000, () =>
+  eventually('HAProxy has ended', () =>
     Promise.all(hosts.map((host) => must(host, 'test ! -e /var/lib/skep/proxy/haproxy.cfg'))),
   );
 

@@ -1,10 +1,10 @@
 /** Rows 37 to 39, and 68: visitors ask a route at the public address. The three servers are the edge hosts. */
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import type { LoadReport } from '../../kit/services/connection-load.ts';
 import type { Running } from '../../kit/services/spots.ts';
 import { webServer } from '../../kit/services/web-lrps.ts';
+import { eventually } from '../../kit/wait.ts';
 import { hosts, servers } from '../hosts/cluster.ts';
 import { addressOf, must, spots } from '../hosts/rig.ts';
 import { call, type Row, type RowDefinition } from '../row.ts';
@@ -15,7 +15,7 @@ const name = 'shop.test';
 
 /** Waits until one host holds the address and so many others can take it. Returns that host. */
 const holder = (row: Row, standby = servers.length - 1): Promise<string> =>
-  eventually('one host holds the address', 60_000, async () => {
+  eventually('one host holds the address', async () => {
     const [view] = (await row.lab.cluster.client('h1').call('listAddresses', {}, call())).rows;
     if (view?.problems.length !== 0 || view.standby.length !== standby) throw new Error(JSON.stringify(view));
     return view.holders[0]?.host ?? '';
@@ -47,9 +47,7 @@ async function leaveEdge(row: Row): Promise<void> {
   const old = await holder(row);
   await client.call('setEdge', { body: { hosts: servers.filter((host) => host !== old) } }, call());
   const next = await holder(row, servers.length - 2);
-  await eventually(`HAProxy has ended on ${old}`, 60_000, () =>
-    must(old, 'test -z "$(ss -Hltn sport = :80)"'),
-  );
+  await eventually(`HAProxy has ended on ${old}`, () => must(old, 'test -z "$(ss -Hltn sport = :80)"'));
   await client.call('setEdge', { body: { hosts: null } }, call());
   row.holds('the address moves, and does not jump back', next !== old && next === (await holder(row)));
 }

@@ -1,6 +1,6 @@
 /** Rows 1 to 4, 19 and 29: the servers and their store lose each other, or their power. */
 import { messageOf, SkepError } from '../../../src/base/core/errors.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { servers, signalAgent, startAgent } from '../hosts/cluster.ts';
 import { sleeper } from '../hosts/load.ts';
 import { rig, shell } from '../hosts/rig.ts';
@@ -11,7 +11,7 @@ const followersOf = (leader: string): string[] => servers.filter((server) => ser
 /** A write is acknowledged and its instance starts. */
 async function nextPlacement(row: Row, name: string, from: number): Promise<number> {
   let guid = '';
-  await eventually('a write is acknowledged', 30_000, async () => {
+  await eventually('a write is acknowledged', async () => {
     guid = await row.asks(`${name}-${Date.now() % 1e6}`, 1);
   });
   await row.startedElsewhere(guid, 0, from, 30_000);

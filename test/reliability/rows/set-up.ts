@@ -1,6 +1,7 @@
 /** Row 0, the first proof: the manual's commands, typed as they stand, make a cluster that is encrypted everywhere. */
 
-import { eventually, run } from '../../kit/e2e-cluster.ts';
+import { run } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { hosts, servers } from '../hosts/cluster.ts';
 import { loadTestImage } from '../hosts/images.ts';
@@ -110,7 +111,7 @@ async function checkWork(notes: Notes): Promise<void> {
   const entered = await must('h1', 'skep exec proof/4 -- hostname');
   notes.holds('skep exec into another host', entered.trim() !== '', entered);
   await must('h2', `skep run talk ${image} --memory 16M -- sh -c 'echo said by talk; sleep 100000'`);
-  await eventually('skep logs shows what it wrote', 20_000, async () => {
+  await eventually('skep logs shows what it wrote', async () => {
     if (!(await must('h3', 'skep logs talk')).includes('said by talk')) throw new Error('not yet');
   });
   const refused = await shell('h4', 'skep status');

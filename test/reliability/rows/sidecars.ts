@@ -1,7 +1,8 @@
 /** Row 92: Compose files with `network_mode: "service:…"` run unchanged: nginx before a program, and the shape of a VPN. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { hosts, startAgent, stopAgent } from '../hosts/cluster.ts';
 import { imageOf, loadImage } from '../hosts/images.ts';
 import { types } from '../hosts/operator.ts';
@@ -90,7 +91,7 @@ async function restartAgent(row: Row, host: string, meanwhile = 'true'): Promise
   await stopAgent(host);
   await must(host, meanwhile);
   await startAgent(host);
-  await eventually(`h1 knows the new agent of ${host}`, 60_000, async () => {
+  await eventually(`h1 knows the new agent of ${host}`, async () => {
     if ((await bootId()) === old) throw new Error('not yet');
   });
   await row.lab.cluster.whole();
@@ -155,9 +156,7 @@ async function vpn(row: Row): Promise<void> {
     row.holds('a sidecar sends raw packets from the address of the instance', (await ping('')).code === 0);
     row.holds('but not from another one', other !== '' && (await ping(`-s ${other}`)).code !== 0);
     await types(row, `skep down ${application} --yes`);
-    await eventually('the volume is removed', 60_000, () =>
-      must('h1', `skep volume rm ${application}/shared --yes`),
-    );
+    await eventually('the volume is removed', () => must('h1', `skep volume rm ${application}/shared --yes`));
   } finally {
     await restartWith(`mv ${file}.old ${file}`);
   }

@@ -4,7 +4,8 @@ import { request } from 'node:https';
 import type { Socket as TcpSocket } from 'node:net';
 import { tlsConnection } from '../../../src/base/certificates.ts';
 import { tlsOf } from '../../../src/cli/contexts.ts';
-import { eventually, run } from '../../kit/e2e-cluster.ts';
+import { run } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { hosts, servers, startAgent, stopAgent } from '../hosts/cluster.ts';
 import { packNextVersion, type } from '../hosts/laptop.ts';
 import { image } from '../hosts/load.ts';
@@ -41,7 +42,7 @@ export const compacted: RowDefinition = {
     // The cell on that host reaches only its own server, which is cut off as well.
     const back = row.lose(cut);
     await Promise.all([leader, other].map((server) => rig('partition', cut, server)));
-    await eventually('writes are acknowledged by the others', 30_000, () => row.scales(steady, 8));
+    await eventually('writes are acknowledged by the others', () => row.scales(steady, 8));
     const gone = await row.runs('gone-steady', 3);
     await row.untilRunning(steady, 8, 30_000);
     await row.lab.store.caughtUp();

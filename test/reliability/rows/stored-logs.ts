@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type LogGap, parseEntries } from '../../../src/agent/logs/core/log-entry.ts';
 import { readNote } from '../../../src/agent/logs/log-archive.ts';
 import { readBlocks } from '../../../src/agent/logs/log-files.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { signalAgent, startAgent } from '../hosts/cluster.ts';
 import { image } from '../hosts/load.ts';
 import { clearAway, types } from '../hosts/operator.ts';
@@ -95,7 +95,7 @@ export const storedLogs: RowDefinition = {
     await disturb(row, guid);
     await clearAway([guid], []);
     const directory = join(rootOf(host) ?? '', 'var/lib/skep/logs');
-    const keys = await eventually('all logs have ended', patienceMs, () => endedLogs(directory, guid));
+    const keys = await eventually('all logs have ended', () => endedLogs(directory, guid));
     const tally: Tally = { lines: 0, gaps: 0, inGaps: 0, twice: 0, unmarked: 0, unended: 0 };
     for (const key of keys) await count(directory, key, tally);
     row.say(`${tally.lines} lines are stored, and ${tally.gaps} gaps stand for ${tally.inGaps} more`);

@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { privateTls } from '../../kit/alerts/receivers.ts';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
 import { freePorts } from '../../kit/ports.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { Notes } from '../notes.ts';
 import { Rsyslog } from './rsyslog.ts';
@@ -54,7 +55,7 @@ function tally(server: Rsyslog) {
 }
 
 const eachGets = ({ servers }: Fixture, what: string, test: (server: Rsyslog) => boolean) =>
-  eventually(what, 120_000, async () => {
+  eventually(what, async () => {
     if (!servers.every(test)) throw new Error(JSON.stringify(servers.map(tally)));
   });
 
@@ -98,7 +99,7 @@ async function play(fixture: Fixture): Promise<void> {
   await wait(40_000);
   await all((server) => server.stop('SIGKILL'));
   await types(fixture, 'update count -e COLOUR=blue --healthy-for 1s --watch-for 2s --yes');
-  await eventually('the failure is a problem', 120_000, async () => {
+  await eventually('the failure is a problem', async () => {
     if (!(await cluster.skep(['status', '-o', 'json'])).stdout.includes('"sink.failing"'))
       throw new Error('not yet');
   });
@@ -113,7 +114,7 @@ async function play(fixture: Fixture): Promise<void> {
   cluster.start(agent);
   await all((server) => server.start());
   await eachGets(fixture, 'the last lines', (server) => tally(server).ends === containers);
-  await eventually('the sinks work', 120_000, async () => {
+  await eventually('the sinks work', async () => {
     const { sinks } = await cluster.client().call('listSinks', {}, { signal: AbortSignal.timeout(10_000) });
     if (sinks.some(({ state }) => state !== 'ok')) throw new Error(JSON.stringify(sinks));
   });

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tcpProblem } from '../../../src/base/node/tcp-probe.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 
 export class Rsyslog {
   readonly name: string;
@@ -44,7 +44,7 @@ export class Rsyslog {
   async start(): Promise<void> {
     this.#process = spawn('rsyslogd', ['-n', '-iNONE', '-f', this.path('conf')], { stdio: ['ignore', 2, 2] });
     await once(this.#process, 'spawn');
-    await eventually('rsyslog listens', 30_000, async () => {
+    await eventually('rsyslog listens', async () => {
       const problem = await tcpProblem(this.address);
       if (problem !== '') throw new Error(problem);
     });

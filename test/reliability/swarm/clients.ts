@@ -1,7 +1,7 @@
 /** Clients who ask the hosts in turn, each time on a new connection, and never try again. */
 import { get } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { rig } from './hosts.ts';
 
 /** Only `orders` needs the database. `stays` is a site that remains with the old proxy. */
@@ -64,7 +64,7 @@ export class Clients {
     const since = Date.now();
     const of = (site: Site): Visit[] =>
       this.#visits.filter((one) => one.site === site).sort((a, b) => a.at - b.at);
-    await eventually(`all sites answer after ${step}`, 180_000, async () => {
+    await eventually(`all sites answer after ${step}`, async () => {
       for (const site of names) {
         const last = of(site).slice(-9);
         const bad = last.find(({ fault, at }) => fault !== undefined || at < since);

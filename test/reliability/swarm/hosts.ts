@@ -2,10 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { foundCluster } from '../../kit/host-cluster.ts';
 import { buildProgram } from '../../kit/program.ts';
 import { rigOf } from '../../kit/rig.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const checkout = join(import.meta.dirname, '../../..');
 const built = join(checkout, 'node_modules/.cache/leave-swarm');
@@ -43,9 +43,7 @@ export async function makeHosts(): Promise<void> {
       host,
       `printf '#!/bin/sh\\nexec ${program.join(' ')} "$@"\\n' >/usr/local/bin/skep; chmod 755 /usr/local/bin/skep`,
     );
-  await eventually('the old database answers', 180_000, () =>
-    sql('create table orders (id int primary key)'),
-  );
+  await eventually('the old database answers', () => sql('create table orders (id int primary key)'));
 }
 
 /** In the container that runs the database now, whoever has started it. */

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { Clients } from './clients.ts';
 import { hosts, makeHosts, rig, sql } from './hosts.ts';
 
@@ -23,7 +23,7 @@ async function goBack(output: string): Promise<void> {
 }
 
 const runs = (stack: string, count: number): Promise<void> =>
-  eventually(`Swarm runs ${count} containers of ${stack}`, 180_000, async () => {
+  eventually(`Swarm runs ${count} containers of ${stack}`, async () => {
     const filter = `--filter label=com.docker.stack.namespace=${stack}`;
     const lists = await Promise.all(hosts.map((host) => rig.must(host, `docker ps -q ${filter}`)));
     assert.equal(lists.join('').split('\n').length - 1, count);
@@ -89,13 +89,13 @@ async function finish(clients: Clients): Promise<void> {
   await type('docker stack rm proxy');
   await runs('proxy', 0);
   await type('skep route front --off --yes');
-  const rows = await eventually('the database answers', 60_000, () => sql('select id from orders'));
+  const rows = await eventually('the database answers', () => sql('select id from orders'));
   const stored = new Set(rows.split('\n').map(Number));
   assert.deepEqual(
     clients.orders.filter((id) => !stored.has(id)),
     [],
   );
-  await eventually('Skep has port 80', 60_000, () =>
+  await eventually('Skep has port 80', () =>
     rig.must('client', `curl -fsS -H 'Host: shop.test' ${rig.addressOf('h1')}`),
   );
   process.stdout.write(

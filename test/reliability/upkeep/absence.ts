@@ -1,8 +1,9 @@
 /** Row 120: a cell of a mesh returns after a long absence, and `skep host add` mends a revoked cell and a context. */
 
 import { writeFileSync } from 'node:fs';
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
 import { checkout } from '../../kit/install/install.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { attempt, laptop, type, useCheckout } from '../hosts/laptop.ts';
 import { fileOn, bareRig as rig } from '../hosts/rig.ts';
@@ -37,9 +38,7 @@ async function playAbsence(notes: Notes): Promise<void> {
 }
 
 async function hasData(notes: Notes, when: string): Promise<void> {
-  const read = await eventually('db answers', 180_000, () =>
-    rig.must(laptop, 'skep exec db/0 -- cat /data/word'),
-  );
+  const read = await eventually('db answers', () => rig.must(laptop, 'skep exec db/0 -- cat /data/word'));
   notes.holds(`${when}, the volume has its data`, read.trim() === word, read);
 }
 
@@ -55,9 +54,7 @@ async function returnByItself(notes: Notes): Promise<void> {
   writeFileSync(fileOn('h2', hostFile), await rig.must('h1', '/opt/skep/current/node /root/age.mjs'));
   await type(notes, 'skep mesh rekey h1 --yes');
   await rig.must('h2', 'systemctl start skep');
-  await eventually('h2 returns', 180_000, () =>
-    rig.must(laptop, "skep events | grep 'h2 returned as a cell'"),
-  );
+  await eventually('h2 returns', () => rig.must(laptop, "skep events | grep 'h2 returned as a cell'"));
   await hasData(notes, 'after the return');
 }
 
@@ -65,9 +62,9 @@ async function addLockedOut(notes: Notes): Promise<void> {
   const containers = () => rig.must('h2', 'docker ps -q --filter label=skep.guid=db');
   const before = await containers();
   await type(notes, 'skep cert revoke h2');
-  await eventually('h2 is away', 60_000, () => rig.must(laptop, "skep status | grep 'h2 lost'"));
+  await eventually('h2 is away', () => rig.must(laptop, "skep status | grep 'h2 lost'"));
   await type(notes, 'skep ctx rm default && skep ctx add brief.json --name brief');
-  await eventually('the context expires', 120_000, () => rig.must(laptop, '! skep ps'));
+  await eventually('the context expires', () => rig.must(laptop, '! skep ps'));
   const { output } = await attempt(notes, 'skep ps');
   notes.holds('the refusal names the user and the command', /of brief expired[^]*skep host add/.test(output));
 

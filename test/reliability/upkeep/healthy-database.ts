@@ -1,6 +1,6 @@
 /** Row 113: jobs, backups and updates beside a real PostgreSQL, on one host with systemd and Debian's docker-registry. */
 import { cpSync } from 'node:fs';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { within } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { imageOf, loadImage } from '../hosts/images.ts';
 import { addHosts, attempt, type } from '../hosts/laptop.ts';
@@ -37,7 +37,7 @@ const container = async () => (await must(host, 'docker ps -q')).trim();
 
 /** Whether the command succeeds on the host in time. */
 const comesTrue = (command: string, deadlineMs = 180_000): Promise<boolean> =>
-  eventually(command, deadlineMs, () => must(host, command)).then(
+  within(deadlineMs, command, () => must(host, command)).then(
     () => true,
     () => false,
   );

@@ -1,5 +1,6 @@
 /** Rows 110 and 111: the two emergency procedures of docs/operating.md, on hosts of `skep host add`. */
-import { eventually, testImage } from '../../kit/e2e-cluster.ts';
+import { testImage } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { loadTestImage } from '../hosts/images.ts';
 import { attempt, laptop, type } from '../hosts/laptop.ts';
@@ -29,7 +30,7 @@ export const recovered: Playable = {
     // etcd has 10 s to end, and systemd kills the agent after 60 s.
     notes.time('the agent stops without a majority', Date.now() - from, 25_000);
     await type(notes, 'skep server recover --yes && systemctl start skep', last);
-    await eventually('a change', 120_000, () => must(last, `skep cell label ${last} recovered=yes`));
+    await eventually('a change', () => must(last, `skep cell label ${last} recovered=yes`));
     notes.time('the first command → a change is acknowledged', Date.now() - from, 60_000);
     const after = await containers([last]);
     notes.count('its containers that have stopped', before.filter((one) => !after.includes(one)).length, 0);
@@ -77,7 +78,7 @@ export const restoredElsewhere: Playable = {
 };
 
 const untilReady = (): Promise<string> =>
-  eventually('the cell of h2 is ready', 60_000, () => must('h2', "skep cells | grep -E '^h2 +ready'"));
+  eventually('the cell of h2 is ready', () => must('h2', "skep cells | grep -E '^h2 +ready'"));
 
 async function failToRestore(notes: Notes): Promise<void> {
   const state =

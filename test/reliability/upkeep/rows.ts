@@ -2,7 +2,7 @@
 
 import type { Servers } from '../../../src/api/auth/server-shapes.ts';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { addHosts, attempt, type } from '../hosts/laptop.ts';
 import { bareRig as rig } from '../hosts/rig.ts';
@@ -61,7 +61,7 @@ async function interrupted(notes: Notes, command: string, words: string): Promis
 }
 
 const untilBack = (before: readonly string[]): Promise<void> =>
-  eventually('a host has booted, and is in service', 180_000, async () => {
+  eventually('a host has booted, and is in service', async () => {
     if ((await boots()).every((boot) => before.includes(boot))) throw new Error('none has booted');
     const { problems } = await json<Status>('skep status');
     if (problems.length > 0) throw new Error(problems.join('; '));
@@ -130,7 +130,7 @@ async function removeServer(notes: Notes): Promise<void> {
   await type(notes, `skep run pinned skep-test/nginx:1 ${pinned}`);
   await refuses(notes, 'the only copy of a volume', remove, 4, /only copy of volume notes/);
   await type(notes, 'skep rm pinned --yes');
-  await eventually('the volume is free', 60_000, () => rig.must('client', 'skep volume rm notes --yes'));
+  await eventually('the volume is free', () => rig.must('client', 'skep volume rm notes --yes'));
   await rig.must(home, 'docker commit -c "LABEL own=1" $(docker create skep-test/nginx:1) skep-test/own:1');
   await type(notes, 'skep run rare skep-test/own:1 -n 0');
   await refuses(notes, 'the only copy of an image', remove, 4, /only copy of image skep-test\/own:1/);
@@ -158,7 +158,7 @@ async function checkRemoved(notes: Notes, host: string): Promise<void> {
     'three other servers vote when it returns',
     voters.length === 3 && rows.length === 3 && survives === 1,
   );
-  const count = await eventually('db answers', 120_000, () => sql('SELECT count(*) FROM orders'));
+  const count = await eventually('db answers', () => sql('SELECT count(*) FROM orders'));
   notes.holds('the database has its rows', count === '100000', count);
   const left = await rig.shell(
     host,

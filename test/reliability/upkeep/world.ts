@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
-import { eventually } from '../../kit/e2e-cluster.ts';
+import { eventually } from '../../kit/wait.ts';
 import { loadImage } from '../hosts/images.ts';
 import { addHosts, type, useCheckout } from '../hosts/laptop.ts';
 import { bareRig as rig } from '../hosts/rig.ts';
@@ -68,7 +68,7 @@ export async function installShop(notes: Notes): Promise<void> {
   writeFileSync(`${rig.rootOf('client')}/root/compose.yaml`, composeFile);
   await type(notes, 'skep up --yes');
   await type(notes, `skep address add ${publicAddress}`);
-  await eventually('the route answers', 120_000, () => rig.must('client', ask));
+  await eventually('the route answers', () => rig.must('client', ask));
   await sql('CREATE TABLE orders AS SELECT generate_series(1, 100000) AS id');
 }
 
@@ -108,7 +108,7 @@ export async function containers(on: readonly string[]): Promise<string> {
 
 /** Waits for three servers, three cells and the route. */
 export async function checkShop(notes: Notes, when: string): Promise<void> {
-  const { corrupt } = await eventually(`the cluster is whole ${when}`, 120_000, async () => {
+  const { corrupt } = await eventually(`the cluster is whole ${when}`, async () => {
     const status = await json<Status>('skep status');
     const voters = status.servers.filter(({ health }) => health === 'leader' || health === 'follower');
     if (Math.min(voters.length, status.cells.present) < hosts.length)

@@ -6,9 +6,9 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { eventually } from '../../kit/e2e-cluster.ts';
 import { reachesInMesh } from '../../kit/mesh-hosts.ts';
 import { type Rig } from '../../kit/rig.ts';
+import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { nextVersion, releaseFile } from '../hosts/releases.ts';
 import { bareRig as rig, rigName } from '../hosts/rig.ts';
@@ -114,14 +114,14 @@ async function cutPower(notes: Notes, page: string): Promise<void> {
   await vm('kill');
   await rig.run(['reboot', 'h1', '--hard']);
   await vm('start');
-  await eventually('h1 reaches v1', 300_000, answers);
+  await eventually('h1 reaches v1', answers);
   const running = "pgrep -af 'skep[.]mjs|^[^ ]*etc[d] ' || true";
   const left = `${await must(running)}${await rig.must('h1', running)}`.trim();
   notes.holds('after both lost power, the mesh works without any agent or etcd', left === '', left);
   notes.say('both start their agents');
   await rig.must('h1', 'systemctl enable --now skep');
   await must('systemctl enable --now skep');
-  await eventually('both cells are present', 300_000, async () => {
+  await eventually('both cells are present', async () => {
     const { cells } = JSON.parse(await rig.must('h1', 'skep status -o json || true')) as {
       cells: { present: number };
     };

@@ -4,7 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { httpsFixture, soon } from '../../../../test/kit/routes/https-fixture.ts';
+import { httpsFixture } from '../../../../test/kit/routes/https-fixture.ts';
+import { until } from '../../../../test/kit/wait.ts';
 import { x509Maker } from '../../../base/node/x509-maker.ts';
 import { dayMs, defaultHttpsSettings } from '../../../model/route-certificate.ts';
 import { root, sealedKey } from '../../../store/core/keys.ts';
@@ -99,9 +100,9 @@ test('status and journal warn before a certificate expires', async () => {
   const found = problemList?.find(({ code }) => code === 'certificate.unhealthy');
   expect(found).toMatchObject({ subject: 'shop.test', severity: 'warning' });
   expect((now - (found?.since ?? now)) / dayMs).toBeCloseTo(21 - 5.5, 1);
-  expect(await soon(() => journal('certificate.expiring')[0])).toContain('expires in 5d');
+  expect(await until(() => journal('certificate.expiring')[0])).toContain('expires in 5d');
   lead({ aheadMs: 7 * dayMs });
-  expect(await soon(() => journal('certificate.expiring')[1])).toContain('expired 1d ago');
+  expect(await until(() => journal('certificate.expiring')[1])).toContain('expired 1d ago');
 });
 
 const windows = (text: string) => `\ufeff${text.replaceAll('\n', '\r\n')}`;

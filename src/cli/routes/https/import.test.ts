@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { httpsFixture, soon } from '../../../../test/kit/routes/https-fixture.ts';
+import { httpsFixture } from '../../../../test/kit/routes/https-fixture.ts';
+import { until } from '../../../../test/kit/wait.ts';
 import { clusterLimits } from '../../../api/status/cluster-limits.ts';
 import { x509Maker } from '../../../base/node/x509-maker.ts';
 import { dayMs, letsEncrypt } from '../../../model/route-certificate.ts';
@@ -79,7 +80,7 @@ test.each([
 test('a wildcard serves the routes below it, and each is renewed by ACME when it is due', async () => {
   const wildcard = await signed(['*.skep.org']);
   await route('a.skep.org');
-  await soon(() => record('a.skep.org')?.attempt);
+  await until(() => record('a.skep.org')?.attempt);
   await importing(fileOf(entry(wildcard)));
   await route('b.skep.org');
   const first = await issued('a.skep.org');
@@ -90,7 +91,7 @@ test('a wildcard serves the routes below it, and each is renewed by ACME when it
   expect(record('a.skep.org')?.held).toMatchObject({ source: letsEncrypt, hosts: ['a.skep.org'] });
   expect(record('*.skep.org')?.held?.fingerprint).toBe(first);
   lead({ aheadMs: 81 * dayMs });
-  await soon(() => record('*.skep.org') === undefined);
+  await until(() => record('*.skep.org') === undefined);
 });
 
 test('a newer certificate and an own one stay, whatever the order of the resolvers', async () => {
@@ -148,4 +149,4 @@ test('past the limit a certificate can be replaced, and no other is added', asyn
   for (const imported of [false, true])
     await expect(add('more.org', imported)).rejects.toThrow('limit of 10000');
   expect(await add('skep.org')).toMatchObject({ name: 'skep.org' });
-}, 120_000);
+});

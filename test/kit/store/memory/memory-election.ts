@@ -3,13 +3,13 @@
  * paused candidate behaves like a stopped process: it neither extends its lease nor notices anything, and the fence
  * must refuse its writes.
  */
-import type { Clock } from '../../base/clock.ts';
-import type { Leader } from '../../model/cell.ts';
-import { defaults } from '../../model/defaults.ts';
-import type { Bbs, Fence } from '../bbs.ts';
-import { encode } from '../core/codec.ts';
-import { leaderKey } from '../core/keys.ts';
-import type { Election, LeaderTerm } from '../election.ts';
+import type { Clock } from '../../../../src/base/clock.ts';
+import type { Leader } from '../../../../src/model/cell.ts';
+import { defaults } from '../../../../src/model/defaults.ts';
+import type { Bbs, Fence } from '../../../../src/store/bbs.ts';
+import { encode } from '../../../../src/store/core/codec.ts';
+import { leaderKey } from '../../../../src/store/core/keys.ts';
+import type { Election, LeaderTerm } from '../../../../src/store/election.ts';
 
 const pollMs = 200;
 

@@ -1,9 +1,9 @@
 import { afterEach, expect, test } from 'vitest';
-import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
-import { defaults } from '../../model/defaults.ts';
-import type { Fence } from '../bbs.ts';
-import { leaderKey } from '../core/keys.ts';
-import type { LeaderTerm } from '../election.ts';
+import { defaults } from '../../../../src/model/defaults.ts';
+import type { Fence } from '../../../../src/store/bbs.ts';
+import { leaderKey } from '../../../../src/store/core/keys.ts';
+import type { LeaderTerm } from '../../../../src/store/election.ts';
+import { type VirtualClock, virtualClock } from '../../virtual-clock.ts';
 import { type MemoryBbs, memoryBbs } from './memory-bbs.ts';
 import { type MemoryElection, memoryElection } from './memory-election.ts';
 

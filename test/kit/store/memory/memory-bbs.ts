@@ -2,10 +2,10 @@
  * The store in memory, for tests and the simulation. Tests can cause its faults: no majority, dropped connections,
  * deleted changes, and a commit whose answer is lost.
  */
-import type { Clock } from '../../base/clock.ts';
-import { SkepError } from '../../base/core/errors.ts';
-import type { Bbs, BbsObserver, CallOptions } from '../bbs.ts';
-import { root } from '../core/keys.ts';
+import type { Clock } from '../../../../src/base/clock.ts';
+import { SkepError } from '../../../../src/base/core/errors.ts';
+import type { Bbs, BbsObserver, CallOptions } from '../../../../src/store/bbs.ts';
+import { root } from '../../../../src/store/core/keys.ts';
 import { MemoryStore } from './memory-store.ts';
 
 /** How long a dropped connection takes to come back. */

@@ -2,10 +2,10 @@
  * One store in memory, with revisions, comparisons, leases and a log of changes. Several `memoryBbs` can use the same
  * one. It behaves like etcd, but answers at once.
  */
-import type { Clock, Timer } from '../../base/clock.ts';
-import { SkepError } from '../../base/core/errors.ts';
-import type { MutationOutcome } from '../bbs.ts';
-import type { Change, Fence, Mutation, StoredRecord } from '../core/records.ts';
+import type { Clock, Timer } from '../../../../src/base/clock.ts';
+import { SkepError } from '../../../../src/base/core/errors.ts';
+import type { MutationOutcome } from '../../../../src/store/bbs.ts';
+import type { Change, Fence, Mutation, StoredRecord } from '../../../../src/store/core/records.ts';
 
 /** How many transactions a follower can resume from. Older ones are deleted. */
 const logMax = 10_000;

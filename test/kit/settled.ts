@@ -1,0 +1,48 @@
+/** Waits for a real cluster to catch up after a fault or a restart, so that a test can then read its state just once. */
+import { equal, ok } from 'node:assert/strict';
+import { metricsPath } from '../../src/api/paths.ts';
+import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
+import type { Client } from '../../src/client/client.ts';
+import { eventually } from './wait.ts';
+
+const requestTimeoutMs = 10_000;
+
+/**
+ * Resolves when the running servers agree on a running leader and have all seen every earlier write, and exactly the
+ * running cells are registered and connected to each of them.
+ */
+export async function settled(
+  agents: readonly LocalAgent[],
+  clientOf: (agent: LocalAgent) => Client,
+): Promise<void> {
+  const running = agents.filter(({ process }) => process?.exitCode === null && process.signalCode === null);
+  const servers = running.filter(({ isServer }) => isServer);
+  ok(servers.length > 0, 'no server is running');
+  let revision: number | undefined;
+
+  await eventually('the cluster has settled', async () => {
+    const signal = AbortSignal.timeout(requestTimeoutMs);
+    const views = await Promise.all(servers.map((server) => clientOf(server).call('status', {}, { signal })));
+    const leader = views[0]?.leader?.server;
+    ok(
+      servers.some(({ name }) => name === leader),
+      'no running server is the leader',
+    );
+    for (const view of views) {
+      equal(view.stale, '');
+      equal(view.leader?.server, leader);
+      equal(view.cells.present, running.length, `${view.server} sees ${view.cells.present} cells`);
+    }
+
+    // Fixed once, because a busy cluster never stops writing.
+    revision ??= Math.max(...views.map((view) => view.revision));
+    for (const view of views) ok(view.revision >= revision, `${view.server} is behind revision ${revision}`);
+
+    // A restarted cell is still present from its previous run, so check its connections too.
+    for (const { name, api } of servers) {
+      const metrics = await (await fetch(`http://${api}${metricsPath}`, { signal })).text();
+      const connected = Number(/^skep_server_cell_sessions (\d+)$/m.exec(metrics)?.[1]);
+      equal(connected, running.length, `${connected} cells are connected to ${name}`);
+    }
+  });
+}
