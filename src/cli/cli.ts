@@ -63,15 +63,7 @@ export async function runOnce(host: Host, command: Command, work: Work, options:
     });
   const release = [catchSignal('SIGTERM', 15), catchSignal('SIGHUP', 1)];
   if (options.forwardsInterrupt !== true) release.push(catchSignal('SIGINT', 2));
-  let isToldStale = false;
-  const onStale = (reason: string): void => {
-    if (isToldStale) return;
-    isToldStale = true;
-    io.stderr.write(`Warning: this answer may be old: ${escapeLines(reason)}\n`);
-    io.stderr.write(
-      "  hint: the server is busy or cut off; 'skep status' says which. If there are others, ask one with --server HOST:PORT\n",
-    );
-  };
+
   const found: Address =
     options.offline === true ? { socketPath: defaultSocket } : await addressOf(flags, io);
   const context = 'tls' in found ? await chosenContext(flags, io) : undefined;
@@ -93,7 +85,7 @@ export async function runOnce(host: Host, command: Command, work: Work, options:
       clock: io.clock,
       prove: io.prove,
       requestId: requestIdOf(io),
-      onStale,
+      onStale: staleWarner(io),
       onTrust: (epoch) => renewal?.noticed(epoch),
       onServers: renewal?.heard,
     }),
@@ -114,6 +106,19 @@ export async function runOnce(host: Host, command: Command, work: Work, options:
     tunnel?.close();
     for (const stop of release) stop();
   }
+}
+
+/** Warns at most once per command. */
+function staleWarner(io: Cli['io']): (reason: string) => void {
+  let hasWarned = false;
+  return (reason) => {
+    if (hasWarned) return;
+    hasWarned = true;
+    io.stderr.write(`Warning: this answer may be old: ${escapeLines(reason)}\n`);
+    io.stderr.write(
+      "  hint: the server is busy or cut off; 'skep status' says which. If there are others, ask one with --server HOST:PORT\n",
+    );
+  };
 }
 
 /** Loaded only for a context that goes through ssh. */

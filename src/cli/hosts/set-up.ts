@@ -47,10 +47,8 @@ export async function setUp(
   const key =
     founder === undefined ? cluster?.key : await foundersKey(await visits.visit(founder.destination));
   const releases = await releasesOf(cli, survey, key);
-  const progress = hostProgress(
-    cli,
-    plan.hosts.map(({ name }) => name),
-  );
+  const names = plan.hosts.map(({ name }) => name);
+  const progress = hostProgress(cli, names);
   const door = Promise.withResolvers<Door | undefined>();
   if (cluster !== undefined) door.resolve({ server: cluster.server.remote, join: cluster.join });
   const notes: string[] = [];

@@ -144,19 +144,21 @@ export async function prepareSocket(
       };
     }
   }
-  if (url.pathname.startsWith(cellStreamPath)) {
-    const streamId = validate(
-      z.string().regex(/^[a-zA-Z0-9_-]{1,128}$/),
-      url.pathname.slice(cellStreamPath.length),
-      'stream id',
-    );
-    const cellId = caller.how === 'certificate' ? caller.name : undefined;
-    return {
-      serve: (socket) => options.dispatcher.acceptStream(streamId, socket, cellId),
-      maxMessageBytes: inputMaxBytes,
-    };
-  }
+  if (url.pathname.startsWith(cellStreamPath)) return prepareCellStream(options, url, caller);
   throw new SkepError('ResourceNotFound', `there is no WebSocket at ${url.pathname}`);
+}
+
+function prepareCellStream(options: Pick<ApiOptions, 'dispatcher'>, url: URL, caller: Caller): Prepared {
+  const streamId = validate(
+    z.string().regex(/^[a-zA-Z0-9_-]{1,128}$/),
+    url.pathname.slice(cellStreamPath.length),
+    'stream id',
+  );
+  const cellId = caller.how === 'certificate' ? caller.name : undefined;
+  return {
+    serve: (socket) => options.dispatcher.acceptStream(streamId, socket, cellId),
+    maxMessageBytes: inputMaxBytes,
+  };
 }
 
 const listening = (serve: Prepared['serve']): Prepared => ({ serve, maxMessageBytes: questionMaxBytes });

@@ -127,18 +127,13 @@ async function planUpdate(
   if (wish.before !== undefined) notes.push(...leftOutBefore(next));
   const known = { definition, differences, ...(notes.length === 0 ? {} : { warnings: notes }) };
   if (isDone && next !== desired && !isScaled) {
-    const setting = watched.length === 0 ? 'autoscaling changes' : 'the watch of the image changes';
-    const what = reached.length === 0 ? setting : 'names and published ports change';
-    const summary = `no instance would be replaced: ${what} at once`;
-    return { summary, moves: [], stops: [], unplaced: [], tasks: 0, ...known };
+    return { ...emptyPlan(settingsSummary(reached, watched)), ...known };
   }
   if (isDone && next !== desired) {
     return { ...(await planOf(context, state, { kind: 'reshape', next }, call)), ...known };
   }
-  if (isDone) {
-    const summary = `nothing would change: ${guid} runs this already`;
-    return { summary, moves: [], stops: [], unplaced: [], tasks: 0, ...known };
-  }
+  if (isDone) return { ...emptyPlan(`nothing would change: ${guid} runs this already`), ...known };
+
   unfinishedTask(state, running, wish.before !== undefined);
   const before =
     wish.before && taskBefore(state, next, taskName(state, guid, next.generation), wish.before, now);
@@ -171,6 +166,14 @@ async function planUpdate(
     ...(missed.length > 0 && { startsWithout: missed.map(({ path }) => path) }),
     ...snapshots,
   };
+}
+
+const emptyPlan = (summary: string): Plan => ({ summary, moves: [], stops: [], unplaced: [], tasks: 0 });
+
+function settingsSummary(networking: readonly Difference[], imageWatch: readonly Difference[]): string {
+  const setting = imageWatch.length === 0 ? 'autoscaling changes' : 'the watch of the image changes';
+  const what = networking.length === 0 ? setting : 'names and published ports change';
+  return `no instance would be replaced: ${what} at once`;
 }
 
 /** What differs beside the definition: how many instances there are. */
