@@ -26,6 +26,6 @@ add element ip skep $protocol-endpoints { $from . 53 . 0 : $to . 7453 }"
 done | nft -f - || exit
 if [ "$from" = "$to" ]; then exit; fi
 sleep 0.1 # what was asked gets its answer
-# A client that uses its port again would still reach the old server.
-conntrack -D -p udp -r "$from" >/dev/null 2>&1
+# A client that uses its port again would still reach the old server. Flows to the view servers must stay.
+conntrack -D -p udp -r "$from" --reply-port-src 7453 >/dev/null 2>&1
 exit 0

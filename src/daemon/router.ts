@@ -20,7 +20,8 @@ import { putText } from '../router/dns/text-file.ts';
 import type { Edge } from '../router/edge.ts';
 import { AddressKeeper } from '../router/kernel/address-keeper.ts';
 import { linuxKernel } from '../router/kernel/linux-kernel.ts';
-import { probeNetwork, probeProxy } from '../router/kernel/network-probe.ts';
+import { releaseNamePort } from '../router/kernel/name-ports.ts';
+import { probeNetwork } from '../router/kernel/network-probe.ts';
 import { ownListeners, socketUnits } from '../router/kernel/port-holders.ts';
 import type { Kernel } from '../router/kernel-port.ts';
 import { keepServiceList } from '../router/list.ts';
@@ -28,12 +29,12 @@ import { listFile } from '../router/list-file.ts';
 import type { RunningPlaces } from '../router/places.ts';
 import type { Router } from '../router/ports.ts';
 import { startRouter } from '../router/router.ts';
-import { proxyCheck } from '../router/routes/core/proxy-doctor.ts';
 import { HostProxy, type HostProxyOptions } from '../router/routes/proxy/host-proxy.ts';
 import { askHost, watchNeighbours } from '../router/watch.ts';
 import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { isOrdinaryUser } from './ordinary-user.ts';
+import { checkDnsmasq, checkHaproxy, checkKeepalived } from './program-doctor.ts';
 import { scriptPath } from './script-path.ts';
 
 const unit = '/etc/systemd/system/skep-rules.service';
@@ -93,6 +94,7 @@ export function hostRouter(
     names: new HostNames({
       ...common,
       folder,
+      releasePort: (port) => releaseNamePort(port, { signal }),
       steer: scriptPath('dns-steer.sh'),
       etcHosts: isUnderSystemd() ? scriptPath('etc-hosts.sh') : undefined,
     }),
@@ -122,12 +124,17 @@ export async function networkDoctor(
   if (!cell.services || (router === undefined && !isUsed)) return [];
   const [range = defaultServiceRange] = isUsed ? readFileSync(path, 'utf8').split(' ') : [];
   const answers = async (server: string): Promise<boolean> => (await ask(server, serviceZone)) !== undefined;
-  const probe = await probeNetwork({ range, answers, clock: systemClock, signal });
-  const isEdge = existsSync(join(dataDir, 'proxy', 'haproxy.cfg'));
+  const limits = { clock: systemClock, signal };
+  const [probe, ...programs] = await Promise.all([
+    probeNetwork({ range, answers, ...limits }),
+    checkHaproxy(join(dataDir, 'proxy'), limits),
+    checkDnsmasq(join(dataDir, 'network', 'dns'), limits),
+    checkKeepalived(join(dataDir, 'network', 'address'), limits),
+  ]);
   return [
     ...problemChecks(router?.troubles ?? []),
     ...networkChecks(probe, router?.isOn ?? true),
     ...bindingChecks(router?.unbound),
-    ...(isEdge ? [proxyCheck(await probeProxy({ clock: systemClock, signal }))] : []),
+    ...programs.flat(),
   ];
 }

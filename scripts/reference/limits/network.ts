@@ -12,6 +12,7 @@ import {
 } from '../../../src/router/routes/core/haproxy-login.ts';
 import { checksIn10s } from '../../../src/router/routes/core/haproxy-passwords.ts';
 import { mostSteps, rewrittenMaxBytes } from '../../../src/router/routes/core/haproxy-rewrite.ts';
+import { updateCheckMs } from '../../../src/router/update-watcher.ts';
 import { routeGathering } from '../../../src/server/applications/steps.ts';
 import { lateAfterMs } from '../../../src/server/dispatcher/routing-cells.ts';
 import { deadlinesMs } from '../../../src/server/routes/acme/dns-command.ts';
@@ -26,6 +27,7 @@ export const networkTopics: readonly Topic[] = [
     rows: [
       ['a command waits until all hosts have a port or a route', time(inForceMs)],
       ['an update waits for a host whose agent is stalled', time(lateAfterMs)],
+      ['interval between checks for an updated HAProxy, dnsmasq or keepalived', time(updateCheckMs)],
     ],
   },
   {

@@ -26,7 +26,12 @@ test.each([
   mkdirSync(join(folder, 'dns'));
   writeFileSync(join(folder, 'dns/1.pid'), String(server.pid));
   const tools = { clock: virtualClock(), log: silentLog, rng: seededRng(1), signal: AbortSignal.abort() };
-  await new HostNames({ folder, steer: '', ...tools }).serve({
+  await new HostNames({
+    releasePort: async () => true,
+    folder,
+    steer: '',
+    ...tools,
+  }).serve({
     range: '198.19.0.0/16',
     services: [],
     containers: [],

@@ -15,6 +15,7 @@ import { serviceZone } from '../../model/service.ts';
 import { type Asker, type PlainNames, plainNames, viewOf, viewProbe } from '../core/name-views.ts';
 import { nameServerConf, nameServers, resolvConf } from '../core/names.ts';
 import type { Names, ServiceNames } from '../names.ts';
+import { UpdateWatcher } from '../update-watcher.ts';
 import { ask } from './ask.ts';
 import { keepEtcHosts } from './etc-hosts.ts';
 import {
@@ -24,11 +25,12 @@ import {
   type NameServer,
   startFailure,
   systemdNameServer,
+  validateConf,
 } from './name-server.ts';
 import { NamesDirectory } from './names-directory.ts';
 import { ResolvFiles } from './resolv-files.ts';
 import { letPass, openDirectory, putText, readText } from './text-file.ts';
-import { ViewServers } from './view-servers.ts';
+import { ViewServers, type ViewServersOptions } from './view-servers.ts';
 
 export interface HostNamesOptions {
   /** The directory `network` in the data directory of the agent. */
@@ -39,6 +41,7 @@ export interface HostNamesOptions {
   readonly hostConf?: string | undefined;
   /** etc-hosts.sh of this release. Absent: the host itself does not learn the names. */
   readonly etcHosts?: string | undefined;
+  readonly releasePort: ViewServersOptions['releasePort'];
   readonly clock: Clock;
   readonly log: Log;
   readonly rng: Rng;
@@ -56,6 +59,7 @@ interface Watched {
   readonly which: 1 | 2;
   readonly conf: string;
   readonly server: NameServer;
+  readonly updates: UpdateWatcher;
   /** Passes in a row without an answer. */
   misses: number;
   /** Not tried again before this time. */
@@ -109,7 +113,16 @@ export class HostNames implements Names {
     });
     this.#servers = ([1, 2] as const).map((which) => {
       const conf = join(folder, 'dns', `${which}.conf`);
-      return { which, conf, server: serverAt(which, conf), misses: 0, waitUntil: 0, failure: undefined };
+      const updates = new UpdateWatcher('dnsmasq', options);
+      return {
+        which,
+        conf,
+        updates,
+        server: serverAt(which, conf),
+        misses: 0,
+        waitUntil: 0,
+        failure: undefined,
+      };
     });
     const times = { everyMs: lookMs, isOnBeat: true, debounceMs: 0, maxDelayMs: 0 };
     this.#loop = startLoop({
@@ -196,12 +209,26 @@ export class HostNames implements Names {
     if (this.#diskFailure !== undefined) await this.#write();
     const { range } = this.#list;
     if (!isSweep || !(await this.#isWell(range))) await this.#lookAfterAll(range);
+    await this.#applyUpdates(range);
     await this.#views.look();
     await this.#resolv.sweep(this.#options.clock.monotonic(), this.#list.containers);
     await this.#tellHost?.(this.#options.clock.monotonic()).catch((error: unknown) =>
       this.#options.log.warn('names.etc_hosts_not_written', { reason: messageOf(error) }),
     );
     this.#report();
+  }
+
+  /** Restarts at most one server per pass, so that the other can finish the queries that both were sent. */
+  async #applyUpdates(range: string): Promise<void> {
+    const answersAt = (which: number) => this.#answers(nameServers(range)[which - 1] ?? '');
+    for (const { which, conf, server, updates } of this.#servers) {
+      const restart = async (): Promise<void> => {
+        await validateConf(conf);
+        if (!(await answersAt(3 - which))) throw new Error('the other name server is not responding');
+        await bringUp({ ...this.#options, conf, server, isNew: true, answers: () => answersAt(which) });
+      };
+      if (await updates.poll(() => server.pid(), restart)) return;
+    }
   }
 
   /** While all is well, it is enough to ask the servers in turn. Each stands in for the other. */

@@ -17,6 +17,8 @@ export interface NameServer {
   /** It forgets all names, and reads their files again. */
   reread(): Promise<void>;
   stop(): Promise<void>;
+  /** Undefined: it is not running. */
+  pid(): Promise<number | undefined>;
 }
 
 export interface NameServerOptions {
@@ -55,9 +57,40 @@ export async function keepsOldNames(): Promise<boolean> {
   return !(Number(major) * 1_000 + Number(minor) >= 2_088);
 }
 
-export function systemdNameServer({ which }: NameServerOptions): NameServer {
-  const unit = `skep-dns@${which}.service`;
+/** Rejects unless the installed dnsmasq runs and accepts this configuration. */
+export async function validateConf(conf: string): Promise<void> {
+  await runShortProgram('dnsmasq', ['--test', '-C', conf], { env: withSbin(), deadlineMs: commandMs });
+}
+
+const unitOf = (which: number): string => `skep-dns@${which}.service`;
+const pidFileOf = (conf: string): string => conf.replace(/\.conf$/, '.pid');
+
+/** Undefined unless the process runs with this configuration, because pids are reused. */
+async function verifyPid(pid: number | undefined, conf: string): Promise<number | undefined> {
+  const words = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
+  return words.split('\0').includes(conf) ? pid : undefined;
+}
+
+export async function detachedPid(conf: string): Promise<number | undefined> {
+  return await verifyPid(Number(await readFile(pidFileOf(conf), 'utf8').catch(() => '')), conf);
+}
+
+/** Cached, so that an idle agent does not run systemctl. */
+const unitPids = new Map<number, number | undefined>();
+
+export async function systemdPid(which: number, conf: string): Promise<number | undefined> {
+  if ((await verifyPid(unitPids.get(which), conf)) === undefined) {
+    const args = ['show', '--property=MainPID', '--value', unitOf(which)];
+    const { stdout } = await runShortProgram('systemctl', args, { deadlineMs: commandMs });
+    unitPids.set(which, Number(stdout) || undefined);
+  }
+  return unitPids.get(which);
+}
+
+export function systemdNameServer({ which, conf }: NameServerOptions): NameServer {
+  const unit = unitOf(which);
   return {
+    pid: () => systemdPid(which, conf),
     start: () => run('systemctl', ['start', unit]),
     restart: () => run('systemctl', ['restart', unit]),
     reread: () => run('systemctl', ['kill', '--signal=HUP', '--kill-who=main', unit]),
@@ -67,20 +100,12 @@ export function systemdNameServer({ which }: NameServerOptions): NameServer {
 
 export function detachedNameServer(options: NameServerOptions): NameServer {
   const { which, conf, steer, clock, signal } = options;
-  const pidFile = conf.replace(/\.conf$/, '.pid');
-
-  /** The process that an agent has started. Another process may have its number by now. */
-  const ours = async (): Promise<number | undefined> => {
-    const pid = Number(await readFile(pidFile, 'utf8').catch(() => ''));
-    if (!(pid > 1)) return undefined;
-    const words = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-    return words.split('\0').includes(conf) ? pid : undefined;
-  };
+  const ours = (): Promise<number | undefined> => detachedPid(conf);
 
   const start = async (): Promise<void> => {
     if ((await ours()) !== undefined) return;
     const pid = await launch(conf);
-    await writeFile(pidFile, `${pid}\n`);
+    await writeFile(pidFileOf(conf), `${pid}\n`);
   };
 
   const stop = async (): Promise<void> => {
@@ -96,6 +121,7 @@ export function detachedNameServer(options: NameServerOptions): NameServer {
   return {
     start,
     stop,
+    pid: ours,
     async reread() {
       const pid = await ours();
       if (pid !== undefined) process.kill(pid, 'SIGHUP');

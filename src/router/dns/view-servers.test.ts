@@ -22,6 +22,7 @@ function setUp() {
     return {
       start,
       restart: start,
+      pid: async () => undefined,
       reread: async () => undefined,
       stop: async () => void world.running.delete(port),
     };
@@ -30,6 +31,7 @@ function setUp() {
     ...world,
     serverAt,
     answersAt: async (port) => world.running.has(port),
+    releasePort: async () => true,
     hasWildcards: async () => true,
     changed: () => void world.changes++,
     log: silentLog,

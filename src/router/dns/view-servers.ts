@@ -18,6 +18,7 @@ import {
   viewFiles,
   viewPorts,
 } from '../core/name-views.ts';
+import { UpdateWatcher } from '../update-watcher.ts';
 import { bringUp, type NameServer, startFailure } from './name-server.ts';
 import { putText } from './text-file.ts';
 
@@ -29,6 +30,8 @@ export interface ViewServersOptions {
   answersAt(port: number): Promise<boolean>;
   /** Whether this dnsmasq can keep a name to itself without the names below it. */
   hasWildcards(): Promise<boolean>;
+  /** Moves the last clients off a replaced server. False: the rules still use its port. */
+  releasePort(port: number): Promise<boolean>;
   /** `portOf` or `failure` may differ. */
   changed(): void;
   readonly clock: Clock;
@@ -53,16 +56,21 @@ interface Served {
   wantedAt: number;
   failure: string | undefined;
   turn: Promise<void>;
+  readonly updates: UpdateWatcher;
 }
 
 const askMs = 30_000;
 const againMs = 20_000;
 /** A task that runs every few minutes finds its server again. */
 const idleMs = 600_000;
+/** How long a replaced server has to finish its queries. */
+const drainMs = 5_000;
 
 export class ViewServers {
   readonly #options: ViewServersOptions;
   readonly #served = new Map<string, Served>();
+  /** When to stop each replaced server, by port. */
+  readonly #draining = new Map<number, number>();
   #range = '';
   #names: PlainNames | undefined;
   #wanted: ReadonlyMap<string, Wanted> = new Map();
@@ -74,7 +82,10 @@ export class ViewServers {
     for (const name of existsSync(folder) ? readdirSync(folder) : []) {
       const port = Number(/^(\d{5})\.conf$/.exec(name)?.[1] ?? 0);
       const key = port === 0 ? undefined : keyInConf(readFileSync(join(folder, name), 'utf8'));
-      if (key !== undefined) this.#add(key, port);
+      if (key === undefined) continue;
+      // A view has two servers if the last agent stopped during an update.
+      if (this.#served.has(key)) this.#drain(port);
+      else this.#add(key, port);
     }
   }
 
@@ -109,11 +120,39 @@ export class ViewServers {
   /** Starts what has ended, and ends what nobody needs. Never rejects. */
   async look(): Promise<void> {
     await Promise.all([...this.#served.values()].map((one) => this.#inTurn(one)));
+    await this.#stopDrained();
+  }
+
+  #drain(port: number): void {
+    this.#draining.set(port, this.#options.clock.monotonic() + drainMs);
+  }
+
+  async #stopDrained(): Promise<void> {
+    const { clock, log, releasePort } = this.#options;
+    for (const [port, stopAt] of this.#draining) {
+      if (clock.monotonic() < stopAt) continue;
+      this.#drain(port);
+      try {
+        if (!(await releasePort(port))) continue;
+        await this.#remove(port);
+        this.#draining.delete(port);
+      } catch (error) {
+        log.warn('program.update_failed', { program: 'dnsmasq', port, reason: startFailure(error) });
+      }
+    }
   }
 
   #add(key: string, port: number | undefined): Served {
     const state = { isUp: port !== undefined, hosts: undefined, failure: undefined, dueAt: 0 };
-    const one = { key, port, ...state, wantedAt: this.#options.clock.monotonic(), turn: Promise.resolve() };
+    const updates = new UpdateWatcher('dnsmasq', this.#options);
+    const one = {
+      key,
+      port,
+      updates,
+      ...state,
+      wantedAt: this.#options.clock.monotonic(),
+      turn: Promise.resolve(),
+    };
     this.#served.set(key, one);
     return one;
   }
@@ -134,7 +173,7 @@ export class ViewServers {
     const now = clock.monotonic();
     if (wanted === undefined) {
       one.failure = undefined;
-      if (now - one.wantedAt < idleMs) return;
+      if (now - one.wantedAt < idleMs) return await this.#pollUpdates(one, () => this.#end(one));
       await this.#end(one);
       if (!this.#wanted.has(one.key)) this.#served.delete(one.key);
       return;
@@ -143,6 +182,29 @@ export class ViewServers {
     if (one.failure !== undefined && now < one.dueAt) return;
     one.port ??= await this.#freePort();
     await this.#keep(one, one.port, wanted);
+    await this.#pollUpdates(one, (port) => this.#replace(one, port, wanted));
+  }
+
+  async #pollUpdates({ port, updates }: Served, apply: (port: number) => Promise<void>): Promise<void> {
+    if (port === undefined) return;
+    await updates.poll(
+      () => this.#options.serverAt(port, this.#paths(port).conf).pid(),
+      () => apply(port),
+    );
+  }
+
+  /** A view has only one server, so its replacement starts on another port before the old one stops. */
+  async #replace(one: Served, oldPort: number, wanted: Wanted): Promise<void> {
+    const port = await this.#freePort();
+    try {
+      await this.#keep({ ...one, hosts: undefined }, port, wanted);
+    } catch (error) {
+      await this.#remove(port);
+      throw error;
+    }
+
+    one.port = port;
+    this.#drain(oldPort);
   }
 
   async #keep(one: Served, port: number, { view, hosts, servers }: Wanted): Promise<void> {
@@ -177,20 +239,24 @@ export class ViewServers {
   }
 
   async #end(one: Served): Promise<void> {
-    const { folder, serverAt } = this.#options;
     const { port } = one;
     Object.assign(one, { isUp: false, hosts: undefined });
     if (port === undefined) return;
+    await this.#remove(port);
+    one.port = undefined;
+  }
+
+  async #remove(port: number): Promise<void> {
+    const { folder, serverAt } = this.#options;
     await serverAt(port, this.#paths(port).conf).stop();
     for (const end of ['conf', 'hosts', 'servers', 'pid', 'log'])
       await rm(join(folder, `${port}.${end}`), { force: true });
-    one.port = undefined;
   }
 
   async #freePort(): Promise<number> {
     for (let tries = 0; tries < viewPorts.count; tries++) {
       const port = viewPorts.from + (this.#nextPort++ % viewPorts.count);
-      if ([...this.#served.values()].some((one) => one.port === port)) continue;
+      if (this.#draining.has(port) || [...this.#served.values()].some((one) => one.port === port)) continue;
       if (!(await isPortInUse(port, '0.0.0.0', 'udp')) && !(await isPortInUse(port, '0.0.0.0'))) return port;
     }
     throw new Error(`all ${viewPorts.count} ports from ${viewPorts.from} are taken`);

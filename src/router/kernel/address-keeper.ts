@@ -23,9 +23,11 @@ import {
   linkFor,
   type ProxyUse,
   proxyUseSchema,
+  restartRules,
 } from '../routes/core/public-address.ts';
+import { UpdateWatcher } from '../update-watcher.ts';
 import { hostNetwork, isUp, neighbourAt, proxyAnswers } from './address-probe.ts';
-import { Keepalived, type KeepalivedOptions } from './keepalived.ts';
+import { Keepalived, type KeepalivedOptions, keepalivedPid } from './keepalived.ts';
 import { runTool } from './program.ts';
 
 export interface AddressKeeperOptions extends KeepalivedOptions {
@@ -48,6 +50,7 @@ export class AddressKeeper implements Addresses {
   reports: readonly AddressReport[] = [];
   readonly #options: AddressKeeperOptions;
   readonly #keepalived: Keepalived;
+  readonly #updates: UpdateWatcher;
   /** The next agent continues with it, even if no server answers. */
   readonly #wishFile: string;
   #wish: Wish;
@@ -64,6 +67,7 @@ export class AddressKeeper implements Addresses {
   constructor(options: AddressKeeperOptions) {
     this.#options = options;
     this.#keepalived = new Keepalived(options);
+    this.#updates = new UpdateWatcher('keepalived', options);
     this.#wishFile = join(options.folder, 'duties.json');
     this.#wish = readRequest(this.#wishFile);
     this.take(this.#wish.duties, undefined);
@@ -128,7 +132,17 @@ export class AddressKeeper implements Addresses {
     signal.throwIfAborted();
     const flaw = unsaved ?? (noRules && `a move would end open connections, because ${noRules}`);
     this.#tell(placed.map(({ duty, link }) => this.#reportOn(duty, link, unable, flaw)));
+    if (unable === undefined) await this.#applyUpdates(linked, proxy);
     return failure === undefined;
+  }
+
+  async #applyUpdates(linked: readonly LinkedDuty[], proxy: ProxyUse): Promise<void> {
+    const restart = async (): Promise<void> => {
+      // The next pass restores the normal rules.
+      await this.#load(addressRules(linked, proxy.ports) + restartRules);
+      await this.#keepalived.restart(this.#offered, proxy);
+    };
+    await this.#updates.poll(() => keepalivedPid(this.#options.folder, 'main'), restart);
   }
 
   async #save(request: Wish): Promise<void> {

@@ -14,6 +14,9 @@ const aliveMs = 2_000;
 export const isUp = (address: string): boolean =>
   Object.values(networkInterfaces()).some((all) => all?.some((one) => one.address === address));
 
+export const isUpOn = (device: string, address: string): boolean =>
+  networkInterfaces()[device]?.some((one) => one.address === address) === true;
+
 interface IpInterface {
   readonly ifname: string;
   readonly addr_info: readonly { readonly local: string; readonly prefixlen: number }[];

@@ -220,10 +220,14 @@ function portsWithoutHairpin(bridge: string): string[] {
 /** conntrack fails when there is nothing to delete. */
 async function forgetFlows(flows: Flows, run: RunOptions): Promise<void> {
   for (const filter of flows.kind === 'early' ? await earlyFilters(flows.ports, run) : filtersOf(flows)) {
-    await runTool('conntrack', ['-D', ...filter], run).catch((error: unknown) => {
-      if (run.signal.aborted || !messageOf(error).includes(' 0 flow entries')) throw error;
-    });
+    await deleteFlows(filter, run);
   }
+}
+
+export async function deleteFlows(filter: readonly string[], run: RunOptions): Promise<void> {
+  await runTool('conntrack', ['-D', ...filter], run).catch((error: unknown) => {
+    if (run.signal.aborted || !messageOf(error).includes(' 0 flow entries')) throw error;
+  });
 }
 
 /** Flows to the same ports of other machines must stay: their answers are on the way. */

@@ -22,7 +22,7 @@ export interface NetworkProbeOptions {
   readonly signal: AbortSignal;
 }
 
-type Limits = Pick<NetworkProbeOptions, 'clock' | 'signal'>;
+export type Limits = Pick<NetworkProbeOptions, 'clock' | 'signal'>;
 
 const deadlineMs = 5_000;
 /** On a busy host, a name server that works may miss a question. */
@@ -61,10 +61,6 @@ export async function probeNetwork(options: NetworkProbeOptions): Promise<Networ
   };
 }
 
-/** What HAProxy says about its version and its features. */
-export const probeProxy = (options: Limits): Promise<Found<string>> =>
-  found(options, (run) => runTool('haproxy', ['-vv'], run));
-
 async function silentAmong(
   servers: readonly string[],
   answers: NetworkProbeOptions['answers'],
@@ -77,7 +73,10 @@ async function silentAmong(
   return silent;
 }
 
-async function found<T>({ clock, signal }: Limits, work: (run: RunOptions) => Promise<T>): Promise<Found<T>> {
+export async function found<T>(
+  { clock, signal }: Limits,
+  work: (run: RunOptions) => Promise<T>,
+): Promise<Found<T>> {
   const late = (): Error => new SkepError('Timeout', `no answer within ${deadlineMs / 1_000} s`);
   try {
     return {

@@ -13,7 +13,6 @@ import { text } from 'node:stream/consumers';
 import { WebSocket, WebSocketServer } from 'ws';
 import { edgeListSchema } from '../../../src/api/routes/edge-shapes.ts';
 import { servicesMessageSchema } from '../../../src/api/services/service-list.ts';
-import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
 import { linuxKernel } from '../../../src/router/kernel/linux-kernel.ts';
 import { keepServiceList } from '../../../src/router/list.ts';
@@ -21,10 +20,11 @@ import { HaproxyProcess } from '../../../src/router/routes/proxy/haproxy-process
 import { HostProxy } from '../../../src/router/routes/proxy/host-proxy.ts';
 import { recordingLog } from '../../kit/recording-log.ts';
 import { startClients, type Visits } from '../../kit/routes/clients.ts';
+import { skippingClock as clock, skipToUpdateCheck } from '../../kit/services/skipping-clock.ts';
 import { optionActions } from './proxy-option-actions.ts';
 
 const [folder = ''] = process.argv.slice(2);
-const { log } = recordingLog();
+const { log, lines } = recordingLog();
 const common = {
   clock,
   log,
@@ -99,6 +99,8 @@ const actions = {
       own.isTried = true;
     });
   },
+  skipToUpdateCheck,
+  events: () => lines.map(({ event }) => event),
   isTried: () => taken.isTried,
   tell: (command: string) => haproxy.tell([command]),
   /** As systemd does. */

@@ -8,12 +8,15 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
+import { checkKeepalived } from '../../../src/daemon/program-doctor.ts';
 import type { AddressReport } from '../../../src/model/public-address.ts';
 import { type AddressHost, addressView, dutyOf } from '../../../src/server/routes/core/public-addresses.ts';
 import { Namespace, noNamespaces } from '../../kit/services/namespaces.ts';
+import { copyPackage, doctorLimits } from '../../kit/services/package-copy.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 
+const installed = copyPackage('keepalived', 'libssl');
 const record = { address: '10.83.0.100', routerId: 100, at: 0, by: 'ann' };
 
 interface Host extends AddressHost {
@@ -68,7 +71,7 @@ class Lan {
   async until(holder: string, standby: string[]): Promise<void> {
     await eventually(`${holder} holds the address`, async () => {
       expect(addressView(record, this.hosts)).toMatchObject({ holders: [{ host: holder }], standby });
-      expect(await this.visitor.sh(`timeout 2 bash -c '${connect}; ${ask}'`)).toBe(holder);
+      expect(await this.visitor.sh(`timeout 2 bash --norc -c '${connect}; ${ask}'`)).toBe(holder);
     });
   }
 }
@@ -81,15 +84,19 @@ function killKeepalived(folder: string): void {
   if (existsSync(file)) process.kill(-Number.parseInt(readFileSync(file, 'utf8'), 10), 'SIGKILL');
 }
 
+async function openLan(): Promise<Lan> {
+  const lan = new Lan(await Namespace.open());
+  onTestFinished(() => lan.visitor.close());
+  await lan.visitor.sh(
+    'ip link add lan address 02:00:00:00:00:01 up type bridge; ip address add 10.83.0.2/24 dev lan',
+  );
+  return lan;
+}
+
 test.skipIf(because(noNamespaces()))(
   'an address stays on one healthy host, and a drain ends no connection',
-  { timeout: 300_000 },
   async () => {
-    const lan = new Lan(await Namespace.open());
-    onTestFinished(() => lan.visitor.close());
-    await lan.visitor.sh(
-      'ip link add lan address 02:00:00:00:00:01 up type bridge; ip address add 10.83.0.2/24 dev lan',
-    );
+    const lan = await openLan();
     const one = await lan.join('one', '10.83.0.11');
     await lan.until('one', []);
     const two = await lan.join('two', '10.83.0.12');
@@ -126,5 +133,45 @@ test.skipIf(because(noNamespaces()))(
         expect(existsSync(folder)).toBe(false);
       });
     }
+  },
+);
+
+test.skipIf(because(noNamespaces()))(
+  'keepalived restarts after a package update without a failover or a failed request',
+  async () => {
+    const lan = await openLan();
+    const one = await lan.join('one', '10.83.0.11');
+    await lan.until('one', []);
+    const two = await lan.join('two', '10.83.0.12');
+    await lan.until('one', ['two']);
+
+    const open = lan.visitor.spawn('bash', ['--norc', '-c', `${connect}; echo; read; ${ask}`]);
+    await once(open.stdout as Readable, 'readable');
+    const loop = `until read -t 0.02; do (${connect}; ${ask}) 2>&1 || echo failed; done | sort -u`;
+    const load = lan.visitor.spawn('bash', ['--norc', '-c', loop]);
+
+    const doctor = async ({ folder }: Host) => (await checkKeepalived(folder, doctorLimits))[0];
+    const applyUpdate = async (host: Host): Promise<void> => {
+      const readPid = (): string => readFileSync(join(host.folder, 'main.pid'), 'utf8');
+      const pid = readPid();
+      host.agent.kill('SIGHUP');
+      await eventually(`${host.host} runs the new keepalived`, async () => {
+        expect(readPid()).not.toBe(pid);
+        expect(await host.space.sh('nft list ruleset')).not.toContain('chain restart');
+        expect(await doctor(host)).toMatchObject({ verdict: 'ok', value: expect.stringMatching(/^2\./) });
+      });
+      expect(await host.space.sh('ip address show lo')).not.toContain(record.address);
+    };
+
+    installed.replaceProgram();
+    expect((await doctor(one))?.verdict).toBe('warn');
+    await applyUpdate(one);
+    installed.replaceLibrary();
+    await Promise.all([one, two].map(applyUpdate));
+
+    for (const client of [open, load]) client.stdin?.end('\n');
+    const answers = await Promise.all([open, load].map(({ stdout }) => text(stdout as Readable)));
+    expect(answers).toEqual(['\none\n', 'one\n']);
+    await lan.until('one', ['two']);
   },
 );

@@ -7,12 +7,14 @@ import { Resolver } from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { type ListedService, listedServiceSchema } from '../../../src/api/services/service-list.ts';
-import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { systemRng } from '../../../src/base/node/system-rng.ts';
 import { HostNames } from '../../../src/router/dns/host-names.ts';
+import { releaseNamePort } from '../../../src/router/kernel/name-ports.ts';
 import { recordingLog } from '../../kit/recording-log.ts';
+import { skippingClock, skipToUpdateCheck } from '../../kit/services/skipping-clock.ts';
 
 const [folder = '', steer = '', hostConf = ''] = process.argv.slice(2);
 // As under systemd: what others must read needs its mode set.
@@ -25,7 +27,8 @@ const names = new HostNames({
   folder,
   steer,
   hostConf: hostConf || undefined,
-  clock: systemClock,
+  releasePort: (port) => releaseNamePort(port, ending),
+  clock: skippingClock,
   log,
   rng: systemRng,
   signal: ending.signal,
@@ -39,6 +42,31 @@ const containers = {
 const containerOf = (name: string) => containers[name as keyof typeof containers];
 
 const pidOf = (which: string): number => Number(readFileSync(join(folder, 'dns', `${which}.pid`), 'utf8'));
+
+/** Queries from this address go to the server of the view `shop`. */
+const shopAddress = '127.0.0.7';
+
+/** Does what the router does when the port of a view changes. */
+async function routeShop(): Promise<void> {
+  const element = `{ ${shopAddress} : ${names.portOf(containers.shop, range)} }`;
+  await run('nft', [`flush map ip skep name-ports; add element ip skep name-ports ${element}`]);
+}
+
+let isLoading = false;
+let load: Promise<string[][]>;
+
+/** Queries without retries until the load stops, and returns the distinct results. */
+async function queryRepeatedly(server: string, name: string, from = '127.0.0.1'): Promise<string[]> {
+  const results = new Set<string>();
+  while (isLoading) {
+    const resolver = new Resolver({ timeout: 5_000, tries: 1 });
+    resolver.setLocalAddress(from);
+    resolver.setServers([server]);
+    results.add(await resolver.resolve4(name).then(String, String));
+    await setTimeout(10);
+  }
+  return [...results];
+}
 
 const deeds: Readonly<Record<string, (...args: string[]) => Promise<unknown>>> = {
   serve: async (text = '') => {
@@ -66,6 +94,23 @@ const deeds: Readonly<Record<string, (...args: string[]) => Promise<unknown>>> =
   },
   pid: async (which = '') => pidOf(which),
   kill: async (which = '') => process.kill(pidOf(which), 'SIGKILL'),
+  skipToUpdateCheck: async () => skipToUpdateCheck(),
+  startLoad: async () => {
+    await routeShop();
+    let routed = Promise.resolve();
+    names.onPorts(() => void (routed = routed.then(routeShop)));
+    isLoading = true;
+    load = Promise.all([
+      queryRepeatedly('198.19.0.1', 'db.shop.skep.internal'),
+      queryRepeatedly('198.19.0.2', 'db.shop.skep.internal'),
+      queryRepeatedly('198.19.0.1', 'db', shopAddress),
+      queryRepeatedly('198.19.0.2', 'db.shop.skep.internal', shopAddress),
+    ]);
+  },
+  stopLoad: () => {
+    isLoading = false;
+    return load;
+  },
   troubles: async () => names.troubles,
   log: async () => lines.map(({ event, fields }) => `${event} ${JSON.stringify(fields)}`),
   leave: async () => {

@@ -7,9 +7,12 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { checkDnsmasq } from '../../../src/daemon/program-doctor.ts';
+import { copyPackage, doctorLimits } from '../../kit/services/package-copy.ts';
 import { because, noRoot } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 
+const installed = copyPackage('dnsmasq', 'libnettle');
 const file = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 /** What the kernel's rules do for port 53. */
@@ -23,6 +26,8 @@ const rules = ['udp', 'tcp'].flatMap((protocol) => [
 const table = [
   'add table ip skep',
   'add chain ip skep out { type nat hook output priority -110; }',
+  'add map ip skep name-ports { type ipv4_addr : inet_service; }',
+  'add rule ip skep out udp dport 53 dnat ip to ip daddr : ip saddr map @name-ports',
   ...rules,
 ];
 
@@ -177,6 +182,34 @@ describe.skipIf(because(noRoot))('names of services', () => {
     expect(readFileSync(join(folder, 'network/containers/shop'), 'utf8')).toContain(
       'search shop.skep.internal corp.example\n',
     );
+  });
+
+  it('resolve without a failure while dnsmasq is updated', async () => {
+    const dns = join(folder, 'network/dns');
+    const doctor = async () => (await checkDnsmasq(dns, doctorLimits))[0];
+    await program.ask('port', 'shop');
+    await program.ask('startLoad');
+
+    // All five servers keep running while the installed program is broken.
+    installed.breakProgram();
+    await program.ask('skipToUpdateCheck');
+    await eventually(async () =>
+      expect(`${await program.ask('log')}`.match(/program\.update_failed/g)).toHaveLength(5),
+    );
+    expect((await doctor())?.value).toMatch(/^2\.\d+ is still running/);
+
+    for (const update of [installed.replaceProgram, installed.replaceLibrary]) {
+      update();
+      expect((await doctor())?.verdict).toBe('warn');
+      await program.ask('skipToUpdateCheck');
+      await eventually(async () => {
+        expect(readdirSync(dns).filter((name) => name.endsWith('.pid'))).toHaveLength(5);
+        expect((await doctor())?.verdict).toBe('ok');
+      });
+    }
+
+    expect(await program.ask('stopLoad')).toEqual(Array(4).fill(['198.19.1.1']));
+    expect(await program.ask('troubles')).toEqual([]);
   });
 
   it('follow the list, without a restart of the servers', async () => {

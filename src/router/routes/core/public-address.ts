@@ -83,8 +83,11 @@ const proxyCheck = ({ speaksHttp }: ProxyUse): string => `vrrp_script proxy {
 }
 `;
 
-/** @param duties those with a priority */
-export function keepalivedConf(duties: readonly LinkedDuty[], proxy: ProxyUse): string {
+/**
+ * @param duties those with a priority
+ * @param device where the addresses are added, if not on the interface that advertises them
+ */
+export function keepalivedConf(duties: readonly LinkedDuty[], proxy: ProxyUse, device?: string): string {
   const hasProxy = proxy.ports.length > 0;
   const instances = duties.map(
     (duty) => `vrrp_instance ${duty.address} {
@@ -95,7 +98,7 @@ export function keepalivedConf(duties: readonly LinkedDuty[], proxy: ProxyUse): 
   priority ${duty.priority}
   advert_int 0.2
   virtual_ipaddress {
-    ${duty.address}/32
+    ${duty.address}/32${device === undefined ? '' : ` dev ${device} no_track`}
   }
 ${hasProxy ? '  track_script {\n    proxy\n  }\n' : ''}}
 `,
@@ -147,3 +150,12 @@ export function addressRules(duties: readonly LinkedDuty[], ports: readonly numb
 }
 `;
 }
+
+/** A keepalived that stops advertises priority 0, which triggers an immediate failover. A restart must not. */
+export const restartRules = `table ip skep-address {
+  chain restart {
+    type filter hook output priority filter;
+    ip daddr ${group} ip protocol 112 @nh,176,8 0 drop
+  }
+}
+`;

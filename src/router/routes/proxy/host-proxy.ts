@@ -1,6 +1,7 @@
 /** Keeps HAProxy on this host as the routes and the list of services say. Nothing runs here before the first route. */
 
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import {
   type EdgeGap,
@@ -23,6 +24,7 @@ import type { Edge, RouteGate } from '../../edge.ts';
 import type { Kernel } from '../../kernel-port.ts';
 import type { ServiceList } from '../../list.ts';
 import type { ProxyState } from '../../parts.ts';
+import { UpdateWatcher } from '../../update-watcher.ts';
 import { blamedRoute, type ProxyConfig, type ProxyFacts, proxyConfig } from '../core/haproxy.ts';
 import { frontendName } from '../core/haproxy-frontends.ts';
 import { openRequestsIn } from '../core/haproxy-requests.ts';
@@ -65,6 +67,9 @@ export class HostProxy implements Edge, ProxyState {
   readonly #folder: ProxyDirectory;
   readonly #meter: TrafficMeter;
   readonly #front: Front;
+  readonly #updates: UpdateWatcher;
+  /** A package update has replaced HAProxy or one of its libraries. */
+  #needsReload = false;
   #loops: { readonly proxy: Loop; readonly certificates: Loop; readonly end: AbortController } | undefined;
   #list: EdgeList | undefined;
   #takenAt = 0;
@@ -96,6 +101,7 @@ export class HostProxy implements Edge, ProxyState {
     this.#folder = new ProxyDirectory(options.folder, (path) => this.#haproxy.check(path));
     this.#meter = new TrafficMeter(this.#haproxy, options.clock, options.signal);
     this.#front = new Front(options);
+    this.#updates = new UpdateWatcher('haproxy', options);
     options.services.onChange((change) => this.#servicesChanged(change));
     if (this.#folder.hasConfig) this.#wake();
   }
@@ -222,7 +228,20 @@ export class HostProxy implements Edge, ProxyState {
     if (failure !== undefined) throw new Error(failure);
   }
 
+  /** A reload executes the installed HAProxy, so that one must first accept the configuration. */
+  async #scheduleReload(): Promise<void> {
+    const complaint = await this.#haproxy.check(join(this.#options.folder, 'haproxy.cfg'));
+    if (complaint !== undefined) throw new Error(`the installed HAProxy rejects the routes: ${complaint}`);
+    this.#needsReload = true;
+    this.#isStale = true;
+  }
+
   async #pass(): Promise<void> {
+    await this.#updates.poll(
+      async () => (await this.#haproxy.worker())?.pid,
+      () => this.#scheduleReload(),
+    );
+
     const { services, log, signal } = this.#options;
     const [list, onTried, known, isStale] = [this.#list, this.#onTried, services.current, this.#isStale];
     if (!isStale && this.#takenPorts.size === 0 && list?.front === undefined && this.#isSeenWell()) return;
@@ -317,14 +336,14 @@ export class HostProxy implements Edge, ProxyState {
     return true;
   }
 
-  /** Only a change of the routes needs a reload. Returns whether files may be left over. */
+  /** Only changed routes or a package update need a reload. Returns whether files may be left over. */
   async #bringInForce(
     { mark, certificates }: ProxyConfig,
     routes: number,
     worker: Worker | undefined,
   ): Promise<boolean> {
     const { log, signal } = this.#options;
-    if (mark === worker?.mark) {
+    if (mark === worker?.mark && !this.#needsReload) {
       try {
         const isNew =
           (await showCertificates(certificates, this.#haproxy, this.#folder)) || this.#pid !== worker.pid;
@@ -335,6 +354,7 @@ export class HostProxy implements Edge, ProxyState {
         log.warn('proxy.certificates_need_reload', { reason: messageOf(error) });
       }
     }
+    this.#needsReload = false;
     await this.#haproxy.load(mark, worker?.pid);
     log.info('proxy.loaded', { routes, certificates: certificates.held.length });
     return true;
