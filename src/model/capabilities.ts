@@ -179,6 +179,12 @@ export const capabilities = {
       event: ['type=backup.changed', 'type=backup.ended'],
     },
   },
+  suspendedBackups: {
+    servers: 'suspended-backups',
+    what: "how to keep a volume's backup settings while backups are off",
+    format: 5,
+    fields: { volume: ['suspendedBackup'] },
+  },
   skippedBackups: {
     servers: 'skipped-backups',
     what: 'backups that a restore skipped',

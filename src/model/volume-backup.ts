@@ -84,6 +84,10 @@ export const volumeBackupSchema = backupSettingsSchema.extend({
 });
 export type VolumeBackup = Readonly<z.infer<typeof volumeBackupSchema>>;
 
+export const suspendedBackupSchema = backupSettingsSchema.extend({
+  ofCluster: volumeBackupSchema.shape.ofCluster,
+});
+
 /** The last restore or import. It explains crashes that follow. */
 export const restoredDataSchema = z.object({
   at: z.number(),

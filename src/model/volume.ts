@@ -5,7 +5,7 @@
 
 import { z } from 'zod';
 import { cellIdSchema, domainNameSchema } from './ids.ts';
-import { restoredDataSchema, volumeBackupSchema } from './volume-backup.ts';
+import { restoredDataSchema, suspendedBackupSchema, volumeBackupSchema } from './volume-backup.ts';
 import { jobEndSchema, volumeJobSchema } from './volume-job.ts';
 import { baselineSchema, spareSchema, standbySchema } from './volume-standby.ts';
 
@@ -126,6 +126,8 @@ export const volumeSchema = z.object({
     )
     .optional(),
   backup: volumeBackupSchema.optional(),
+  /** Custom backup settings, kept while backups are off. They apply again when backups resume. */
+  suspendedBackup: suspendedBackupSchema.optional(),
   /** `true`: the backups of the cluster leave it out. */
   noBackup: z.boolean().optional(),
   /** Backups that a cluster restore skipped in favour of an older one. Retention never deletes them. */

@@ -17,7 +17,7 @@ export const passphraseSchema = z
   .refine((text) => text === text.trim(), 'must not begin or end with a space')
   .overwrite((text) => text.normalize('NFC'));
 
-const { target } = clusterBackupSettingsSchema.shape;
+const { target, keep } = clusterBackupSettingsSchema.shape;
 
 const planSchema = z.object({
   /** `empty`: no repository. `known`: this cluster has the key. `locked`: only the passphrase opens it. */
@@ -28,6 +28,10 @@ const planSchema = z.object({
   images: z.array(z.string()),
   gaps: z.array(gapSchema),
   warnings: z.array(z.string()),
+  /** The retention that would apply. `keep` is absent while the target is locked. Older servers omit the field. */
+  retention: z.object({ keep: keep.optional() }).optional(),
+  /** The schedule's time zone, if the cluster or the target already has one. */
+  timeZone: z.string().optional(),
 });
 export type BackupPlan = z.infer<typeof planSchema>;
 
@@ -60,7 +64,14 @@ export const clusterBackupRoutes = {
   /** Tries a target from this server and from the cells, and changes nothing. It also needs the role `console`. */
   planClusterBackup: {
     ...paths.planClusterBackup,
-    body: z.strictObject({ target, ...targetLoginSchema.shape }),
+    body: z.strictObject({
+      target,
+      ...targetLoginSchema.shape,
+      /** The new retention. The warnings say how many backups it deletes. */
+      keep: keep.optional(),
+      /** Opens a `locked` target, so that the plan can read its settings and backups. */
+      passphrase: passphraseSchema.optional(),
+    }),
     response: planSchema,
   },
   /**

@@ -192,7 +192,7 @@ async function turnOff(cli: Cli): Promise<undefined> {
     const kept = `The backups stay in ${backup.target}, and the passphrase opens them.`;
     await confirm(
       cli,
-      `Make no more backups of the cluster? ${kept} Volumes with a target of their own keep it.`,
+      `Make no more backups of the cluster? ${kept} Volumes with their own target keep it, and their retention may then delete data that cluster backups refer to.`,
     );
   }
   await cli.client.call('removeClusterBackup', {}, { signal: cli.signal });

@@ -1,6 +1,7 @@
 /** What the commands about the backups of the cluster print. All of it is escaped by the caller. */
 
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
+import { keepText } from '../../api/volumes/backup-text.ts';
 import { plural, shellWord, someLines, someOf } from '../../base/core/text.ts';
 import { parseTarget } from '../../model/backup-target.ts';
 
@@ -29,6 +30,7 @@ export function planLines(target: string, plan: BackupPlan, takesOver: boolean):
             2 * namedMax,
           ),
         ]),
+    ...(plan.retention?.keep === undefined ? [] : [`Retention: ${keepText(plan.retention.keep)}`]),
     ...(plan.holds === 'locked'
       ? ['The target holds backups already. Their passphrase becomes that of this cluster.']
       : []),

@@ -1,8 +1,10 @@
 /** `skep backup to`: chooses the target for the backups of the whole cluster. */
+
 import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
+import type { RouteInput } from '../../api/endpoints.ts';
 import { parseTarget, targetKey } from '../../model/backup-target.ts';
 import { backUpNow, nextText } from '../backups/commands.ts';
 import { planLines, recoverySheet } from '../backups/texts.ts';
@@ -11,7 +13,7 @@ import { Command } from '../command.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import type { PassphraseFlags } from '../passphrase.ts';
+import { type PassphraseFlags, readPassphrase } from '../passphrase.ts';
 import { confirm } from '../prompt.ts';
 import {
   checkedTarget,
@@ -59,9 +61,7 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   const isOther = old === undefined || targetKey(old.target) !== targetKey(target);
   const files = await loginFiles(cli, target, flags, isOther);
   const place = { target, ...keysOf(cli, target, files, isOther) };
-  const plan = await whileAnswering(cli, 'Trying the target', ({ signal }) =>
-    client.call('planClusterBackup', { body: place }, { signal, deadlineMs }),
-  );
+  const { plan, entered } = await requestPlan(cli, place, flags);
   const { schedule, keep, takeOver, pauseLimit: pauseLimitMs } = flags;
   // Standard output has either data or text.
   const tell = (lines: readonly string[]): void => {
@@ -70,8 +70,10 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   tell(planLines(target, plan, takeOver === true));
   if (flags.plan) return isData(cli) ? await printData(cli, plan).then(() => undefined) : undefined;
   await confirm(cli, `Back the cluster up to ${target}?`);
-  const passphrase = await passphraseFor(cli, plan, flags);
-  const timeZone = flags.timeZone ?? (old ? undefined : new Intl.DateTimeFormat().resolvedOptions().timeZone);
+  const passphrase = entered ?? (await passphraseFor(cli, plan, flags));
+  const timeZone =
+    flags.timeZone ??
+    (old || plan.timeZone ? undefined : new Intl.DateTimeFormat().resolvedOptions().timeZone);
   const body = { ...place, schedule, timeZone, keep, pauseLimitMs, takeOver, passphrase };
   const view = await whileAnswering(cli, 'Preparing the target', ({ signal }) =>
     client.call('setClusterBackup', { body }, { signal, deadlineMs }),
@@ -81,6 +83,23 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   if (view.backup?.last === undefined) return await backUpNow(cli, flags);
   if (isData(cli)) await printData(cli, view);
   return undefined;
+}
+
+/** Plans in two steps: the first shows whether the target needs the passphrase, and whether the server can plan retention. */
+async function requestPlan(cli: Cli, place: RouteInput<'planClusterBackup'>['body'], flags: Flags) {
+  const request = (body: typeof place) =>
+    whileAnswering(cli, 'Trying the target', ({ signal }) =>
+      cli.client.call('planClusterBackup', { body }, { signal, deadlineMs }),
+    );
+  const plan = await request(place);
+  if (plan.retention === undefined) return { plan };
+
+  const { keep } = flags;
+  if (plan.holds === 'empty') return { plan: { ...plan, ...(keep && { retention: { keep } }) } };
+  const entered =
+    plan.holds === 'locked' ? await readPassphrase(cli, flags, 'Passphrase of the backups') : undefined;
+  if (keep === undefined && entered === undefined) return { plan };
+  return { plan: await request({ ...place, keep, passphrase: entered }), entered };
 }
 
 async function loginFiles(cli: Cli, text: string, flags: KeyFlags, isOther: boolean): Promise<KeyFlags> {

@@ -149,7 +149,10 @@ export async function setUp(
   const target = flags.to === undefined ? undefined : checkedTarget('--to', flags.to);
   const isOther = target !== undefined && (old === undefined || targetKey(target) !== targetKey(old.target));
   const { schedule, keep, before, after } = flags;
-  const ownZone = old === undefined ? new Intl.DateTimeFormat().resolvedOptions().timeZone : undefined;
+  const ownZone =
+    (old ?? volume.suspendedBackup) === undefined
+      ? new Intl.DateTimeFormat().resolvedOptions().timeZone
+      : undefined;
   const body = {
     target,
     schedule,

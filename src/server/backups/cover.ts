@@ -5,7 +5,7 @@ import type { Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { changeVolumes } from '../volumes/change.ts';
-import { withoutBackups } from './core/coverage.ts';
+import { refuseLosingSettings, withoutBackups } from './core/coverage.ts';
 
 export async function coverVolumes(
   context: ApiContext,
@@ -22,6 +22,7 @@ export async function coverVolumes(
         hint: `to forget that one with its password: skep volume backup ${volumeText(volume)} --off`,
       });
     if (job?.kind === 'backup' || job?.kind === 'restore') withoutJob(volume);
+    refuseLosingSettings(context.replica.state, volume);
     return { ...withoutBackups(volume), noBackup: true };
   };
   const message = `the backups of the cluster ${isCovered ? 'hold it' : 'leave it out'}`;

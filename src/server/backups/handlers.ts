@@ -11,6 +11,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
 import { decodeRecord, putEvent, write } from '../write.ts';
+import { realVolumes, refuseLosingSettings } from './core/coverage.ts';
 import { rowOf } from './core/manifest.ts';
 import { lossOf } from './core/problems.ts';
 import { activityText, dueRun } from './core/run.ts';
@@ -34,6 +35,10 @@ const setClusterBackup: Handler<'setClusterBackup'> = async (context, { body }, 
 };
 
 const removeClusterBackup: Handler<'removeClusterBackup'> = async (context, _input, call) => {
+  const state = await currentState(context, call.signal);
+  for (const volume of realVolumes(state))
+    if (volume.backup?.ofCluster !== undefined) refuseLosingSettings(state, volume);
+
   await write(context, call, [clusterBackupKey], ([record]) => {
     const backup = decodeRecord('clusterBackup', record);
     if (backup === undefined) throw noTarget();

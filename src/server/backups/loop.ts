@@ -13,6 +13,7 @@ import { isRecovering } from '../../store/core/recovery.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type LeaderLoop, leaderLoop } from '../leader-loop.ts';
 import { awaitedVolumes, awaitsRestore, dueRun, isCheckDue } from './core/run.ts';
+import { syncSettings } from './settings.ts';
 import { changeClusterBackup, checkOwner, ForeignTarget, storedTarget } from './target.ts';
 import { checkNewest, removeOld } from './tidy.ts';
 import { writeBackup } from './write-backup.ts';
@@ -122,7 +123,7 @@ async function step(
   const target = await storedTarget(context, call.signal);
   switch (run.step) {
     case 'open':
-      await checkOwner(context, call, target);
+      await syncSettings(context, call, target);
       return { next: 'volumes' };
     case 'store':
       return { next: 'tidy', facts: await writeBackup(context, call, target, run) };

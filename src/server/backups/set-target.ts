@@ -35,6 +35,7 @@ import { coveredVolumes, lastingGaps } from './core/coverage.ts';
 import { hostsOf } from './core/manifest.ts';
 import { neededImages, ownImages, shortName } from './images.ts';
 import { lockToSet, passphraseLine, recordLock } from './passphrase.ts';
+import { inheritedSettings, ownerFor, recordSettings, retentionWarnings } from './settings.ts';
 import {
   derive,
   ensureRepository,
@@ -129,14 +130,41 @@ async function tryFromCells(context: ApiContext, call: Call, { target, login, is
   return { warnings, localTo };
 }
 
+/** The retention that the target would get, and what it would delete. */
+async function planRetention(context: ApiContext, call: Call, found: Found, options: Options) {
+  const { target, login, holds, opened } = found;
+  const password = options.passphrase ?? opened?.keys.password;
+  if (holds === 'locked' && password === undefined) {
+    const warning =
+      'without the passphrase, the plan cannot tell how many existing backups retention deletes';
+    return { retention: {}, warnings: [warning] };
+  }
+
+  const snapshots = password === undefined ? [] : await openStore(context, call, found, options);
+  const inherited = inheritedSettings(context, snapshots);
+  const { keep } = settingsOf(inherited, options);
+  const warnings =
+    password === undefined
+      ? []
+      : await withRepository(
+          context,
+          repositoryAt(target, storePath, login, password),
+          call.signal,
+          (store) => retentionWarnings(store, keep, snapshots),
+        );
+  return { retention: { keep }, timeZone: inherited?.timeZone, warnings };
+}
+
 export const planClusterBackup: Handler<'planClusterBackup'> = async (context, { body }, call) => {
   const found = await tryTarget(context, call, body);
+  const planned = await planRetention(context, call, found, body);
   const fromCells = await tryFromCells(context, call, found);
   const { state } = context.replica;
   const { localTo } = fromCells;
   const images = await ownImages(context, await neededImages(context, call.signal), [], call.signal);
   const old = state.clusterBackup?.value.target;
   return {
+    ...planned,
     holds: found.holds,
     hasPassphrase: (await readKeyring(context, call)).passphrase !== undefined,
     volumes: coveredVolumes(state).map((volume) => ({
@@ -152,6 +180,7 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
       ...(old === undefined || found.holds === 'known'
         ? []
         : [`the backups in ${old} stay there, and Skep no longer removes old ones`]),
+      ...planned.warnings,
       ...fromCells.warnings,
       'all hosts share the login of the target. So an intruder on one cell can delete all backups, unless the target keeps snapshots or versions of its own',
     ],
@@ -161,7 +190,7 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
 type Options = HandlerInput<'setClusterBackup'>['body'];
 
 function settingsOf(
-  old: ClusterBackup | undefined,
+  old: ReturnType<typeof inheritedSettings>,
   { target, schedule, timeZone, keep, pauseLimitMs }: Options,
 ) {
   const before = old ?? backupDefaults;
@@ -178,10 +207,6 @@ function settingsOf(
     pauseLimitMs: pauseLimitMs ?? before.pauseLimitMs,
   };
 }
-
-/** A cluster that was restored has the id of the old one, but not its time of the restore. */
-const usualOwner = ({ clusterBackup, restored }: ClusterState, clusterId: string): string =>
-  clusterBackup?.value.owner ?? `${clusterId}-${restored?.value.at ?? 0}`;
 
 /** The snapshots of the store, as far as the passphrase or the stored key opens it. It changes nothing. */
 async function openStore(context: ApiContext, call: Call, found: Found, { passphrase, takeOver }: Options) {
@@ -244,10 +269,9 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
   const { clusterId } = context;
   const found = await tryTarget(context, call, options);
   const old = context.replica.state.clusterBackup?.value;
-  const settings = settingsOf(old, options);
   const snapshots = await openStore(context, call, found, options);
-  const owner =
-    options.takeOver === true ? randomName(context.rng) : usualOwner(context.replica.state, clusterId);
+  const settings = settingsOf(inheritedSettings(context, snapshots), options);
+  const owner = options.takeOver === true ? randomName(context.rng) : ownerFor(context, snapshots);
   if (options.takeOver !== true) refuseForeign(options.target, snapshots, owner, clusterId);
   const lock = await lockToSet(context, call, options.passphrase, found.holds !== 'empty');
   const { localTo } = await tryFromCells(context, call, found);
@@ -256,6 +280,7 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
   const target = { ...keys, target: options.target };
   await withRepository(context, repositoryIn(target, storePath), signal, async (store) => {
     await claimTarget(store, { id: owner, clusterId }, snapshots);
+    await recordSettings(context, store, { ...settings, owner }, snapshots);
     const verified = options.passphrase && (lock ?? (await readKeyring(context, call)).passphrase);
     if (verified) await recordLock(store, verified, snapshots);
   });

@@ -83,13 +83,14 @@ export function refuseTarget(taken: Volume | undefined, volume: Volume): void {
  * @param taken the new volume that had the name
  */
 export function renamed(volume: Volume, to: VolumeId, taken: Volume | undefined): Volume {
-  const { domain, name, backup } = volume;
-  const first = volume.backedUpAs ?? (backup && { domain, name });
+  const { domain, name, backup, suspendedBackup } = volume;
+  const settings = backup ?? suspendedBackup;
+  const first = volume.backedUpAs ?? (settings && { domain, name });
   // In another application the same service has another LRP.
   const prefix = lrpNameOf(domain, '');
-  const runIn = backup?.runIn?.startsWith(prefix)
-    ? (lrpNameOf(to.domain, backup.runIn.slice(prefix.length)) as ProcessGuid)
-    : backup?.runIn;
+  const runIn = settings?.runIn?.startsWith(prefix)
+    ? (lrpNameOf(to.domain, settings.runIn.slice(prefix.length)) as ProcessGuid)
+    : settings?.runIn;
   return {
     ...volume,
     ...to,
@@ -100,6 +101,7 @@ export function renamed(volume: Volume, to: VolumeId, taken: Volume | undefined)
     standby: volume.standby ?? taken?.standby,
     restoredEpoch: undefined,
     backup: backup && { ...backup, runIn },
+    suspendedBackup: suspendedBackup && { ...suspendedBackup, runIn },
     backedUpAs: first && volumeText(first) !== volumeText(to) ? first : undefined,
   };
 }

@@ -48,7 +48,7 @@ test('one command backs up the store, the volumes of one moment and an image tha
   expect(await skep('status')).toContain('skep backup to TARGET); a, b have no backup');
 
   writeFileSync(at('passphrase'), `${passphrase}\n`);
-  const to = `backup to ${nas.target} --passphrase-file ${at('passphrase')} --pause-limit 5m --yes`;
+  const to = `backup to ${nas.target} --passphrase-file ${at('passphrase')} --keep last=100 --pause-limit 5m --yes`;
   expect(await skep(to, { code: 2 })).toContain('nobody can confirm the host key');
   const withHostKey = `${to} --host-key ${nas.hostKeyFile}`;
   const [line = ''] = /restrict ssh-ed25519 .*/.exec(await skep(withHostKey, { code: 2 })) ?? [];
@@ -82,6 +82,11 @@ test('one command backs up the store, the volumes of one moment and an image tha
   docker('load', restic('images', imagesPassword, 'dump', images[0]?.snapshot ?? '', '/image.tar'));
   expect(docker(`image inspect --format {{.RootFS.Layers}}{{.Created}} ${ownImage}`)).toBe(id);
   expect(await skep('volume restore a --yes')).toContain('counts now');
+
+  await skep('backup off --yes');
+  const again = withHostKey.replace(' --keep last=100', '');
+  expect(await skep(`${again} --plan`)).toContain('Retention: last=100');
+  expect(await skep(`${again} --keep last=1 --plan`)).toContain('deletes at least 1 of the 1');
 
   const server = cluster.agentNamed('cell-1');
   const wal = readFileSync(execFileSync('find', [server.folder, '-name', '*.wal']).toString().trim());

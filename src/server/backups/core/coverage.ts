@@ -1,13 +1,21 @@
 /** Which data the backups of the cluster hold, and which they cannot. */
 
+import { keepText } from '../../../api/volumes/backup-text.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { type Gap, volumePath } from '../../../model/backup-manifest.ts';
+import { capabilities } from '../../../model/capabilities.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import { type DataPlace, dataPlaces, placeText } from '../../../model/data-places.ts';
 import type { Volume } from '../../../model/volume.ts';
-import { backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
+import {
+  type BackupSettings,
+  backupDefaults,
+  suspendedBackupSchema,
+  type VolumeBackup,
+} from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { parseKey } from '../../../store/core/keys.ts';
+import { hasOlderHost, refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
 /** Without the copies that a rehearsal has made. */
@@ -78,6 +86,31 @@ function unmountedPlaces({ counts, desired, actual }: ClusterState): UsedPlace[]
 
 /** The manifests decide which backups stay. This rule is for those that somebody makes in between. */
 const ownKeep = { last: 3 };
+const clusterDefaults = { ...backupDefaults, schedule: 'never', keep: ownKeep };
+
+/** The settings that differ from the defaults of the volume's current or last target. They follow it to the next one. */
+export function customSettings({ backup, suspendedBackup }: Volume): Partial<BackupSettings> {
+  const settings = backup ?? suspendedBackup;
+  if (settings === undefined) return {};
+
+  const { schedule, timeZone, keep, pauseLimitMs, before, after, runIn, ofCluster } = settings;
+  const defaults = ofCluster === undefined ? backupDefaults : clusterDefaults;
+  return {
+    ...(schedule !== defaults.schedule && { schedule, timeZone }),
+    ...(keepText(keep) !== keepText(defaults.keep) && { keep }),
+    ...(pauseLimitMs !== defaults.pauseLimitMs && { pauseLimitMs }),
+    ...(before && { before }),
+    ...(after && { after }),
+    ...(runIn && { runIn }),
+  };
+}
+
+const isCustomised = (volume: Volume): boolean => Object.keys(customSettings(volume)).length > 0;
+
+/** Throws if turning the volume's backups off would need a field that an older server cannot read. */
+export function refuseLosingSettings(state: ClusterState, volume: Volume): void {
+  if (isCustomised(volume)) refuseOlderHosts(state, capabilities.suspendedBackups);
+}
 
 /** The volume with the settings that follow from the target of the cluster. The same object: it has them already. */
 export function withClusterTarget(state: ClusterState, volume: Volume, now: number): Volume {
@@ -87,34 +120,37 @@ export function withClusterTarget(state: ClusterState, volume: Volume, now: numb
   const cluster = state.clusterBackup?.value;
   // A volume that begins empty again keeps the way to its backups.
   const isWanted = isCovered(state, volume) || (backup !== undefined && volume.noBackup !== true);
-  if (cluster === undefined || !isWanted) return backup === undefined ? volume : withoutBackups(volume);
+  if (cluster === undefined || !isWanted) {
+    const mustWait = isCustomised(volume) && hasOlderHost(state, capabilities.suspendedBackups);
+    return backup === undefined || mustWait ? volume : withoutBackups(volume);
+  }
+
   const next = settingsIn(cluster, volume, now);
   const isSame = next.target === backup?.target && next.ofCluster === backup.ofCluster;
-  return isSame ? volume : { ...volume, backup: next };
+  return isSame ? volume : withBackups(volume, next);
 }
 
-function settingsIn(cluster: ClusterBackup, { id, backup }: Volume, now: number): VolumeBackup {
+function settingsIn(cluster: ClusterBackup, volume: Volume, now: number): VolumeBackup {
+  const { id, backup } = volume;
   const place = { target: `${cluster.target}/${volumePath(id)}`, ofCluster: cluster.repository };
   if (backup?.ofCluster === cluster.repository) return { ...backup, ...place };
-  const {
-    last: _last,
-    forCluster: _named,
-    verifiedAt: _verified,
-    localTo: _host,
-    ...own
-  } = backup ??
-  ({
-    ...backupDefaults,
-    schedule: 'never',
-    timeZone: cluster.timeZone,
-    keep: ownKeep,
-  } as VolumeBackup);
-  return { ...own, ...place, since: now, isNew: true };
+  const timeZone = backup?.timeZone ?? cluster.timeZone;
+  return { ...clusterDefaults, timeZone, ...customSettings(volume), ...place, since: now, isNew: true };
+}
+
+/** Drills that were missed while backups were off are not made up. */
+export function withBackups(volume: Volume, backup: VolumeBackup): Volume {
+  const drill =
+    volume.drill && volume.backup === undefined ? { ...volume.drill, since: backup.since } : volume.drill;
+  return { ...volume, backup, drill, suspendedBackup: undefined };
 }
 
 export function withoutBackups(volume: Volume): Volume {
   const { backup: _end, ...ended } = volume.ended ?? {};
-  return { ...volume, backup: undefined, drill: undefined, lastDrill: undefined, ended };
+  const suspendedBackup = isCustomised(volume)
+    ? suspendedBackupSchema.parse(volume.backup ?? volume.suspendedBackup)
+    : undefined;
+  return { ...volume, backup: undefined, suspendedBackup, lastDrill: undefined, ended };
 }
 
 /** A limit that somebody has chosen for a volume counts before that of the cluster, and the shortest one first. */

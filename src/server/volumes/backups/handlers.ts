@@ -21,7 +21,12 @@ import { clipReason } from '../../../model/workload.ts';
 import { backupKeysKey, volumeKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { containersMounting, usersOf } from '../../../store/core/volumes.ts';
-import { withoutBackups } from '../../backups/core/coverage.ts';
+import {
+  customSettings,
+  refuseLosingSettings,
+  withBackups,
+  withoutBackups,
+} from '../../backups/core/coverage.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../../context.ts';
 import { type Need, refuseUngranted } from '../../limits/core/granted.ts';
 import { narrowed } from '../../limits/narrow.ts';
@@ -153,9 +158,9 @@ function askForPassword(volume: Volume, error: unknown): never {
 type Commands = Pick<VolumeBackup, 'before' | 'after' | 'runIn'>;
 
 /** The commands run in the live container, so adding, changing or removing one requires a grant. */
-function commandNeeds(current: Commands | undefined, given: Commands): Need[] {
+function commandNeeds(current: Commands, given: Commands): Need[] {
   const isChanged = (['before', 'after', 'runIn'] as const).some(
-    (field) => given[field] !== undefined && given[field] !== (current?.[field] ?? ''),
+    (field) => given[field] !== undefined && given[field] !== (current[field] ?? ''),
   );
   return isChanged ? [{ kind: 'rights', name: 'jobs-inside' }] : [];
 }
@@ -190,19 +195,19 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
   if (application !== undefined)
     refuseUngranted(application, state.grants.get(application)?.value, [
       ...(staysInCluster ? [] : [{ kind: 'backupTargets', name: target } as const]),
-      ...commandNeeds(volume.backup, given),
+      ...commandNeeds(customSettings(volume), given),
     ]);
 
   const since = context.clock.now();
-  const merged = (old: VolumeBackup | undefined): VolumeBackup => {
-    // A target of its own gets the usual schedule and retention.
+  const merged = (one: Volume): VolumeBackup => {
+    const old = one.backup ?? one.suspendedBackup;
+    // A target of its own gets the default schedule and retention, unless the user has set them.
     const { schedule, keep } = backupDefaults;
-    const usual =
-      old?.ofCluster !== undefined && hasKeys && old.schedule === 'never' ? { schedule, keep } : {};
+    const usual = old?.ofCluster !== undefined && hasKeys ? { schedule, keep, ...customSettings(one) } : {};
     const all = { ...backupDefaults, ...old, ...usual, ...given, target, since } as VolumeBackup;
     return { ...all, ...calendarToStore(all, old) };
   };
-  const wanted = merged(volume.backup);
+  const wanted = merged(volume);
   refuseUnclearZone(wanted.timeZone, volume.backup?.timeZone);
   const nextAt = nextRun(wanted, since);
   if (wanted.before || wanted.after) commandsLrp(state, volume, wanted);
@@ -224,7 +229,7 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
     if (tried !== undefined) refuseWhileInUse(old);
     refuseSharedTarget(context.replica.state, old, target);
 
-    const result = { ...old, noBackup: undefined, backup: { ...merged(old.backup), ...tried?.facts } };
+    const result = { ...withBackups(old, { ...merged(old), ...tried?.facts }), noBackup: undefined };
     const commands = given.before || given.after ? ', with new commands' : '';
     const message = clipReason(`its backups go to ${target}, schedule ${wanted.schedule}${commands}`);
     const line = putEvent(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
@@ -234,7 +239,7 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
   const own = targetWarning(next, volume.home && state.cells.get(volume.home)?.value.address);
   const warnings = [...(own === undefined ? [] : [own]), ...(tried?.warnings ?? [])];
   const proposal = wanted.before === undefined ? proposalOf(state, volume) : undefined;
-  return { backup: next.backup, password: tried?.drawn, nextAt, warnings, proposal };
+  return { backup: settingsOf(next), password: tried?.drawn, nextAt, warnings, proposal };
 };
 
 function proposalOf(state: ClusterState, volume: Volume) {
@@ -258,6 +263,7 @@ const removeVolumeBackup: Handler<'removeVolumeBackup'> = async (context, { para
     const volume = decodeRecord('volume', record);
     if (volume === undefined) throw noSuchVolume(state, params);
     refuseWhileInUse(volume);
+    refuseLosingSettings(state, volume);
     const { target, ofCluster } = settingsOf(volume);
     const forgotten = ofCluster === undefined ? `; Skep has forgotten the password of ${target}` : '';
     const message = clipReason(`has no backups any more${forgotten}`);
