@@ -52,9 +52,20 @@ export class HttpClient {
     try {
       const agent = this.#agentFor(url, proxy);
       const options = { method, headers: { 'user-agent': 'skep', ...headers }, signal, agent, onProxySocket };
-      (url.protocol === 'https:' ? tlsRequest : plainRequest)(url, options, resolve)
-        .on('error', fail)
-        .end(body);
+      const attempt = (): void => {
+        let hasResponse = false;
+        const request = (url.protocol === 'https:' ? tlsRequest : plainRequest)(url, options, (response) => {
+          hasResponse = true;
+          resolve(response);
+        });
+        // The peer may have closed an idle connection. Each retry discards one, and a new connection is never retried.
+        request.on('error', (error) =>
+          request.reusedSocket && !hasResponse && isReset(error) ? attempt() : fail(error),
+        );
+        request.end(body);
+      };
+      attempt();
+
       const answer = await promise;
       if (proxy === undefined || answer.statusCode !== 407) return answer;
       throw proxyError(proxy, answer.destroy());
@@ -98,6 +109,8 @@ function reportProxySockets(agent: Agent): void {
     return socket;
   };
 }
+
+const isReset = ({ code }: NodeJS.ErrnoException): boolean => code === 'ECONNRESET' || code === 'EPIPE';
 
 const isFromTunnel = (error: NodeJS.ErrnoException): boolean => error.code === 'ERR_PROXY_TUNNEL';
 

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { type ConnectionOptions, createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
 
 export interface Trust {
-  /** From `--ca`. It counts beside the public CAs and those of the host. */
+  /** From `--ca`. Trusted in addition to the host's CAs. */
   readonly ca?: string | undefined;
   /** With `ca`, no other CA counts. */
   readonly isOnlyCa?: boolean;
@@ -13,12 +13,22 @@ const contextsMax = 16;
 /** To make one stops the thread for a moment, and a server may share that thread. */
 const contexts = new Map<string, SecureContext>();
 
+/**
+ * The host's CA store replaces Node's bundled list, so that a CA removed from the host is no longer trusted. On macOS
+ * Node sees only the CAs that were added to the keychain, so it still needs its own.
+ */
+export function defaultCas(read = getCACertificates, platform = process.platform): string[] {
+  const system = read('system');
+  const bundled = platform === 'linux' && system.length > 0 ? [] : read('bundled');
+  return [...system, ...bundled, ...read('extra')];
+}
+
 export function secureContextFor({ ca = '', isOnlyCa = false }: Trust): SecureContext {
   const isAlone = isOnlyCa && ca !== '';
   const key = `${isAlone} ${ca}`;
   const known = contexts.get(key);
   if (known !== undefined) return known;
-  const usual = isAlone ? [] : [...getCACertificates('default'), ...getCACertificates('system')];
+  const usual = isAlone ? [] : defaultCas();
   // As with curl, the CA that signed a certificate is enough, also when it is no root.
   const made = createSecureContext({ ca: [...new Set([ca, ...usual])], allowPartialTrustChain: true });
   if (contexts.size >= contextsMax) contexts.clear();
