@@ -30,6 +30,7 @@ import {
   trustChecks,
 } from './core/doctor-certificate.ts';
 import { backupChecks, etcdChecks, type Reach, reachChecks } from './core/doctor-store.ts';
+import { releaseAgeCheck } from './core/release-age.ts';
 import type { StoreAccess } from './etcd-member.ts';
 import { hostCertificates } from './host-certificates.ts';
 import { isOrdinaryUser } from './ordinary-user.ts';
@@ -130,7 +131,12 @@ export function cellDoctor(
       probeThisHost(config, process.pid, signal),
       networkDoctor(config, router, signal),
     ]);
-    return [...ownCertificates(config), ...hostChecks(host, lacks.troubles), ...network];
+    return [
+      releaseAgeCheck(systemClock.now()),
+      ...ownCertificates(config),
+      ...hostChecks(host, lacks.troubles),
+      ...network,
+    ];
   });
 }
 
@@ -162,6 +168,7 @@ async function examine(options: ServerDoctorOptions, signal: AbortSignal): Promi
     ...trust,
     ...reachChecks(ways),
     ...host,
+    releaseAgeCheck(clock.now()),
   ];
   return { server: config.name, version, now: clock.now(), checks };
 }
