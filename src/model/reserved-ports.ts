@@ -10,8 +10,18 @@ export const triedPorts = [
   { port: 32_767, protocol: 'tcp' },
   { port: 32_767, protocol: 'udp' },
 ] as const;
-/** The API, its store, the name servers, the question whether a host is there, and HAProxy in front of an old proxy. */
-const ownPorts: ReadonlySet<number> = new Set([7_400, 7_401, 7_402, 7_453, alivePort, 7_455, 7_456]);
+/** The API, etcd (two ports), the mesh, volume copies, DNS, the liveness probe, and HAProxy in front of an old proxy. */
+const ownPorts: ReadonlySet<number> = new Set([
+  7_400,
+  7_401,
+  7_402,
+  7_403,
+  7_404,
+  7_453,
+  alivePort,
+  7_455,
+  7_456,
+]);
 
 export const isChosen = (port: number): boolean => port >= chosenPorts.from && port <= chosenPorts.to;
 

@@ -73,4 +73,5 @@ export interface Kernel {
   /** The last packet from each host to each port that the doctor tries. */
   arrivedTries(options: Options): Promise<readonly ArrivedTry[]>;
   listeners(options: Options): Promise<readonly Listener[]>;
+  hasPublicIpv6?(): boolean;
 }

@@ -30,7 +30,7 @@ export interface PublishedPorts {
 }
 
 export interface PublishedPortsOptions {
-  readonly kernel: Pick<Kernel, 'listeners'>;
+  readonly kernel: Pick<Kernel, 'listeners' | 'hasPublicIpv6'>;
   readonly holder: PortHolder;
   readonly list: ServiceList;
   readonly clock: Clock;
@@ -81,7 +81,10 @@ export function watchPublishedPorts(options: PublishedPortsOptions): PublishedPo
     },
     async taken(ports, how) {
       const [listeners, ours] = await Promise.all([kernel.listeners(how), held.keys(how)]);
-      return { taken: takenPorts(ports, listeners, ours) };
+      return {
+        taken: takenPorts(ports, listeners, ours),
+        ...(kernel.hasPublicIpv6?.() && { hasIpv6: true }),
+      };
     },
     wake: () => loop.wake(),
     done: loop.done,

@@ -25,9 +25,10 @@ export function steadyMb(bytes: number, lastMb: number): number {
 export function takenBesideSwarm(
   wanted: readonly WantedPort[],
   swarm: readonly SwarmPort[],
-  { taken }: ListenersAnswer,
+  { taken, ...rest }: ListenersAnswer,
 ): ListenersAnswer {
   return {
+    ...rest,
     taken: wanted.flatMap(({ port, protocol }) => {
       const isIt = (one: Omit<SwarmPort, 'service'>) => one.port === port && one.protocol === protocol;
       const service = swarm.find(isIt)?.service.slice(0, 128);

@@ -27,6 +27,8 @@ export const listenersAnswerSchema = z.object({
       }),
     )
     .max(64),
+  /** `true` if the host has a public IPv6 address. */
+  hasIpv6: z.boolean().optional(),
 });
 export type ListenersAnswer = Readonly<z.infer<typeof listenersAnswerSchema>>;
 

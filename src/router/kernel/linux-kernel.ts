@@ -8,6 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
 import type { Log } from '../../base/log.ts';
+import { isPublicIp } from '../../model/ip.ts';
 import { foreignRoutes } from '../core/foreign-routes.ts';
 import { nameServers } from '../core/names.ts';
 import type { Flows, Kernel } from '../kernel-port.ts';
@@ -92,6 +93,10 @@ export function linuxKernel(options: KernelOptions): Kernel {
     arrivedTries: async (run) =>
       readTries(await runTool('nft', ['--numeric-protocol', 'list', 'set', 'ip', 'skep', 'tries'], run)),
     listeners: async (run) => readListeners(await runTool('ss', ['-Hltunp'], run)),
+    hasPublicIpv6: () =>
+      Object.values(networkInterfaces())
+        .flat()
+        .some((one) => one?.family === 'IPv6' && isPublicIp(one.address)),
   };
 }
 

@@ -44,7 +44,7 @@ export async function admitService(
     ...ofName,
     ...takenNames(state, lrp),
     ...refuseRoutedPorts(state, lrp),
-    ...(await refuseListeners(context, ids, fresh, signal)),
+    ...(await refuseListeners(context, ids, fresh, signal, { isIpv4Only: true })),
     ...(await refuseSwarmPorts(context, lrp.fixedPorts, before, signal)),
   ];
   return notes.length === 0 ? {} : { notes };

@@ -1,5 +1,6 @@
 /** Asks all cells whether a port that is to be published is free on their hosts. */
 
+import type { WantedPort } from '../../api/services/listener-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -29,10 +30,13 @@ export async function refuseListeners(
     refusal = notPublished,
     except,
     onlySwarm = false,
+    isIpv4Only = false,
   }: {
     readonly refusal?: typeof notPublished;
     readonly except?: string | undefined;
     readonly onlySwarm?: boolean;
+    /** Warn about hosts with IPv6, where Docker would publish the port on both protocols. */
+    readonly isIpv4Only?: boolean;
   } = {},
 ): Promise<string[]> {
   if (publish.length === 0) return [];
@@ -43,11 +47,13 @@ export async function refuseListeners(
   }));
   const taken: Listener[] = [];
   const silent: CellId[] = [];
+  const withIpv6 = new Set<CellId>();
   let asked = [...cells];
   for (let at = 0; at < ports.length; at += portsAtOnce) {
     const questions = toEach(asked, { ports: ports.slice(at, at + portsAtOnce) });
     const replies = await askCells(asking, 'listeners', questions, signal, deadlineMs);
     for (const { cellId, answer } of replies.answers) {
+      if (answer.hasIpv6) withIpv6.add(cellId);
       for (const { port, program, isSwarm } of answer.taken)
         if (isSwarm || !(onlySwarm || program.split(' ')[0] === except))
           taken.push({ cellId, port, program });
@@ -56,9 +62,19 @@ export async function refuseListeners(
     asked = replies.answers.map(({ cellId }) => cellId);
   }
   if (taken.length > 0) throw takenError(taken, refusal);
-  if (silent.length === 0) return [];
+
+  const notes = isIpv4Only ? ipv6Notes(ports, [...withIpv6]) : [];
+  if (silent.length === 0) return notes;
   const which = ports.map(({ port }) => port).join(', ');
-  return [`${namesText(silent)} did not say whether a program there has port ${which}`];
+  return [...notes, `${namesText(silent)} did not say whether a program there has port ${which}`];
+}
+
+function ipv6Notes(ports: readonly WantedPort[], hosts: readonly CellId[]): string[] {
+  const external = ports.filter(({ hostOnly }) => !hostOnly).map(({ port }) => `${port}`);
+  if (external.length === 0 || hosts.length === 0) return [];
+  return [
+    `published ports are IPv4 only, so port ${namesText(external)} is not reachable over IPv6 on ${namesText(hosts)}. Routes support both: skep route add --help`,
+  ];
 }
 
 function takenError(taken: readonly Listener[], refusal: typeof notPublished): SkepError {

@@ -29,10 +29,18 @@ export function refuseReached(state: ClusterState, lrp: Reached): void {
   refuseTwice(lrp);
   refuseContradiction(lrp);
   refuseRoutedPorts(state, lrp);
-  for (const { hostPort, hostOnly } of lrp.service?.publish ?? []) refuseReserved(hostPort, hostOnly);
+
+  // An older release may have accepted a port that is reserved now. That must not block other changes.
+  const before = state.desired.get(lrp.guid)?.value;
+  for (const { hostPort, hostOnly } of lrp.service?.publish ?? []) {
+    const isNew = !before?.service?.publish?.some(
+      (old) => old.hostPort === hostPort && old.hostOnly === hostOnly,
+    );
+    if (isNew) refuseReserved(hostPort, hostOnly);
+  }
+
   const mayNest = needsAddress(lrp) && (lrp.domain.includes('.') || lrp.service?.nameInstances === true);
   if (portsOf(lrp).length === 0 && chosenNames(lrp.service).length === 0 && !mayNest) return;
-  const before = state.desired.get(lrp.guid)?.value;
   const names = chosenNames(lrp.service).filter((name) => !chosenNames(before?.service).includes(name));
   refuseOutsideDns(lrp, names);
   for (const { value: other } of state.desired.values()) {

@@ -7,8 +7,11 @@ import { eventually } from '../../../test/kit/wait.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { ListenersAnswer } from '../../api/services/listener-shapes.ts';
 import { newFields, serviceAddresses } from '../../model/cell.ts';
+import { defaultPorts } from '../../model/defaults.ts';
 import type { DesiredLrp, DesiredLrpInput } from '../../model/desired-lrp.ts';
+import { copyPort } from '../../model/firewall.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
+import { defaultMeshPort } from '../../model/mesh.ts';
 import { encode } from '../../store/core/codec.ts';
 import { serviceKey } from '../../store/core/keys.ts';
 
@@ -32,14 +35,18 @@ const changed = (guid: string, service: DesiredLrp['service'] | null) =>
 const tcp = (hostPort: number) => ({ hostPort, containerPort: 80, protocol: 'tcp' as const });
 
 /** Plays a cell: what listens there. Undefined: the cell does not answer. */
-async function answer(cellId: string, taken: ListenersAnswer['taken'] | undefined): Promise<void> {
+async function answer(
+  cellId: string,
+  taken: ListenersAnswer['taken'] | undefined,
+  hasIpv6?: boolean,
+): Promise<void> {
   const asked = await eventually(() => {
     const found = server.opened.find((one) => one.cellId === cellId);
     expect(found?.request.kind).toBe('listeners');
     return found;
   });
   if (taken === undefined) asked?.cell.close(1000, 'no answer');
-  else await asked?.cell.send(packFrame('stdout', Buffer.from(JSON.stringify({ taken }))));
+  else await asked?.cell.send(packFrame('stdout', Buffer.from(JSON.stringify({ taken, hasIpv6 }))));
 }
 
 describe('refuses', () => {
@@ -174,6 +181,29 @@ test('a cell that does not say whether a port is free is named in a note', async
   const done = run({ service: { publish: [tcp(80)] } });
   await answer('a', undefined);
   expect((await done).notes).toEqual(['a did not say whether a program there has port 80']);
+});
+
+test.each([...Object.values(defaultPorts), defaultMeshPort, copyPort])(
+  "Skep's port %i cannot be published",
+  async (port) => {
+    await expect(run({ service: { publish: [tcp(port)] } })).rejects.toMatchObject({
+      code: 'InvalidRequest',
+    });
+  },
+);
+
+test('a service that already publishes a reserved port can still be changed', async () => {
+  const publish = [tcp(copyPort)];
+  await seed({ desired: [buildDesired({ guid: 'old', service: { publish } })] });
+  await changed('old', { publish, aliases: ['legacy'] });
+  expect(server.replica.state.desired.get('old' as ProcessGuid)?.value.service?.aliases).toEqual(['legacy']);
+});
+
+test('publishing a port on a host with IPv6 warns that it is IPv4 only', async () => {
+  await seed({ cells: [buildCell('a', { knows: [newFields, serviceAddresses] })] });
+  const done = run({ service: { publish: [tcp(8080)] } });
+  await answer('a', [], true);
+  expect((await done).notes).toEqual([expect.stringMatching(/IPv4 only.*8080.*IPv6/)]);
 });
 
 test('names and published ports change without another definition', async () => {
