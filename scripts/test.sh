@@ -109,7 +109,7 @@ check_shell_scripts() {
     skipped=$((skipped + 1))
     return 0
   fi
-  for script in install.sh scripts/*.sh scripts/test/*.sh test/rig/*.sh bin/skep .ci/run; do
+  for script in install.sh scripts/*.sh scripts/test/*.sh test/rig/*.sh test/released/*.sh bin/skep .ci/run; do
     if shellcheck "$script"; then
       passed=$((passed + 1))
     else

@@ -1,0 +1,25 @@
+#!/bin/bash
+# Checks this checkout against released commits. Needs root, the git history, and the packages that `npm test` installs.
+#
+#     npm run compatibility                every release
+#     npm run compatibility -- COMMIT...   only these
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+[ $# -gt 0 ] || set -- 2c18f6e 186cbe85 ebac42c1 03816a2f
+
+work=$(mktemp -d /var/tmp/skep-released.XXXXXX)
+trap 'rm -rf "$work"' EXIT
+chmod 755 "$work"
+
+status=0
+for commit in "$@"; do
+  echo "==> $commit"
+  mkdir "$work/old"
+  git archive "$commit" | tar -x -C "$work/old"
+
+  test/released/check.sh "$work/old" . || status=1
+  # The first release has no applications.
+  if git merge-base --is-ancestor 186cbe85 "$commit"; then test/released/applications.sh "$work/old" . || status=1; fi
+  rm -rf "$work/old"
+done
+exit "$status"
