@@ -1,7 +1,7 @@
 /**
  * Bundles the program into dist/: skep.mjs (what starts, ESM for Node 24), the parts
  * that it loads when they are wanted, their source maps, blessed/ (descriptions of terminals), pty-linux-*.node (pseudo-terminals), install.sh with
- * packaging/ (which the release installs itself with), reference/ (OpenAPI and JSON schemas) and package.json.
+ * packaging/ (which the release installs itself with), reference/ (OpenAPI and JSON schemas), licence notices and package.json.
  * Nothing in dist needs node_modules.
  *
  *     node scripts/build.ts [--entry FILE] [--out DIR]
@@ -27,6 +27,7 @@ import { lazyBuiltins } from './build-builtins.ts';
 import { lighterPackages } from './build-lighter.ts';
 import { oneStartPart } from './build-start.ts';
 import { copyInstaller, writeShare } from './install-script.ts';
+import { bundleNotices, noticesFile } from './notices/npm.ts';
 
 const root = fileURLToPath(new URL('../', import.meta.url));
 // Resolved, because esbuild names files by where they really are.
@@ -93,7 +94,9 @@ async function main(): Promise<void> {
   ) as { version: string; optionalDependencies: Record<string, string> };
   rmSync(out, { recursive: true, force: true });
   mkdirSync(out, { recursive: true });
-  await build({
+  const { metafile } = await build({
+    absWorkingDir: root,
+    metafile: true,
     entryPoints: [resolve(values.entry)],
     outdir: out,
     entryNames: 'skep',
@@ -124,6 +127,8 @@ async function main(): Promise<void> {
     ],
     logLevel: 'warning',
   });
+  writeFileSync(join(out, noticesFile), bundleNotices(root, metafile));
+  cpSync(join(root, 'LICENSE'), join(out, 'LICENSE'));
   copyBlessedFiles(modules, out);
   copyInstaller(root, out);
   for (const file of ['openapi.json', 'compose.schema.json', 'agent.schema.json'])

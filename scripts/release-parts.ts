@@ -54,15 +54,29 @@ function unpackFromNpm(name: string, file: string, work: string): void {
   execFileSync('tar', ['-xzf', join(to, archive), '-C', work, `package/${file}`]);
 }
 
-/** etcd, to the path; its version, or undefined when apt-get cannot bring it and this machine has none of that kind. */
-export function fetchEtcd(arch: Arch, path: string, work: string): string | undefined {
+export interface ShippedEtcd {
+  readonly version: string;
+  /** The path of its Debian copyright file. */
+  readonly copyright: string;
+  /** Debian's `Built-Using` field, which lists the statically linked libraries. */
+  readonly builtUsing: string;
+}
+
+const etcdCopyright = '/usr/share/doc/etcd-server/copyright';
+
+/** Copies etcd to `path`, from Debian's archive or else from this machine. Undefined if neither has one for `arch`. */
+export function fetchEtcd(arch: Arch, path: string, work: string): ShippedEtcd | undefined {
   try {
     const file = downloadPackage('etcd-server', arch, work);
     execFileSync('dpkg-deb', ['-x', file, join(work, 'etcd')]);
     copyFileSync(join(work, 'etcd/usr/bin/etcd'), path);
     chmodSync(path, 0o755);
-    const version = execFileSync('dpkg-deb', ['-f', file, 'Version'], { encoding: 'utf8' });
-    return version.trim().replace(/-.*/, '');
+    const field = (name: string) => execFileSync('dpkg-deb', ['-f', file, name], { encoding: 'utf8' }).trim();
+    return {
+      version: field('Version').replace(/-.*/, ''),
+      copyright: join(work, 'etcd', etcdCopyright),
+      builtUsing: field('Built-Using'),
+    };
   } catch (error) {
     console.log(
       `linux-${arch}: apt-get brought no etcd: ${messageOf(error).split('\n').slice(0, 3).join(' ')}`,
@@ -97,13 +111,14 @@ function downloadPackage(name: string, arch: Arch, work: string): string {
   return join(run.cwd, file);
 }
 
-function etcdOfThisMachine(path: string): string | undefined {
+function etcdOfThisMachine(path: string): ShippedEtcd | undefined {
   try {
     const version = execFileSync('etcd', ['--version'], { encoding: 'utf8' });
     const from = execFileSync('sh', ['-c', 'command -v etcd'], { encoding: 'utf8' }).trim();
     copyFileSync(from, path);
     chmodSync(path, 0o755);
-    return /etcd Version: (\S+)/.exec(version)?.[1];
+    const number = /etcd Version: (\S+)/.exec(version)?.[1];
+    return number === undefined ? undefined : { version: number, copyright: etcdCopyright, builtUsing: '' };
   } catch {
     // There is none: the caller says so.
     return undefined;

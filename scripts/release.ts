@@ -1,19 +1,22 @@
 /**
  * One self-contained file for each processor: install.sh, and behind it the program, a Node and an etcd.
  *
- *     npm run release -- [--arch x64|arm64]... [--out DIR] [--program DIR] [--fast]
+ *     npm run release -- [--arch x64|arm64]... [--out DIR] [--program DIR] [--fast] [--public]
  *
  * Signed with the Ed25519 key of the PEM file in SKEP_RELEASE_KEY, whose public half is then pinned in the script;
  * without one it is unsigned, and install.sh refuses it unless told otherwise. --program takes a program that
  * `npm run build` made, --fast compresses little. Beside each file come its .sha256 and, when signed, its .sig.
+ * --public also fetches the licences of the libraries in etcd, and fails if it cannot. Without it, no network is needed.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import type { KeyObject } from 'node:crypto';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { releaseKey } from './install-script.ts';
+import { etcdNotices } from './notices/etcd.ts';
+import { nodeNotice, noticesFile } from './notices/npm.ts';
 import { archive, releaseBytes, writeRelease, writeSums } from './release-file.ts';
 import { type Arch, fetchEtcd, fetchNode, fetchPty } from './release-parts.ts';
 
@@ -23,6 +26,7 @@ interface Flags {
   readonly out: string;
   readonly program: string | undefined;
   readonly isFast: boolean;
+  readonly isPublic: boolean;
   readonly key: KeyObject | undefined;
 }
 
@@ -32,10 +36,17 @@ function main(): void {
       arch: { type: 'string', multiple: true, default: [process.arch] },
       out: { type: 'string', default: join(root, 'dist-release') },
       program: { type: 'string' },
+      public: { type: 'boolean', default: false },
       fast: { type: 'boolean', default: false },
     },
   });
-  const flags = { out: resolve(values.out), program: values.program, isFast: values.fast, key: releaseKey() };
+  const flags = {
+    out: resolve(values.out),
+    program: values.program,
+    isFast: values.fast,
+    isPublic: values.public,
+    key: releaseKey(),
+  };
   preflight(flags.key !== undefined);
   mkdirSync(flags.out, { recursive: true });
   for (const arch of values.arch) {
@@ -71,10 +82,16 @@ function release(arch: Arch, flags: Flags): void {
     const node = fetchNode(root, arch, join(folder, 'node'), work);
     fetchPty(root, arch, folder, work);
     const etcd = fetchEtcd(arch, join(folder, 'etcd'), work);
+    if (etcd === undefined && flags.isPublic)
+      throw new Error(`linux-${arch}: a public release needs etcd. Run apt-get update`);
     if (etcd === undefined) console.log(`linux-${arch}: no etcd in it; hosts then need one of their own`);
+
+    const notices = [nodeNotice(root, node), etcd ? etcdNotices(etcd, work, flags.isPublic) : ''];
+    appendFileSync(join(folder, noticesFile), notices.join(''));
+
     const sums = writeSums(folder);
     const payload = archive(folder, join(work, 'payload.tgz'), flags.isFast ? 1 : 9);
-    const about = { version, arch, node, etcd: etcd ?? 'none' };
+    const about = { version, arch, node, etcd: etcd?.version ?? 'none' };
     const file = join(flags.out, `skep-${version}-linux-${arch}.run`);
     const bytes = releaseBytes(root, about, payload, sums, flags.key);
     writeRelease(file, bytes, flags.key);

@@ -138,7 +138,7 @@ fetch_modules() {
   undo_by remove "$BUILD"
   mkdir -p "$BUILD/docs/reference"
   cp "$HERE"/docs/reference/*.json "$BUILD/docs/reference/"
-  (cd "$HERE" && cp -R package.json package-lock.json src scripts packaging install.sh "$BUILD/")
+  (cd "$HERE" && cp -R LICENSE package.json package-lock.json src scripts packaging install.sh "$BUILD/")
   if [ -f "$HERE/.npmrc" ]; then cp "$HERE/.npmrc" "$BUILD/"; fi
   npm_ci || npm_ci ||
     fail 'npm ci failed' "see that 'npm ping' works here (network, registry), then run this again" "$WORK/step.log"

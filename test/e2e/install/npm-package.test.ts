@@ -55,6 +55,9 @@ afterAll(async () => {
 it('has the program and its texts, and neither sources nor tests', () => {
   expect(readdirSync(installed).sort()).toEqual(['LICENSE', 'README.md', 'bin', 'dist', 'package.json']);
   expect(existsSync(join(installed, 'dist/install.sh'))).toBe(true);
+  const notices = readFileSync(join(installed, 'dist/THIRD-PARTY-NOTICES.txt'), 'utf8');
+  for (const name of ['blessed', 'dockerode', 'ws', 'zod', '@lydell/node-pty'])
+    expect(notices).toContain(`\n${name} `);
 });
 
 /**
