@@ -20,6 +20,7 @@ export const slowFiles: readonly string[] = [
   'test/contract/store/supervisor',
   'test/contract/volumes/cluster-target',
   'test/contract/volumes/disk-copy',
+  'test/contract/volumes/read-backup',
   'test/contract/volumes/volume-backups',
   'test/contract/volumes/volume-copies',
   'test/e2e/applications/compose-files',
