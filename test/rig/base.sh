@@ -66,8 +66,9 @@ fill_base() {
   mkdir -p "$tree/var/log/journal" "$tree/etc/systemd/system.conf.d"
   # Debian waits 90 s for a container that ignores SIGTERM.
   printf '[Manager]\nDefaultTimeoutStopSec=10s\n' >"$tree/etc/systemd/system.conf.d/rig.conf"
-  # The clock is this machine's.
-  in_base systemctl mask apt-daily.timer apt-daily-upgrade.timer fstrim.timer e2scrub_all.timer systemd-timesyncd.service
+  # The clock and the kernel are this machine's.
+  in_base systemctl mask apt-daily.timer apt-daily-upgrade.timer fstrim.timer e2scrub_all.timer systemd-timesyncd.service \
+    systemd-modules-load.service
   mv "$tree" "$base"
 }
 
