@@ -16,6 +16,8 @@ drop_certificates() {
   # As for any server that has left: its store stays beside, and the key of the secrets does not.
   if [ -d "$data/etcd/data" ]; then move_file "$data/etcd/data" "$data/etcd/data.left-$(date +%s)000"; fi
   rm -f "$data/pki/secrets-key.json" "$data/pki/alerts.json"
+  # The cluster may have upgraded etcd in the meantime.
+  rm -f "$data/etcd-program/etcd"
   if [ -f "$data/pki/host.json" ]; then
     rm -rf "$data/pki.old"
     move_file "$data/pki" "$data/pki.old"

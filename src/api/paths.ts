@@ -259,6 +259,7 @@ export const paths = {
   defragServer: { method: 'POST', path: '/v1/servers/:server/defrag', right: 'admin' },
   setAutoServers: { method: 'PATCH', path: '/v1/servers', right: 'admin' },
   promoteServer: { method: 'POST', path: '/v1/servers/:server/promote', right: 'server', isInternal: true },
+  probePeers: { method: 'GET', path: '/v1/server-peers', right: 'server', isInternal: true },
   challenge: { method: 'POST', path: '/v1/auth/challenge', right: 'none' },
   whoAmI: { method: 'GET', path: '/v1/auth/me', right: 'read', limit: 'caller' },
   join: { method: 'POST', path: '/v1/auth/join', right: 'none', isInternal: true },

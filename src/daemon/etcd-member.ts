@@ -21,6 +21,7 @@ import { etcdProgram } from './etcd-program.ts';
 import type { HostCertificates } from './host-certificates.ts';
 import { type MemberStatuses, memberStatuses } from './member-statuses.ts';
 import { outsideCredentials } from './outside-etcd.ts';
+import { updatePeerUrlRemotely } from './peer-links.ts';
 import { membershipChecker, untilRemoved } from './removal.ts';
 import type { EtcdTrust } from './trust-keeper.ts';
 
@@ -107,9 +108,13 @@ async function ownMember(context: AgentContext, signal: AbortSignal): Promise<Ow
       health: () => etcd.health.reason,
     },
     async ready(waiting) {
-      await untilRunning(etcd, context, waiting);
+      await untilRunning(etcd, peerUrl, context, waiting);
       await untilVoter(context, () => status.read(waiting), waiting);
-      if (await persist(context, waiting, () => members.moveOnlyVoter(peerUrl, { signal: waiting })))
+      if (
+        await persist(context, waiting, () =>
+          members.updatePeerUrl(config.name, peerUrl, { signal: waiting }),
+        )
+      )
         log.info('server.address_changed', { peerUrl });
       await statuses.learn(waiting);
     },
@@ -160,7 +165,12 @@ function etcdTrust(
   };
 }
 
-async function untilRunning(etcd: EtcdSupervisor, context: AgentContext, signal: AbortSignal): Promise<void> {
+async function untilRunning(
+  etcd: EtcdSupervisor,
+  peerUrl: string,
+  context: AgentContext,
+  signal: AbortSignal,
+): Promise<void> {
   for (;;) {
     try {
       return await etcd.ready(10_000, signal);
@@ -170,6 +180,7 @@ async function untilRunning(etcd: EtcdSupervisor, context: AgentContext, signal:
       if (etcd.health.isRemoved === true) await untilAborted(signal);
       if (error instanceof SkepError && error.code === 'InvalidConfig') throw error;
       context.log.warn('server.waits_for_etcd', { reason: messageOf(error) });
+      await updatePeerUrlRemotely(context, peerUrl, signal);
     }
   }
 }

@@ -1,15 +1,16 @@
 /**
  * Chooses the etcd program of a server. A release brings one, and it runs if it has the minor version that the server
  * had. Otherwise a copy of the earlier program runs, so neither an upgrade nor a rollback changes the format of the data.
+ * The exception is a release from `skep upgrade --etcd-minor`, which carries a single-use permit.
  */
-import { createReadStream, existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { createReadStream, existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join } from 'node:path';
 import { messageOf } from '../base/core/errors.ts';
 import { writeDurably } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
 import { runShortProgram } from '../base/short-program.ts';
-import { etcdVersionIn, minorOf } from '../model/etcd-version.ts';
+import { etcdVersionIn, isTestedUpgrade, minorOf, upgradePermitFile } from '../model/etcd-version.ts';
 import { etcdDataDirectory } from '../store/core/etcd-args.ts';
 import { findEtcd } from '../store/etcd/etcd-process.ts';
 import type { AgentConfig } from './core/agent-config.ts';
@@ -36,7 +37,7 @@ const versionOf = (program: string): Promise<string | undefined> =>
 async function copy(from: string, to: string): Promise<void> {
   const made = await mkdir(dirname(to), { recursive: true, mode: 0o700 });
   await writeDurably(to, createReadStream(from), { mode: 0o700 }).catch(async (error: unknown) => {
-    // An empty directory has a meaning: see `forget`.
+    // An empty directory has a meaning: see `forgetEtcdProgram`.
     if (made !== undefined) await rm(made, { recursive: true });
     throw error;
   });
@@ -57,10 +58,34 @@ function etcdOfReleaseBefore(offered: string): string | undefined {
     .find((program) => existsSync(program) && realpathSync(dirname(program)) !== own);
 }
 
-/** The user's program may change the version of the data. An empty directory says that no earlier one counts. */
-async function forget(spare: string): Promise<void> {
+const spareOf = (dataDir: string): string => join(dataDir, 'etcd-program', 'etcd');
+
+/** Makes the next start use the etcd of the release. The remaining directory says that no earlier program counts. */
+export async function forgetEtcdProgram(dataDir: string): Promise<void> {
+  const spare = spareOf(dataDir);
   await rm(spare, { force: true });
   await mkdir(dirname(spare), { recursive: true, mode: 0o700 });
+}
+
+/** `etcdBinary` may upgrade the data, so the server must keep that minor version after the setting is removed. */
+async function rememberOverride(etcdBinary: string, dataDir: string): Promise<void> {
+  const spare = spareOf(dataDir);
+  const [version, kept] = await Promise.all([versionOf(etcdBinary), versionOf(spare)]);
+  if (version === undefined || version === kept) return;
+
+  await (isAbsolute(etcdBinary) ? copy(etcdBinary, spare) : forgetEtcdProgram(dataDir));
+}
+
+/**
+ * The file that will mark the release's permit as used; undefined without an unused permit. A permit works only once, so
+ * that a server stays on the previous etcd after the operator has gone back to it.
+ */
+function pendingReceipt(offered: string, spare: string): string | undefined {
+  const permit = join(dirname(offered), upgradePermitFile);
+  if (!isAbsolute(offered) || !existsSync(permit)) return undefined;
+
+  const receipt = join(dirname(spare), `upgraded-${readFileSync(permit, 'utf8').trim()}`);
+  return existsSync(receipt) ? undefined : receipt;
 }
 
 export async function etcdProgram(
@@ -68,15 +93,17 @@ export async function etcdProgram(
   log: Log,
   offered = defaultEtcd(),
 ): Promise<EtcdProgram> {
-  const spare = join(dataDir, 'etcd-program', 'etcd');
+  const spare = spareOf(dataDir);
   const isOfRelease = isAbsolute(offered);
   if (!isOfRelease && !existsSync(spare)) return { binary: etcdBinary ?? offered };
+
   // A full disk must not keep the server down. The next start tries again.
   const warn = (error: unknown): void => log.warn('etcd.copy_not_updated', { reason: messageOf(error) });
   if (etcdBinary !== undefined) {
-    await forget(spare).catch(warn);
+    await rememberOverride(etcdBinary, dataDir).catch(warn);
     return { binary: etcdBinary };
   }
+
   const memberDir = join(dataDir, 'etcd');
   const living = await findEtcd(offered, memberDir);
   const isFromOlderSkep = !existsSync(dirname(spare)) && existsSync(etcdDataDirectory(memberDir));
@@ -85,11 +112,21 @@ export async function etcdProgram(
   const [next, before, kept] = await Promise.all(
     [offered, earlier, spare].map(async (one) => one && (await versionOf(one))),
   );
+  const receipt = pendingReceipt(offered, spare);
+
   if (earlier && before && (next === undefined || minorOf(next) !== minorOf(before))) {
-    if (before !== kept) await copy(earlier, spare);
-    log.warn('etcd.version_kept', { version: before, offered: next ?? 'one that does not run here' });
-    return { binary: spare };
-  }
-  if (isOfRelease && next !== undefined && next !== kept) await copy(offered, spare).catch(warn);
+    if (receipt === undefined || next === undefined || !isTestedUpgrade(before, next)) {
+      if (before !== kept) await copy(earlier, spare);
+      log.warn('etcd.version_kept', { version: before, offered: next ?? 'one that does not run here' });
+      return { binary: spare };
+    }
+
+    // Both copies must exist before the data changes. If one fails, the agent exits and the installer rolls back.
+    await copy(earlier, `${spare}-${minorOf(before)}`);
+    await copy(offered, spare);
+    log.info('etcd.upgrading', { from: before, to: next });
+  } else if (isOfRelease && next !== undefined && next !== kept) await copy(offered, spare).catch(warn);
+
+  if (receipt !== undefined) await writeDurably(receipt, '').catch(warn);
   return { binary: offered, replacesRunning: isOfRelease && living !== undefined && before !== next };
 }

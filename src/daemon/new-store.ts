@@ -140,12 +140,14 @@ export async function endLeftEtcd(config: AgentConfig, folder: string): Promise<
 /** Runs a single etcd on a directory while `work` runs. When this resolves, etcd has ended cleanly. */
 export async function withEtcd<T>(
   config: AgentConfig,
-  how: Pick<EtcdMemberConfig, 'dataDir' | 'initialClusterState' | 'clusterToken' | 'forceNewCluster'>,
+  how: Pick<EtcdMemberConfig, 'dataDir' | 'initialClusterState' | 'clusterToken' | 'forceNewCluster'> & {
+    readonly binary?: string;
+  },
   signal: AbortSignal,
   work: (bbs: EtcdBbs) => Promise<T>,
 ): Promise<T> {
   const { name, ports } = config;
-  const { binary } = await etcdProgram(config, silentLog);
+  const binary = how.binary ?? (await etcdProgram(config, silentLog)).binary;
   // A host gets its address in the mesh only when its new store is complete.
   const address =
     config.mesh === undefined || how.initialClusterState === 'existing' ? config.address : '127.0.0.1';
@@ -164,7 +166,7 @@ export async function withEtcd<T>(
     if (address !== config.address) {
       const members = etcdMembers({ clientUrl, ...common });
       const later = `${scheme}://${withPort(config.address, ports.etcdPeer)}`;
-      await members.moveOnlyVoter(later, { signal }).finally(() => members.close());
+      await members.updatePeerUrl(name, later, { signal }).finally(() => members.close());
     }
     return await work(bbs);
   } finally {

@@ -8,6 +8,7 @@ import { rm } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { randomName } from '../base/core/rng.ts';
 import { renameDurably } from '../base/durable.ts';
+import { silentLog } from '../base/log.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
 import { type MeshHost, meshHostSchema } from '../model/mesh.ts';
@@ -24,6 +25,7 @@ import type { TrustNote } from './core/restored-trust.ts';
 import { checkBackup, type RestoreOptions, restoredRecord, stampOf } from './core/restoring.ts';
 import { readClusterId, writeClusterId } from './data-directory.ts';
 import { planDrill } from './drill.ts';
+import { etcdProgram } from './etcd-program.ts';
 import { checkRestoredMesh, restoredPlace } from './mesh/enter.ts';
 import { endLeftEtcd, etcdDirectoryOf, holdServer, planAdoption, unfinished, withEtcd } from './new-store.ts';
 import { PkiDirectory } from './pki-files.ts';
@@ -138,7 +140,9 @@ async function buildStore({ request, backup, staging, restored }: Building) {
   const pki = new PkiDirectory(staging);
   try {
     if (signed !== undefined) pki.writeHost(signed);
-    return await withEtcd({ ...config, dataDir: staging }, how, signal, async (bbs) => {
+    // The agent may run an older etcd than that of the release, and must be able to open the new store.
+    const { binary } = await etcdProgram(config, silentLog);
+    return await withEtcd({ ...config, dataDir: staging }, { ...how, binary }, signal, async (bbs) => {
       const server = config.name;
       const built = await restoreRecords({
         bbs,

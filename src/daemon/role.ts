@@ -127,6 +127,8 @@ class Role implements HostRole {
     }
     const aside = keepAsOldData(join(config.dataDir, 'etcd'), clock.now());
     if (aside !== undefined) log.info('server.old_data_laid_aside', { aside });
+    // The cluster may have upgraded etcd since this host was last a server. Loaded late, like all server code.
+    await (await import('./etcd-program.ts')).forgetEtcdProgram(config.dataDir);
     writeServers(config.dataDir, servers);
     writeServing(config.dataDir, {
       v: 1,

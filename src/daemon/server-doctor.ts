@@ -207,7 +207,7 @@ export async function ownEtcdMetrics(config: AgentConfig, signal: AbortSignal): 
 /** Checks the etcd on this host. It may run on while the agent is down. */
 export async function memberChecks(config: AgentConfig, signal: AbortSignal): Promise<Check[]> {
   try {
-    return etcdChecks(await ownEtcdMetrics(config, signal));
+    return etcdChecks(await ownEtcdMetrics(config, signal), config.etcdBinary);
   } catch (error) {
     signal.throwIfAborted();
     const remedy = 'tail -n 50 /var/lib/skep/etcd/etcd.log; systemctl restart skep';

@@ -55,6 +55,7 @@ import type { StoreAccess } from './etcd-member.ts';
 import { type OwnMember, startMember } from './etcd-member.ts';
 import type { HostCertificates } from './host-certificates.ts';
 import { apiHostOf } from './mesh/enter.ts';
+import { peerLinks } from './peer-links.ts';
 import { removalBehind } from './removal.ts';
 import { keepRenewed } from './renewal.ts';
 import type { RunningServer } from './role.ts';
@@ -279,6 +280,7 @@ class Server implements RunningServer {
       version,
       members,
       memberStatuses,
+      peerLinks: members && peerLinks(members, this.#context),
       reach: tcpProblem,
       alertSender: nodeSender(clock),
       ready,

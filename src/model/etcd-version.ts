@@ -1,4 +1,4 @@
-/** Versions of etcd. A cluster keeps its minor version, because an older one cannot open the data of a newer one. */
+/** Versions of etcd. A cluster changes its minor version only on request, because an older one cannot open the data of a newer one. */
 
 /** From the output of `etcd --version`. */
 export const etcdVersionIn = (text: string): string | undefined =>
@@ -9,3 +9,20 @@ export const minorOf = (version: string): string => version.split('.', 2).join('
 
 /** Servers join as learners, which etcd has since 3.4. */
 export const isGoodEtcd = (version: string): boolean => /^3\.([4-9]|\d\d)\.[\w.+-]+$/.test(version);
+
+export const compareVersions = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
+
+/**
+ * The minor upgrades that the `security-updates` reliability scenario covers. etcd's guide for 3.6 also requires 3.5.26 or
+ * later on every member, so that step needs a check of the patch version.
+ */
+export const testedUpgrades: ReadonlyMap<string, string> = new Map([['3.4', '3.5']]);
+
+export const isTestedUpgrade = (from: string, to: string): boolean =>
+  testedUpgrades.get(minorOf(from)) === minorOf(to);
+
+/** etcd 3.4 had its last release in June 2026. */
+export const isEndOfLife = (version: string): boolean => minorOf(version) === '3.4';
+
+/** A release with this file may raise the minor version of a server's etcd, once. The file holds a unique ID. */
+export const upgradePermitFile = 'etcd-upgrade';

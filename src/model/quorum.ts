@@ -52,6 +52,24 @@ export const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1
 /** How many of `voters` servers can fail while the rest is a majority. */
 export const lossesSurvived = (voters: number): number => Math.max(0, voters - majorityOf(voters));
 
+export interface LinkedServer {
+  readonly server: string;
+  readonly unreachablePeers?: readonly string[] | undefined;
+}
+
+/** The largest group of servers that all reach each other. Only these count towards fault tolerance. */
+export function fullyConnected<T extends LinkedServer>(servers: readonly T[]): readonly T[] {
+  for (const from of servers) {
+    const to = servers.find(({ server }) => from.unreachablePeers?.includes(server));
+    if (to === undefined) continue;
+
+    const withoutTo = fullyConnected(servers.filter((one) => one !== to));
+    const withoutFrom = fullyConnected(servers.filter((one) => one !== from));
+    return withoutFrom.length > withoutTo.length ? withoutFrom : withoutTo;
+  }
+  return servers;
+}
+
 export interface Voter {
   readonly server: string;
   readonly isReachable: boolean;

@@ -169,6 +169,8 @@ export interface ApiContext {
   readonly memberStatuses?:
     | ((options: AskingStatuses) => Promise<ReadonlyMap<string, MemberStatus>>)
     | undefined;
+  /** Absent with an external etcd. */
+  readonly peerLinks?: PeerLinks | undefined;
   /** Why `host:port` cannot be reached. '' when it can. Absent: nobody tests the other agents. */
   readonly reach?: ((address: string) => Promise<string>) | undefined;
   /** The addresses of a name in the DNS. Throws when the name server gives no answer. */
@@ -275,4 +277,16 @@ export async function currentState(context: ApiContext, signal: AbortSignal): Pr
     });
   }
   return replica.state;
+}
+
+/** Tests the connections between the servers' etcd members. */
+export interface PeerLinks {
+  /** Returns those of `peers` that this server cannot connect to. */
+  probe(peers: readonly string[], signal: AbortSignal): Promise<string[]>;
+  /** The same from any server. Empty if that server cannot be asked. */
+  probeFrom(
+    source: { readonly server: string; readonly apiAddress: string },
+    peers: readonly string[],
+    signal: AbortSignal,
+  ): Promise<string[]>;
 }

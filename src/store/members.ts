@@ -73,6 +73,7 @@ export interface Defragmented {
 /** This server's own member. */
 export interface MemberStatus {
   readonly memberId: string;
+  readonly version?: string;
   readonly leaderId: string;
   readonly raftTerm: number;
   readonly learner: boolean;

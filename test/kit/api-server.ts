@@ -76,6 +76,7 @@ export async function startApiServer({
       | 'git'
       | 'members'
       | 'memberStatuses'
+      | 'peerLinks'
       | 'dispatcher'
       | 'addressesOf'
       | 'checkProvider'

@@ -74,4 +74,13 @@ export const serverRoutes = {
     params: z.object({ server: z.string() }),
     response: z.object({}),
   },
+  /** The servers whose etcd peer port this server cannot connect to. */
+  probePeers: {
+    ...paths.probePeers,
+    query: z.object({
+      /** Comma-separated names of the servers to check. */
+      peers: z.string().max(2_000).default(''),
+    }),
+    response: z.object({ unreachable: z.array(z.string()) }),
+  },
 } as const;

@@ -63,6 +63,8 @@ const serverRowSchema = z.object({
   isReachable: z.boolean(),
   /** `true`: it answers, but is cut off from the others, so its vote does not count. */
   isBehind: z.boolean().optional(),
+  /** Healthy servers whose etcd peer port it cannot connect to. Absent if there are none. */
+  unreachablePeers: z.array(z.string()).optional(),
   isLeader: z.boolean(),
   /** `true`: its etcd has yet to restart, to learn of a revoked certificate. */
   isRestartDue: z.boolean().optional(),
@@ -76,6 +78,8 @@ const serverRowSchema = z.object({
   since: z.number().optional(),
   apiAddress: z.string().optional(),
   version: z.string().optional(),
+  /** The version of its running etcd. */
+  etcdVersion: z.string().optional(),
 });
 export type ServerRow = z.infer<typeof serverRowSchema>;
 

@@ -5,11 +5,10 @@
 
 import { lookAt, wayText } from '../../base/core/advice.ts';
 import { plural } from '../../base/core/text.ts';
-import { majorityOf } from '../../model/quorum.ts';
+import { fullyConnected, type LinkedServer, majorityOf } from '../../model/quorum.ts';
 import { type FoundProblem, lineOf, problem, type Sentence, sharingLine, someNames } from './problem.ts';
 
-export interface ServerState {
-  readonly server: string;
+export interface ServerState extends LinkedServer {
   /** `unknown`: it did not answer, or is cut off from the others. A `learner` has no vote. */
   readonly health: string;
   readonly isBehind?: boolean | undefined;
@@ -35,7 +34,12 @@ export interface ServerFacts {
 export function votesOf(servers: readonly ServerState[]) {
   const voters = servers.filter(({ health }) => health !== 'learner');
   const lost = voters.filter(({ health }) => health === 'unknown');
-  return { voters: voters.length, lost, spare: voters.length - majorityOf(voters.length) - lost.length };
+  const healthy = voters.filter((one) => !lost.includes(one));
+  const needed = majorityOf(voters.length);
+  // A broken link between healthy servers costs fault tolerance, but not the current quorum.
+  const spare =
+    healthy.length < needed ? healthy.length - needed : Math.max(0, fullyConnected(healthy).length - needed);
+  return { voters: voters.length, lost, spare };
 }
 
 export function serverProblems(facts: ServerFacts): FoundProblem[] {
@@ -60,7 +64,12 @@ export function serverProblems(facts: ServerFacts): FoundProblem[] {
     const text = `${short}: ${untold}`;
     problems.push(problem('servers.unknown', { short, text, ...lookAt('server', 'ls') }, [text]));
   }
-  return [...problems, ...quorumProblems(facts), ...agentProblems(facts.servers)];
+  return [
+    ...problems,
+    ...quorumProblems(facts),
+    ...peerProblems(facts.servers),
+    ...agentProblems(facts.servers),
+  ];
 }
 
 function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundProblem[] {
@@ -136,6 +145,22 @@ function lostVoters(lost: readonly ServerState[]): string {
       : `${someNames(behind)} ${behind.length === 1 ? 'is' : 'are'} cut off from the others`,
   ];
   return parts.filter((part) => part !== '').join(', and ');
+}
+
+function peerProblems(servers: readonly ServerState[]): FoundProblem[] {
+  return sharingLine(
+    'server.peers',
+    servers.filter(({ unreachablePeers }) => unreachablePeers !== undefined),
+    ({ server }) => ({ subject: server, short: `server ${server} cannot reach all other servers` }),
+    (some) => {
+      const links = some.map(
+        ({ server, unreachablePeers = [] }) =>
+          `${server} cannot reach etcd on ${someNames(unreachablePeers)}`,
+      );
+      const hint = 'allow the etcd peer port (7402 by default) between all servers';
+      return { text: `fault tolerance is reduced: ${links.join('; ')}`, hint, tail: `: ${hint}` };
+    },
+  );
 }
 
 function agentProblems(servers: readonly ServerState[]): FoundProblem[] {

@@ -356,6 +356,12 @@ const kinds = {
     warning: 'servers have no vote',
     means: 'its etcd does not answer, or is cut off from the others',
   },
+  'server.peers': {
+    subject: 'server',
+    coveredBy: withoutMajority,
+    warning: 'servers cannot reach all other servers',
+    means: 'it cannot connect to the etcd peer port of another server, which reduces fault tolerance',
+  },
   'server.agent': {
     subject: 'server',
     coveredBy: ['cell.lost'],

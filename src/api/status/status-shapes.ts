@@ -93,6 +93,8 @@ export const statusSchema = z.object({
        * `unknown`.
        */
       isBehind: z.boolean().optional(),
+      /** Healthy servers whose etcd peer port it cannot connect to. Absent if there are none. */
+      unreachablePeers: z.array(z.string()).optional(),
       /** Why its agent does not answer. Absent when it answers, or nobody asked. */
       agentProblem: z.string().optional(),
     }),

@@ -11,7 +11,7 @@ import {
   isOfCell,
   outgoingConnection,
 } from '../../model/host-problem.ts';
-import { majorityOf } from '../../model/quorum.ts';
+import { fullyConnected, type LinkedServer, majorityOf } from '../../model/quorum.ts';
 import type { QuorumView } from '../auth/server-shapes.ts';
 import type { Survives } from './plan-shapes.ts';
 
@@ -36,12 +36,14 @@ export function lastChangeLine({ last }: QuorumView, now: number): string | unde
   return `${server} was ${kind === 'add' ? 'added' : 'removed'} ${ago}: ${reason}`;
 }
 
-type Servers = readonly { readonly server: string; readonly health: string }[];
+type Servers = readonly (LinkedServer & { readonly health: string })[];
 
 /** `the loss of any one cell; not of zone b: 12 instances would not fit (memory)`. */
 export function survivesText(survives: Survives, servers: Servers = []): string {
   const voters = servers.filter(({ health }) => health !== 'learner');
-  const answering = voters.flatMap(({ server, health }) => (health === 'unknown' ? [] : server));
+  const answering = fullyConnected(voters.filter(({ health }) => health !== 'unknown')).map(
+    ({ server }) => server,
+  );
   // Without a majority nobody replaces what ran on the host.
   const isTight = survives.cellCount > 1 && survives.cell && answering.length <= majorityOf(voters.length);
   return roomText(

@@ -1,13 +1,11 @@
-/** Checks for the doctor whether anything listens at an address. */
+/** Checks whether anything listens at an address. */
 
 import { connect } from 'node:net';
 import { splitPort } from '../../model/address.ts';
 import { messageOf } from '../core/errors.ts';
 
-const deadlineMs = 2_000;
-
 /** Why a connection to `host:port` cannot be opened; '' when it can. Never rejects. */
-export function tcpProblem(address: string): Promise<string> {
+export function tcpProblem(address: string, deadlineMs = 2_000): Promise<string> {
   const target = splitPort(address);
   if (target === undefined) return Promise.resolve('is not HOST:PORT');
   return new Promise((resolve) => {

@@ -25,15 +25,20 @@ interface System {
   readonly libc: number;
   readonly own?: string;
   readonly packaged?: string;
+  readonly needsLibc?: number;
   readonly cpu?: string;
 }
 
-/** Its programs need its own glibc. */
-function host(destination: string, { libc, own = '', packaged, cpu = 'x86_64' }: System): Visited {
+function host(
+  destination: string,
+  { libc, needsLibc = libc, own = '', packaged, cpu = 'x86_64' }: System,
+): Visited {
   const must: Remote['must'] = async (script, options) => {
     const version = script === etcdScript('own') ? own : packaged;
     if (version === undefined) throw new Error('there is no apt-get');
-    options?.output?.end(await archiveOf({ etcd: `GLIBC_2.${libc}`, version: `etcd Version: ${version}` }));
+    options?.output?.end(
+      await archiveOf({ etcd: `GLIBC_2.${needsLibc}`, version: `etcd Version: ${version}` }),
+    );
     return '';
   };
   const facts = parseFacts(`machine=Linux ${cpu}\nlibc=glibc 2.${libc}\netcd=etcd Version: ${own}`);
@@ -79,8 +84,16 @@ test('without one, it names the reason of each host and the way out', async () =
   ]);
 });
 
+test('a new cluster gets the newest etcd that runs on all hosts and exists for all CPUs', async () => {
+  const portable = host('portable', { libc: 41, packaged: '3.5.16', needsLibc: 34 });
+  const oldArm = host('arm', { libc: 36, packaged: '3.4.30', cpu: 'aarch64' });
+  expect(await found([older, portable])).toMatch(/^3\.5\.16 /);
+  expect(await found([older, portable, oldArm])).toMatch(/^3\.4\.23 .*, 3\.4\.30 /);
+  expect(await found([older, portable], { running: '3.4.23' })).toMatch(/^3\.4\.23 /);
+});
+
 test('a cluster keeps its minor version', async () => {
-  await expect(found([newer], { running: '3.4.23' })).rejects.toThrow('3.5.16, and the cluster keeps 3.4');
+  await expect(found([newer], { running: '3.4.23' })).rejects.toThrow('3.5.16, but the cluster needs 3.4');
 });
 
 test("a release of etcd comes before any host's, if it fits", async () => {
@@ -92,7 +105,9 @@ test("a release of etcd comes before any host's, if it fits", async () => {
   };
   const named = await read('etcd-v3.5.21-linux-amd64', `${'\x7fELF'.padEnd(18)}\x3e`);
   expect(await found([jammy, older], { named })).toBe(`3.5.21 from ${folder}/etcd.tgz`);
-  await expect(found([older], { named, running: '3.4.23' })).rejects.toThrow('the cluster keeps 3.4');
+  await expect(found([older], { named, running: '3.4.23' })).rejects.toMatchObject({
+    hint: expect.stringContaining('--etcd-minor 3.5'),
+  });
   await expect(found([arm], { named })).rejects.toThrow('it is for linux-x64');
   await expect(read('etcd-v3.5.21-darwin-arm64', 'other')).rejects.toThrow('it has no etcd for Linux');
 });

@@ -1,7 +1,8 @@
 /** Gets the etcd for the release of each CPU: from a release of etcd that the user names, or from a host. */
 import { readFile } from 'node:fs/promises';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { etcdVersionIn, minorOf } from '../../model/etcd-version.ts';
+import { shellWord } from '../../base/core/text.ts';
+import { compareVersions, etcdVersionIn, isTestedUpgrade, minorOf } from '../../model/etcd-version.ts';
 import type { Cli } from '../cli.ts';
 import { downloadFiles, unpackFiles } from './archives.ts';
 import { type EtcdNeeds, type EtcdPlace, placesToLook, programFacts, whyUnfit } from './core/etcd-choice.ts';
@@ -18,46 +19,78 @@ export interface EtcdSearch {
   readonly places: readonly EtcdPlace[];
   /** What the user has named. For its CPU, no host is asked. */
   readonly named: readonly Etcd[];
-  /** The version that the cluster runs; '': none yet. */
+  /** The version that the cluster runs or is being upgraded to; '' for a new cluster. */
   readonly running: string;
 }
 
 const reasonsShown = 6;
 
-/** All have one minor version. @throws InvalidStateTransition with the reason of each host */
+/**
+ * One etcd for each CPU, all of the same minor version. A new cluster gets the newest that runs on all its hosts.
+ * @throws InvalidStateTransition with the reason of each host
+ */
 export async function findEtcds(cli: Cli, search: EtcdSearch): Promise<Etcd[]> {
-  const found: Etcd[] = [];
   const unused = search.named.find(({ arch }) => !search.arches.includes(arch));
   if (unused !== undefined)
     throw refusedFile(unused.from, `it is for linux-${unused.arch}, and no host with that CPU needs an etcd`);
-  let version = search.running || search.named[0]?.version;
-  for (const arch of search.arches) {
-    const libcs = search.hosts.filter(({ facts }) => facts.arch === arch).map(({ facts }) => facts.libc);
-    const needs = {
-      arch,
-      minor: version && minorOf(version),
-      libc: libcs.length > 0 ? Math.min(...libcs) : 0,
-    };
-    const named = search.named.find((one) => one.arch === arch);
-    const why = named && whyUnfit(named, needs);
-    if (named !== undefined && why !== undefined) throw refusedFile(named.from, why);
-    const etcd = named ?? (await fromHosts(cli, search, needs));
-    found.push(etcd);
-    version = etcd.version;
-  }
-  return found;
+
+  return await findMatching(cli, search, search.running || search.named[0]?.version);
 }
 
-async function fromHosts(cli: Cli, { hosts, places }: EtcdSearch, needs: EtcdNeeds): Promise<Etcd> {
+/** Falls back to an older candidate if the remaining CPUs lack the minor version of a newer one. */
+async function findMatching(cli: Cli, search: EtcdSearch, version: string | undefined): Promise<Etcd[]> {
+  const [arch, ...arches] = search.arches;
+  if (arch === undefined) return [];
+
+  const libcs = search.hosts.filter(({ facts }) => facts.arch === arch).map(({ facts }) => facts.libc);
+  const needs = { arch, minor: version && minorOf(version), libc: libcs.length > 0 ? Math.min(...libcs) : 0 };
+  const named = search.named.find((one) => one.arch === arch);
+  if (named !== undefined) refuseUnfit(named, needs, search.running);
+
+  let failure: unknown;
+  for (const etcd of named === undefined ? await fromHosts(cli, search, needs) : [named]) {
+    try {
+      return [etcd, ...(await findMatching(cli, { ...search, arches }, etcd.version))];
+    } catch (error) {
+      cli.signal.throwIfAborted();
+      failure ??= error;
+    }
+  }
+  throw failure;
+}
+
+function refuseUnfit(named: Etcd, needs: EtcdNeeds, running: string): void {
+  const why = whyUnfit(named, needs);
+  if (why === undefined) return;
+
+  const upgrade = `to upgrade the cluster's etcd: skep upgrade --etcd ${shellWord(named.from)} --etcd-minor ${minorOf(named.version)}`;
+  throw refusedFile(named.from, why, isTestedUpgrade(running, named.version) ? upgrade : undefined);
+}
+
+/** At least one candidate, newest first. */
+async function fromHosts(
+  cli: Cli,
+  { hosts, places, running }: EtcdSearch,
+  needs: EtcdNeeds,
+): Promise<Etcd[]> {
+  const wantsNewest = running === '' || places.includes('newest');
+  const bySystem = new Map<string, Etcd>();
   const reasons: string[] = [];
   for (const { host, place } of placesToLook(hosts, places, needs.arch)) {
-    const { etcd: version } = host.facts;
+    const { etcd: version, libc } = host.facts;
+    // Identical systems offer the same etcd, so one download is enough.
+    const system = `${libc} ${version}`;
+    if (bySystem.has(system)) continue;
+
     const known = place === 'own' ? whyUnfit({ version, libc: 0 }, needs) : undefined;
     const got = known ?? (await download(cli, host, place, needs.arch));
     const why = typeof got === 'string' ? got : whyUnfit(got, needs);
-    if (typeof got !== 'string' && why === undefined) return got;
-    reasons.push(`\n    ${sourceOf(host, place)}: ${why}`);
+    if (typeof got === 'string' || why !== undefined) reasons.push(`\n    ${sourceOf(host, place)}: ${why}`);
+    else if (wantsNewest) bySystem.set(system, got);
+    else return [got];
   }
+  if (bySystem.size > 0) return [...bySystem.values()].sort((a, b) => compareVersions(b.version, a.version));
+
   const file = `etcd-v${needs.minor ?? '3.5'}.N-linux-${needs.arch === 'x64' ? 'amd64' : 'arm64'}.tar.gz`;
   throw new SkepError(
     'InvalidStateTransition',
@@ -88,11 +121,11 @@ async function download(cli: Cli, host: Visited, place: EtcdPlace, arch: Arch): 
   }
 }
 
-const refusedFile = (path: string, why: string): SkepError =>
-  new SkepError('InvalidRequest', `--etcd ${path}: ${why}`, {
-    field: '--etcd',
-    hint: 'name a file from https://github.com/etcd-io/etcd/releases: etcd-vVERSION-linux-ARCH.tar.gz',
-  });
+const refusedFile = (
+  path: string,
+  why: string,
+  hint = 'name a file from https://github.com/etcd-io/etcd/releases: etcd-vVERSION-linux-ARCH.tar.gz',
+): SkepError => new SkepError('InvalidRequest', `--etcd ${path}: ${why}`, { field: '--etcd', hint });
 
 /** Reads an archive as etcd publishes them. The name of its directory has the version. */
 export async function readEtcdRelease(path: string): Promise<Etcd> {

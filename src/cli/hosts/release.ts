@@ -2,7 +2,7 @@
  * Makes the release file for hosts, in memory. The program is that of this command or of a host of the cluster. Node
  * comes from npm, and etcd from find-etcd.ts, so this machine need not be Linux.
  */
-import type { KeyObject } from 'node:crypto';
+import { type KeyObject, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -10,6 +10,7 @@ import { join, relative } from 'node:path';
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { runShortProgram } from '../../base/short-program.ts';
+import { upgradePermitFile } from '../../model/etcd-version.ts';
 import type { Cli } from '../cli.ts';
 import { pinning, releaseFileBytes, sha256Of } from '../upgrade/release-bytes.ts';
 import { downloadFiles, type Files, packFiles, unpackFiles } from './archives.ts';
@@ -92,16 +93,23 @@ export interface ReleaseOptions {
   readonly etcd: Etcd;
   /** The release pins it, and is signed with it. Undefined: unsigned, and it pins what the program pins. */
   readonly key: KeyObject | undefined;
+  /** Lets servers move to the next minor version of etcd. */
+  readonly permitsEtcdUpgrade?: boolean;
 }
 
 export async function makeRelease(
   cli: Cli,
   program: Program,
-  { etcd, key }: ReleaseOptions,
+  { etcd, key, permitsEtcdUpgrade = false }: ReleaseOptions,
 ): Promise<Release> {
   const { arch } = etcd;
   const pty = `pty-linux-${arch}.node`;
   const files: Files = new Map([...program.files].filter(([name]) => !name.endsWith('.node')));
+  // A program copied from a host may carry the permit of an earlier upgrade.
+  files.delete(upgradePermitFile);
+  if (permitsEtcdUpgrade)
+    files.set(upgradePermitFile, { bytes: Buffer.from(randomUUID()), isProgram: false });
+
   const isOwnNode =
     process.platform === 'linux' && process.arch === arch && process.versions.node === program.node;
   const [node, terminals] = await Promise.all([

@@ -87,7 +87,7 @@ function stateOf({ isReachable, isBehind, silentSince }: ServerRow, now: number)
   return silentSince === undefined ? 'silent' : `silent for ${formatAge(silentSince, now)}`;
 }
 
-function linesOf({ survives, auto, quorum, standby, now }: Servers): string[] {
+function linesOf({ rows, survives, auto, quorum, standby, now }: Servers): string[] {
   const ready = standby.filter(({ canServe, reason }) => canServe && reason === undefined);
   const others = standby.length - ready.length;
   const [first] = standby.filter(({ canServe, reason }) => !canServe || reason !== undefined);
@@ -99,6 +99,11 @@ function linesOf({ survives, auto, quorum, standby, now }: Servers): string[] {
   return [
     '',
     `Survives   ${survives === 0 ? 'the loss of no server' : `the loss of ${survives} of the servers that keep up`}`,
+    ...rows.flatMap(({ server, unreachablePeers }) =>
+      unreachablePeers === undefined
+        ? []
+        : `Warning    ${server} cannot reach etcd on ${unreachablePeers.join(', ')}`,
+    ),
     `Automatic  ${autoText(auto)}`,
     ...(next === undefined ? [] : [`Next       ${next}`]),
     ...(last === undefined ? [] : [`Last       ${last}`]),

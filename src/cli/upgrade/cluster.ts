@@ -21,8 +21,22 @@ export interface ClusterUpgrade {
   readonly version: string;
   readonly action: HostAction;
   readonly cellsAtOnce: number;
-  /** Also for hosts that have the version, because the files have another etcd. */
-  readonly isForAll?: boolean;
+  /** The files have another etcd, so hosts that already run this version of Skep get them too. */
+  readonly etcd?: EtcdUpgrade | undefined;
+}
+
+export interface EtcdUpgrade {
+  /** The etcd versions in the files. */
+  readonly versions: readonly string[];
+  /** Undefined for a patch upgrade. */
+  readonly minor: MinorUpgrade | undefined;
+}
+
+interface MinorUpgrade {
+  readonly target: string;
+  /** Servers that an interrupted run has already upgraded. */
+  readonly upgraded: readonly string[];
+  backUp(): Promise<void>;
 }
 
 interface Hosts {
@@ -43,7 +57,9 @@ export async function upgradeCluster(cli: Cli, request: ClusterUpgrade): Promise
       cli,
       `${request.action === 'rollback' ? 'Take back' : 'Upgrade'} ${plural(order.steps.flat().length, 'host')}?`,
     );
+    await request.etcd?.minor?.backUp();
   }
+
   let count = 0;
   for (const step of order.steps) {
     if (count > 0 && request.action !== 'check') await refuseUnhealthy(cli);
@@ -51,7 +67,7 @@ export async function upgradeCluster(cli: Cli, request: ClusterUpgrade): Promise
     count += await allOrStop(cli, await Promise.allSettled(tasks), step);
   }
   const verb = {
-    install: `Upgraded to ${request.version}`,
+    install: `Upgraded to ${releaseName(request)}`,
     check: 'Could be upgraded',
     rollback: 'Rolled back',
   };
@@ -59,15 +75,18 @@ export async function upgradeCluster(cli: Cli, request: ClusterUpgrade): Promise
   return order.unreachable.length > 0 ? 9 : 0;
 }
 
+const releaseName = ({ version, etcd }: ClusterUpgrade): string =>
+  etcd?.minor === undefined ? version : `${version} with etcd ${etcd.minor.target}`;
+
 async function runOne(
   cli: Cli,
-  { files, version, action }: ClusterUpgrade,
+  { files, version, action, etcd }: ClusterUpgrade,
   name: CellId,
   arch: string | undefined,
 ): Promise<HostOutcome> {
   cli.note(`${name}: ${{ install: 'upgrading', check: 'checking', rollback: 'rolling back' }[action]}`);
   const file = files.find((each) => each.arch === arch);
-  return await upgradeHost(cli, { name, action, version, file });
+  return await upgradeHost(cli, { name, action, version, file, etcdVersions: etcd?.versions });
 }
 
 /**
@@ -130,7 +149,8 @@ async function hostsOf({ client, signal }: Cli, request: ClusterUpgrade): Promis
       version: request.version,
       arches: new Set(request.files.map(({ arch }) => arch)),
       isRollback: request.action === 'rollback',
-      isForAll: request.isForAll === true,
+      isForAll: request.etcd !== undefined,
+      skipped: request.etcd?.minor?.upgraded,
       cellsAtOnce: request.cellsAtOnce,
     },
   );
@@ -141,7 +161,8 @@ async function hostsOf({ client, signal }: Cli, request: ClusterUpgrade): Promis
  * @throws InvalidRequest when there is no file for the CPU of a host, so that nobody upgrades half a cluster by
  *   mistake
  */
-function explain(cli: Cli, order: UpgradeOrder, { version, action }: ClusterUpgrade): void {
+function explain(cli: Cli, order: UpgradeOrder, request: ClusterUpgrade): void {
+  const { action, etcd } = request;
   const [foreign] = order.foreign;
   if (foreign !== undefined) {
     const message = `host ${foreign.name} is linux-${foreign.arch}, and no file is for that`;
@@ -153,10 +174,17 @@ function explain(cli: Cli, order: UpgradeOrder, { version, action }: ClusterUpgr
   if (order.done.length > 0) {
     const [runs, does] = order.done.length === 1 ? ['runs', 'does'] : ['run', 'do'];
     const how = action === 'rollback' ? `${does} not run` : runs;
-    cli.note(`${plural(order.done.length, 'host')} ${how} ${version} already: nothing to do there`);
+    cli.note(
+      `${plural(order.done.length, 'host')} ${how} ${releaseName(request)} already: nothing to do there`,
+    );
   }
   for (const server of order.unreachable) {
     cli.warn(`server ${server} is not a cell. Upgrade it on that host: skep upgrade FILE --local`);
+  }
+  if (etcd?.minor !== undefined) {
+    cli.note(
+      `etcd will be upgraded to ${etcd.minor.target} after a backup. The only way back is to restore that backup.`,
+    );
   }
   for (const [at, step] of order.steps.entries()) cli.note(`step ${at + 1}: ${step.join(', ')}`);
 }

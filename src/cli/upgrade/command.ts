@@ -6,7 +6,7 @@ import { Command, Option } from '../command.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { upgradeCluster } from './cluster.ts';
+import { type EtcdUpgrade, upgradeCluster } from './cluster.ts';
 import { refuseNewerRecords } from './newer-records.ts';
 import type { HostAction } from './release-file.ts';
 import { openReleaseFile, type ReleaseFile, upgradeHere } from './release-file.ts';
@@ -20,7 +20,7 @@ Containers run on.
 Without a file, the hosts get the release of this command. That is for a cluster that 'skep
 host add' made: the command logs in to a server with ssh, and signs with the key there.
 The hosts keep their etcd. --etcd brings a fix of it, also when they have this version of
-Skep. The minor version of etcd never changes.
+Skep. Add --etcd-minor to move to the next minor version of etcd, after an automatic backup.
 
 Hosts that are only cells come first, --cells of them at a time. Then the servers follow,
 one at a time, the leader last. After each step the command waits until agent, engine,
@@ -35,6 +35,7 @@ only this host and asks no other.
 Examples:
   $ skep upgrade
   $ skep upgrade --etcd apt
+  $ skep upgrade --etcd apt --etcd-minor 3.5
   $ skep upgrade skep-0.3.0-linux-x64.run --plan
   $ skep upgrade skep-0.3.0-linux-x64.run --cells 5
   $ skep upgrade skep-0.3.0-linux-x64.run --rollback`;
@@ -48,6 +49,7 @@ interface Flags {
   readonly force?: boolean;
   readonly local?: boolean;
   readonly etcd?: readonly string[];
+  readonly etcdMinor?: string;
   readonly via?: readonly string[];
 }
 
@@ -84,6 +86,10 @@ export function upgradeCommand(host: Host): Command {
         .argParser((text, before: readonly string[] | undefined) => [...(before ?? []), text])
         .conflicts(['rollback', 'local']),
     )
+    .option(
+      '--etcd-minor <version>',
+      'with --etcd: back up the store, then upgrade etcd to this minor version',
+    )
     .details(manual)
     .action((files: string[], flags: Flags) => runCli(host, command, (cli) => upgrade(cli, files, flags)));
   return withGlobals(command);
@@ -97,22 +103,30 @@ async function upgrade(cli: Cli, paths: readonly string[], flags: Flags): Promis
   const isForced = flags.force === true;
   if (isForced && action !== 'rollback')
     throw new SkepError('InvalidRequest', '--force works only with --rollback', { hint: 'leave it out' });
-  const { via = [], etcd = [] } = flags;
+  const { via = [], etcd = [], etcdMinor } = flags;
+  if (etcdMinor !== undefined && etcd.length === 0)
+    throw new SkepError('InvalidRequest', '--etcd-minor requires --etcd', {
+      hint: 'add --etcd apt or --etcd FILE',
+    });
+  if (etcdMinor !== undefined && !/^\d+\.\d+$/.test(etcdMinor))
+    throw new SkepError('InvalidRequest', '--etcd-minor takes a minor version, such as 3.5', {
+      field: '--etcd-minor',
+    });
   if (etcd.length > 0 && files.length > 0)
     throw new SkepError('InvalidRequest', 'a release file has its own etcd', { hint: 'leave out --etcd' });
   if (flags.local !== true) {
     if (action === 'rollback') await refuseNewerRecords(cli, version, isForced);
-    const send = (some: readonly ReleaseFile[]): Promise<number> =>
+    const send = (some: readonly ReleaseFile[], etcdUpgrade?: EtcdUpgrade): Promise<number> =>
       upgradeCluster(cli, {
         files: some,
         version,
         action,
         cellsAtOnce: flags.cells,
-        isForAll: etcd.length > 0,
+        etcd: etcdUpgrade,
       });
     if (files.length > 0 || action === 'rollback') return await send(files);
     const { withOwnRelease } = await import('./own-release.ts');
-    return await withOwnRelease(cli, { via, etcd }, send);
+    return await withOwnRelease(cli, { via, etcd, etcdMinor }, send);
   }
   if (files.length === 0)
     throw new SkepError('InvalidRequest', '--local needs a release file', { field: 'FILE' });

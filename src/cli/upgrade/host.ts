@@ -43,6 +43,8 @@ export interface HostTask {
   readonly file: ReleaseFile | undefined;
   /** The version that the host must run afterwards, or from which it rolls back. */
   readonly version: string;
+  /** A server must run one of these etcd versions afterwards. */
+  readonly etcdVersions?: readonly string[] | undefined;
 }
 
 /**
@@ -68,8 +70,30 @@ export async function upgradeHost(cli: Cli, task: HostTask): Promise<HostOutcome
     if (now.undecided !== undefined) throw unhealthy(now.undecided);
     return now;
   });
+  if (task.etcdVersions !== undefined) await verifyEtcd(cli, name, task.etcdVersions);
   if (fate.restarted.length > 0) throw restarted(fate, ran.length);
   return { name, ranOn: fate.ranOn, instances: ran.length };
+}
+
+/** Checks the running process, because a server may ignore the etcd in its release. */
+async function verifyEtcd(cli: Cli, name: CellId, expected: readonly string[]): Promise<void> {
+  const running = await until(
+    cli,
+    { name, late: 'is not healthy', deadlineMs: settleDeadlineMs },
+    async () => {
+      const { rows } = await cli.client.call('listServers', {}, { signal: cli.signal });
+      const row = rows.find(({ server }) => server === name);
+      if (row?.isReachable === false) throw unhealthy('its etcd is not responding');
+      return row?.etcdVersion;
+    },
+  );
+  // Undefined: the host is not a server, or a release before 0.4.0 answered.
+  if (running === undefined || expected.includes(running)) return;
+
+  throw new SkepError(
+    'InvalidStateTransition',
+    `it runs etcd ${escapeText(running)} instead of ${expected.join(' or ')}. Check for etcdBinary in its /etc/skep/agent.yaml, and for etcd.version_kept in its log`,
+  );
 }
 
 /** The report of the host. Undefined when the agent ended before it could send one, because it was restarted. */

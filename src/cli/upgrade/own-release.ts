@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
 import { allPages } from '../../client/pages.ts';
+import type { CellPresence } from '../../model/cell.ts';
+import { compareVersions } from '../../model/etcd-version.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import type { Arch } from '../hosts/core/facts.ts';
@@ -18,8 +20,10 @@ import {
   type Visits,
   withVisits,
 } from '../hosts/members.ts';
-import { type Etcd, inScratch, makeRelease, ownProgram } from '../hosts/release.ts';
+import { type Etcd, inScratch, makeRelease, ownProgram, type ReleaseOptions } from '../hosts/release.ts';
 import { forHosts } from '../hosts/survey.ts';
+import type { EtcdUpgrade } from './cluster.ts';
+import { backUpServers, pendingServers, refuseOverrides } from './etcd-upgrade.ts';
 import { openReleaseFile, type ReleaseFile } from './release-file.ts';
 
 const arches: readonly Arch[] = ['x64', 'arm64'];
@@ -31,71 +35,115 @@ export interface OwnRelease {
   readonly via: readonly string[];
   /** Releases of etcd, or `apt`. Empty: the hosts keep their etcd. */
   readonly etcd: readonly string[];
+  /** The minor version to upgrade etcd to. */
+  readonly etcdMinor?: string | undefined;
 }
 
 /** The files last as long as `work`. There are none when every host has this version, and keeps its etcd. */
 export async function withOwnRelease<T>(
   cli: Cli,
-  { via, etcd }: OwnRelease,
-  work: (files: readonly ReleaseFile[]) => Promise<T>,
+  { via, etcd, etcdMinor }: OwnRelease,
+  work: (files: readonly ReleaseFile[], etcd?: EtcdUpgrade) => Promise<T>,
 ): Promise<T> {
   const { client, signal, io } = cli;
   const named = await Promise.all(etcd.filter((one) => one !== fromPackages).map(readEtcdRelease));
+  const due = await dueHosts(cli, etcd.length > 0);
+  if (due.length === 0) return await work([]);
+
+  const step = etcdMinor === undefined ? undefined : await planMinorUpgrade(cli, due, etcdMinor);
+  const { clusterId } = await client.call('status', {}, { signal });
+  const logins = loginsOf(io, clusterId);
+  const servers = via.length > 0 ? via : await serverLogins(cli, clusterId, 'root@');
+
+  return await withVisits(cli, async (visits) => {
+    const { key, server } = await keyOf(cli, visits, clusterId, servers);
+    const hosts = etcd.length > 0 ? await hostsOfCluster(cli, visits, clusterId, servers) : [];
+    const needed = arches.filter((one) => due.some((cell) => cell.arch === one));
+    for (const arch of needed.filter(
+      (one) => ![...named, ...hosts.map(({ facts }) => facts)].some((has) => has.arch === one),
+    )) {
+      const others = due
+        .filter((cell) => cell.arch === arch)
+        .flatMap(({ cellId }) => logins.get(cellId) ?? []);
+      hosts.push(await hostWith(cli, visits, clusterId, arch, [...servers, ...others]));
+    }
+
+    const places = etcd.includes(fromPackages) ? (['newest'] as const) : (['own', 'package'] as const);
+    const running = etcdMinor ?? server.facts.etcd;
+    const etcds = await findEtcds(cli, { arches: needed, hosts, places, named, running });
+    const versions = etcds.map(({ version }) => version);
+    if (etcd.length > 0) refuseOverrides(hosts, versions);
+    refuseOlder(etcds, etcd.includes(fromPackages) ? server.facts.etcd : '');
+
+    // On a server, this machine is visited both locally and over SSH.
+    const backupHosts = (step?.servers ?? []).flatMap(
+      (name) => hosts.find(({ facts }) => facts.name === name) ?? [],
+    );
+    const minor = step && { ...step, backUp: () => backUpServers(cli, backupHosts, step.target) };
+    return await inScratch(async (folder) => {
+      const files = await packReleases(cli, folder, etcds, { key, permitsEtcdUpgrade: step !== undefined });
+      return await work(files, etcd.length > 0 ? { versions, minor } : undefined);
+    });
+  });
+}
+
+async function dueHosts({ client, signal, io }: Cli, isForAll: boolean): Promise<CellPresence[]> {
   const cells = await allPages((after) =>
     client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
   );
   const due = cells
     .map(({ presence }) => presence)
-    .filter(({ version }) => version !== io.version || etcd.length > 0);
-  const newer = due.find(({ version }) => version.localeCompare(io.version, 'en', { numeric: true }) > 0);
-  if (newer !== undefined) {
-    throw new SkepError(
-      'InvalidStateTransition',
-      `${newer.cellId} runs ${escapeText(newer.version)}, and this skep is only ${io.version}`,
-      {
-        hint: 'upgrade this skep first',
-      },
+    .filter(({ version }) => version !== io.version || isForAll);
+  const newer = due.find(({ version }) => compareVersions(version, io.version) > 0);
+  if (newer === undefined) return due;
+
+  throw new SkepError(
+    'InvalidStateTransition',
+    `${newer.cellId} runs ${escapeText(newer.version)}, and this skep is only ${io.version}`,
+    { hint: 'upgrade this skep first' },
+  );
+}
+
+/** Undefined if all servers already run that minor version, which leaves a patch upgrade. */
+async function planMinorUpgrade({ client, signal, io }: Cli, hosts: readonly CellPresence[], target: string) {
+  const { rows } = await client.call('listServers', {}, { signal });
+  const pending = pendingServers(
+    rows,
+    hosts.map(({ cellId }) => cellId),
+    target,
+  );
+  if (pending.length === 0) return undefined;
+
+  const upgraded = rows.filter(({ server, version }) => !pending.includes(server) && version === io.version);
+  return {
+    target,
+    servers: rows.map(({ server }) => server),
+    upgraded: upgraded.map(({ server }) => server),
+  };
+}
+
+async function packReleases(
+  cli: Cli,
+  folder: string,
+  etcds: readonly Etcd[],
+  options: Omit<ReleaseOptions, 'etcd'>,
+): Promise<ReleaseFile[]> {
+  const program = await ownProgram(cli);
+  const files: ReleaseFile[] = [];
+  for (const etcd of etcds) {
+    cli.note(
+      `Packing Skep ${program.version} for linux-${etcd.arch}, with etcd ${etcd.version} from ${etcd.from}…`,
     );
+    const path = join(folder, `skep-${program.version}-linux-${etcd.arch}.run`);
+    await writeDurably(path, (await makeRelease(cli, program, { ...options, etcd })).bytes);
+    files.push(await openReleaseFile(path));
   }
-  if (due.length === 0) return await work([]);
-  const { clusterId } = await client.call('status', {}, { signal });
-  const logins = loginsOf(io, clusterId);
-  const servers = via.length > 0 ? via : await serverLogins(cli, clusterId, 'root@');
-  return await inScratch(async (folder) => {
-    const files = await withVisits(cli, async (visits) => {
-      const { key, server } = await keyOf(cli, visits, clusterId, servers);
-      const hosts = etcd.length > 0 ? await hostsOfCluster(cli, visits, clusterId, servers) : [];
-      const needed = arches.filter((one) => due.some((cell) => cell.arch === one));
-      for (const arch of needed.filter(
-        (one) => ![...named, ...hosts.map(({ facts }) => facts)].some((has) => has.arch === one),
-      )) {
-        const others = due
-          .filter((cell) => cell.arch === arch)
-          .flatMap(({ cellId }) => logins.get(cellId) ?? []);
-        hosts.push(await hostWith(cli, visits, clusterId, arch, [...servers, ...others]));
-      }
-      const places = etcd.includes(fromPackages) ? (['newest'] as const) : (['own', 'package'] as const);
-      const running = server.facts.etcd;
-      const etcds = await findEtcds(cli, { arches: needed, hosts, places, named, running });
-      refuseOlder(etcds, etcd.includes(fromPackages) ? running : '');
-      const program = await ownProgram(cli);
-      const made: ReleaseFile[] = [];
-      for (const one of etcds) {
-        const what = `with etcd ${one.version} from ${one.from}`;
-        cli.note(`Packing Skep ${program.version} for linux-${one.arch}, ${what}…`);
-        const path = join(folder, `skep-${program.version}-linux-${one.arch}.run`);
-        await writeDurably(path, (await makeRelease(cli, program, { etcd: one, key })).bytes);
-        made.push(await openReleaseFile(path));
-      }
-      return made;
-    });
-    return await work(files);
-  });
+  return files;
 }
 
 /** A package may be older than a release of etcd that the user has named before. */
 function refuseOlder(etcds: readonly Etcd[], running: string): void {
-  const older = etcds.find(({ version }) => version.localeCompare(running, 'en', { numeric: true }) < 0);
+  const older = etcds.find(({ version }) => compareVersions(version, running) < 0);
   if (older === undefined) return;
   throw new SkepError(
     'InvalidStateTransition',

@@ -21,6 +21,8 @@ export interface UpgradeOptions {
   readonly isRollback: boolean;
   /** Hosts that run `version` get it too. */
   readonly isForAll?: boolean;
+  /** Hosts that are known to be up to date. */
+  readonly skipped?: readonly string[] | undefined;
   /** How many cells at a time. */
   readonly cellsAtOnce: number;
 }
@@ -46,8 +48,9 @@ export function orderUpgrade(
   leader: string | undefined,
   request: UpgradeOptions,
 ): UpgradeOrder {
-  const isDue = ({ version }: UpgradeHost): boolean =>
-    request.isForAll === true || (version === request.version) === request.isRollback;
+  const isDue = ({ name, version }: UpgradeHost): boolean =>
+    !request.skipped?.includes(name) &&
+    (request.isForAll === true || (version === request.version) === request.isRollback);
   const due = hosts.filter(isDue);
   const able = due
     .filter(({ arch }) => request.isRollback || request.arches.has(arch))

@@ -29,7 +29,15 @@ export interface ClusterFacts extends ServerFacts {
 
 /** The checks that are always there, with their codes. The first code says the most. */
 const codesOf = {
-  quorum: ['quorum.lost', 'leader.slow', 'state.stale', 'leader.none', 'server.silent', 'servers.unknown'],
+  quorum: [
+    'quorum.lost',
+    'leader.slow',
+    'state.stale',
+    'leader.none',
+    'server.silent',
+    'server.peers',
+    'servers.unknown',
+  ],
   engines: ['cells.none', 'engine.down'],
   records: ['record.corrupt'],
 } as const satisfies Record<string, readonly ProblemCode[]>;

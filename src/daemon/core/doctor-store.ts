@@ -3,6 +3,7 @@
 import { atMost, type Check, check } from '../../api/status/doctor-shapes.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { splitPort } from '../../model/address.ts';
+import { isEndOfLife } from '../../model/etcd-version.ts';
 
 /** The same as in store/members.ts, which this column must not import. */
 export interface StoreMetrics {
@@ -19,7 +20,7 @@ export interface StoreMetrics {
 const mib = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;
 
 /** The checks of one member. */
-export function etcdChecks(metrics: StoreMetrics): Check[] {
+export function etcdChecks(metrics: StoreMetrics, etcdBinary?: string): Check[] {
   const { unhealthy, version, hasLeader, dbBytes, dbBytesInUse, quotaBytes, fsyncP99Ms, alarms } = metrics;
   const isWell = unhealthy === '' && hasLeader;
   const why = hasLeader ? unhealthy : 'it knows no leader: most servers are down or cannot be reached';
@@ -32,6 +33,7 @@ export function etcdChecks(metrics: StoreMetrics): Check[] {
       isWell ? `serves, version ${version}` : why,
       'skep status   # which servers answer; for good: skep server recover --help',
     ),
+    versionCheck(version, etcdBinary),
     check(
       'etcd.size',
       atMost(filled, { warn: 60, bad: 85 }),
@@ -48,6 +50,20 @@ export function etcdChecks(metrics: StoreMetrics): Check[] {
         : 'remove what is not needed, wait five minutes, then: skep server defrag',
     ),
   ];
+}
+
+/** At most a warning, so that the doctor's exit status does not change as etcd ages. */
+function versionCheck(version: string, etcdBinary: string | undefined): Check {
+  const running = etcdBinary === undefined ? version : `${version} (etcdBinary: ${etcdBinary})`;
+  if (!isEndOfLife(version)) return check('etcd.version', 'ok', running);
+
+  const first = etcdBinary === undefined ? '' : 'remove etcdBinary from /etc/skep/agent.yaml, then: ';
+  return check(
+    'etcd.version',
+    'warn',
+    `${running} no longer receives security updates`,
+    `${first}skep upgrade --etcd apt --etcd-minor 3.5   # before Debian 13, replace apt with an etcd release archive`,
+  );
 }
 
 /** etcd counts in steps that double: 8 ms, 16 ms, 32 ms. Above one second, the time of an election, nothing works. */

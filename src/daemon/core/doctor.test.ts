@@ -116,7 +116,7 @@ test('with an etcd of your own nobody knows the health of other servers, and tha
 
 const metrics: StoreMetrics = {
   unhealthy: '',
-  version: '3.4.23',
+  version: '3.5.16',
   hasLeader: true,
   dbBytes: 2 ** 20,
   dbBytesInUse: 2 ** 19,
@@ -132,6 +132,7 @@ test.each<[string, Partial<StoreMetrics>, Record<string, string>]>([
   ['filling', { dbBytes: 0.7 * 2 ** 33 }, { 'etcd.size': 'warn' }],
   ['full', { dbBytes: 0.9 * 2 ** 33, alarms: ['NOSPACE'] }, { 'etcd.size': 'bad', 'etcd.alarms': 'bad' }],
   ['a slow log', { fsyncP99Ms: 64 }, { 'etcd.fsync': 'warn' }],
+  ['end of life', { version: '3.4.23' }, { 'etcd.version': 'warn' }],
   ['hardly used', { fsyncP99Ms: undefined }, {}],
 ])('etcd: %s', (_what, change, wanted) => {
   expect(findings(etcdChecks({ ...metrics, ...change }))).toEqual(wanted);

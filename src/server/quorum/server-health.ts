@@ -9,6 +9,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import type { Member, MemberStatus } from '../../store/members.ts';
 import type { ApiContext } from '../context.ts';
 import { outerApiOf } from '../mesh/outer-addresses.ts';
+import { withUnreachablePeers } from './unreachable-peers.ts';
 
 /** A member that is cut off from the others needs a second to notice it. */
 const memberDeadlineMs = 2_000;
@@ -44,7 +45,8 @@ export async function serverHealth(
   const servers = serversOf(state, asked.statuses, agents, unlisted).map((one) =>
     learners.has(one.memberId) ? { ...one, health: 'learner' as const } : one,
   );
-  return { ...asked, servers };
+  const isHealthyVoter = ({ health }: Health): boolean => health === 'leader' || health === 'follower';
+  return { ...asked, servers: await withUnreachablePeers(context, servers, isHealthyVoter, signal) };
 }
 
 /** Empty when this server's etcd does not answer, and with an etcd of your own. */

@@ -4,16 +4,23 @@ import { buildCell } from '../../../test/kit/builders.ts';
 import { type FakeMembers, fakeMembers } from '../../../test/kit/store/fake-members.ts';
 import { emptyQuorum, type Quorum } from '../../model/quorum.ts';
 import { encode } from '../../store/core/codec.ts';
-import { presenceKey, quorumKey } from '../../store/core/keys.ts';
+import { presenceKey, quorumKey, serverKey } from '../../store/core/keys.ts';
+import type { PeerLinks } from '../context.ts';
 
 let server: ApiServer;
 let members: FakeMembers;
+let brokenLinks: Record<string, string[]>;
+const peerLinks: PeerLinks = {
+  probe: async () => [],
+  probeFrom: async (source) => brokenLinks[source.server] ?? [],
+};
 const call = () => ({ signal: server.signal });
 
 beforeEach(async () => {
   members = fakeMembers('h1', 'h2', 'h3');
   const memberStatuses = members.statuses;
-  server = await startApiServer({ members, memberStatuses });
+  brokenLinks = {};
+  server = await startApiServer({ members, memberStatuses, peerLinks });
   await host('h4', { can: true, is: false });
   await host('h5', { can: false, is: false, reason: 'no etcd' });
 });
@@ -93,6 +100,28 @@ test('a server that answers but is cut off from the others is not counted', asyn
   expect(rows.at(-1)).toMatchObject({ server: 'h3', isReachable: true, isBehind: true });
   expect(survives).toBe(0);
   await expect(remove('h2', true)).rejects.toMatchObject({ code: 'InsufficientResources' });
+});
+
+test('two followers that cannot reach each other tolerate no failure', async () => {
+  const puts = ['h1', 'h2', 'h3'].map((name) => {
+    const record = {
+      v: 1,
+      server: name,
+      apiAddress: `${name}.test:7400`,
+      memberId: `id-${name}`,
+      version: '0',
+      startedAt: 0,
+    } as const;
+    return { key: serverKey(name), value: encode('server', record) };
+  });
+  await server.seed({ puts });
+  expect(await server.client.call('listServers', {}, call())).toMatchObject({ survives: 1 });
+
+  brokenLinks = { h2: ['h3'] };
+  const { rows, survives } = await server.client.call('listServers', {}, call());
+  expect(rows[1]).toMatchObject({ isReachable: true, unreachablePeers: ['h3'] });
+  expect(survives).toBe(0);
+  await expect(remove('h1', true)).rejects.toMatchObject({ code: 'InsufficientResources' });
 });
 
 test('without another host at hand a removal that lowers what is survived needs force', async () => {

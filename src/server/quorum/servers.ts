@@ -7,7 +7,13 @@ import type { QuorumView, ServerRow, Servers } from '../../api/auth/server-shape
 import { SkepError } from '../../base/core/errors.ts';
 import { type BrainSettings, defaultBrainSettings } from '../../model/cell-spec.ts';
 import type { CellId } from '../../model/ids.ts';
-import { emptyQuorum, type Quorum, type QuorumChange, type Voter } from '../../model/quorum.ts';
+import {
+  emptyQuorum,
+  fullyConnected,
+  type Quorum,
+  type QuorumChange,
+  type Voter,
+} from '../../model/quorum.ts';
 import { quorumKey, settingsKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Member, MemberStatus, Members } from '../../store/members.ts';
@@ -17,6 +23,7 @@ import { refuseLastHolder } from '../secrets/keyring.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { isRestartDue } from './core/due-restarts.ts';
 import { lossesNow, refuseAdding, refuseRemoving, refuseWhileChanging } from './core/quorum-refusals.ts';
+import { withUnreachablePeers } from './unreachable-peers.ts';
 
 const joinServer: Handler<'joinServer'> = async (context, { body }, call) => {
   const members = membersOf(context);
@@ -31,6 +38,10 @@ const promoteServer: Handler<'promoteServer'> = async (context, { params }, call
   await tell(context, call, params.server, 'caught up and votes from now on');
   return {};
 };
+
+const probePeers: Handler<'probePeers'> = async ({ peerLinks }, { query }, { signal }) => ({
+  unreachable: (await peerLinks?.probe(query.peers.split(','), signal)) ?? [],
+});
 
 const listServers: Handler<'listServers'> = async (context, _input, call) => {
   const state = await currentState(context, call.signal);
@@ -154,14 +165,20 @@ export async function seenServers(context: ApiContext, state: ClusterState, { si
     Promise.resolve(new Map<string, MemberStatus>());
   const [listed, statuses] = await Promise.all([members.list({ signal }), asked]);
   const furthest = Math.max(0, ...[...statuses.values()].map(({ raftIndex }) => raftIndex));
-  const rows = listed
+  const sorted = listed
     .map((member) => rowOf(member, statuses.get(member.id), furthest, state))
     .sort((a, b) => (a.server < b.server ? -1 : 1));
+
+  const rows = await withUnreachablePeers(context, sorted, isHealthyVoter, signal);
+  const connected = fullyConnected(rows.filter(isHealthyVoter));
   const voters = rows
     .filter(({ role }) => role === 'voter')
-    .map(({ server, isReachable, isBehind }) => ({ server, isReachable: isReachable && isBehind !== true }));
+    .map((row) => ({ server: row.server, isReachable: connected.includes(row) }));
   return { rows, voters };
 }
+
+const isHealthyVoter = ({ role, isReachable, isBehind }: ServerRow): boolean =>
+  role === 'voter' && isReachable && isBehind !== true;
 
 function rowOf(
   { id, server, peerUrls, learner }: Member,
@@ -183,6 +200,7 @@ function rowOf(
     ...(status === undefined
       ? {}
       : {
+          etcdVersion: status.version,
           raftTerm: status.raftTerm,
           dbSizeBytes: status.dbSizeBytes,
           lag: Math.max(0, furthest - status.raftIndex),
@@ -282,6 +300,7 @@ async function tell(context: ApiContext, call: Call, server: string, message: st
 export const serverHandlers = {
   joinServer,
   promoteServer,
+  probePeers,
   listServers,
   addServer,
   removeServer,

@@ -27,10 +27,10 @@ interface LastList {
 
 export interface OwnMembers extends Members {
   /**
-   * Gives the only voter this peer URL, and says whether it had another. etcd keeps the one of its first start, and
-   * sends every new member there.
+   * Sets the URL at which the other members reach a server, and returns whether it changed. etcd keeps the URL of a
+   * member's first start, whatever its flags say later.
    */
-  moveOnlyVoter(peerUrl: string, options: { readonly signal: AbortSignal }): Promise<boolean>;
+  updatePeerUrl(server: string, peerUrl: string, options: { readonly signal: AbortSignal }): Promise<boolean>;
   close(): void;
 }
 
@@ -94,11 +94,18 @@ class EtcdMembers implements OwnMembers {
     return clusterOf(await this.list(options), server, peerUrl);
   }
 
-  async moveOnlyVoter(peerUrl: string, { signal }: { readonly signal: AbortSignal }): Promise<boolean> {
-    const [only, other] = (await this.list({ signal })).filter(({ learner }) => !learner);
-    if (only === undefined || other !== undefined || only.peerUrls.includes(peerUrl)) return false;
-    const moved = { id: only.id, peerUrls: [peerUrl] };
-    await this.#change(`give server ${only.server} its new address`, signal, cluster.update, moved);
+  async updatePeerUrl(
+    server: string,
+    peerUrl: string,
+    { signal }: { readonly signal: AbortSignal },
+  ): Promise<boolean> {
+    const { id, peerUrls } = await this.#find(server, signal);
+    if (peerUrls.includes(peerUrl)) return false;
+
+    await this.#change(`update the address of server ${server}`, signal, cluster.update, {
+      id,
+      peerUrls: [peerUrl],
+    });
     return true;
   }
 

@@ -29,6 +29,7 @@ it('reads members and a status, with zero for what does not come', () => {
   const told = { header: { member_id: '171' }, version: '3.4.23', dbSize: '70000', raftTerm: '8' };
   expect(maintenance.status.decode(writeAs('StatusResponse', told))).toEqual({
     header: { memberId: 'ab' },
+    version: '3.4.23',
     dbSizeBytes: 70_000,
     leaderId: '0',
     raftIndex: 0,

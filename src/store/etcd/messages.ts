@@ -84,6 +84,7 @@ export const cluster = {
 
 const status = message({
   header: [etcd.StatusResponse.header, one(message({ memberId: [etcd.ResponseHeader.member_id, hex] }))],
+  version: [etcd.StatusResponse.version, text],
   dbSizeBytes: [etcd.StatusResponse.dbSize, number],
   leaderId: [etcd.StatusResponse.leader, hex],
   raftIndex: [etcd.StatusResponse.raftIndex, number],

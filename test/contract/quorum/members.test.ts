@@ -122,6 +122,21 @@ test('servers join one by one, as learners, and are promoted when they have caug
   ]);
 });
 
+test('a member that restarts on a new address registers it with the others', async () => {
+  const two = await join('two', '127.0.0.2');
+  await two.supervisor.stop();
+  const { clientUrl, peerUrl, ...rest } = bed.member('two', '127.0.0.3');
+  await (await bed.start({ ...rest, clientUrl, peerUrl })).ready(30_000, options.signal);
+  const own = etcdMembers({ clientUrl, clock: systemClock });
+  onTestFinished(() => own.close());
+  const registered = async () => (await members.list(options))[1]?.peerUrls;
+  expect(await registered()).toEqual([two.options.peerUrl]);
+
+  await eventually(() => own.updatePeerUrl('two', peerUrl, options));
+  await eventually(async () => expect(await registered()).toEqual([peerUrl]));
+  expect(await own.updatePeerUrl('two', peerUrl, options)).toBe(false);
+});
+
 test('a taken name, a taken address and an unknown server are refused by name', async () => {
   await expect(members.add('one', 'http://127.0.0.2:1', options)).rejects.toMatchObject({
     code: 'ResourceExists',

@@ -338,8 +338,4 @@ test('a server keeps the minor version of its etcd, and takes a fix', async () =
   await rm(dirname(spare.binary), { recursive: true });
   expect(await withRelease('3.98.0')).toEqual(spare);
   expect(await readFile(spare.binary, 'utf8')).toContain(`Version: ${minor}.1`);
-
-  // With etcdBinary, the user may have moved on to another minor version.
-  await etcdProgram({ dataDir, etcdBinary: real }, silentLog, join(dataDir, 'releases/3.98.0/etcd'));
-  expect((await withRelease('3.97.0')).binary).toBe(join(dataDir, 'releases/3.97.0/etcd'));
 });

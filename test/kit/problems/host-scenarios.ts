@@ -131,6 +131,9 @@ export const hostScenarios = {
     ...ofServers((server) => (server === 'h4' ? undefined : {})),
     advises: ['server remove h4'],
   },
+  'server.peers': ofServers(undefined, {
+    peerLinks: { probeFrom: async ({ server }: { server: string }) => (server === 'h1' ? ['h2'] : []) },
+  }),
   'server.agent': ofServers(undefined, { reach: async () => 'refused' }),
   'servers.unknown': {
     records: servers,

@@ -20,7 +20,7 @@ export interface EtcdFacts {
 export function whyUnfit({ version, libc }: EtcdFacts, needs: EtcdNeeds): string | undefined {
   if (!isGoodEtcd(version)) return `etcd ${version || 'of an unknown version'}, and Skep needs 3.4 or later`;
   if (needs.minor !== undefined && minorOf(version) !== needs.minor)
-    return `etcd ${version}, and the cluster keeps ${needs.minor}`;
+    return `etcd ${version}, but the cluster needs ${needs.minor}`;
   if (needs.libc > 0 && libc > needs.libc)
     return `etcd ${version} needs glibc 2.${libc}, and a host has 2.${needs.libc}`;
   return undefined;

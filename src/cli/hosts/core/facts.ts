@@ -31,6 +31,8 @@ export interface Facts {
   readonly hasEngine: boolean;
   /** The version of the etcd that it runs, or has on its PATH; '': none. */
   readonly etcd: string;
+  /** The setting of that name; '' if unset. */
+  readonly etcdBinary: string;
   /** The cluster whose certificate it has; '': none. So with the next four. */
   readonly cluster: string;
   readonly name: string;
@@ -83,6 +85,7 @@ export function parseFacts(text: string): Facts {
     },
     hasEngine: of('engine') !== '',
     etcd: etcdVersionIn(of('etcd')) ?? '',
+    etcdBinary: of('etcdBinary'),
     cluster: of('cluster'),
     name: of('name'),
     address: of('address'),

@@ -1,5 +1,6 @@
 /** The plan of `skep host add`, for people. */
 import { plural, someOf } from '../../../base/core/text.ts';
+import { isEndOfLife } from '../../../model/etcd-version.ts';
 import { isIpv6, isPublicIp } from '../../../model/ip.ts';
 import { type Column, renderTable } from '../../core/table.ts';
 import { type AddPlan, type HostPlan, isNew } from './plan.ts';
@@ -63,6 +64,8 @@ export function planLines(plan: AddPlan, facts: PlanFacts): string[] {
     fresh.length > 0 &&
       'New hosts also get the Debian packages that Skep uses, such as nftables, HAProxy and restic.',
     ...(facts.etcds ?? []).map(({ version, from }) => `The release has etcd ${version}, from ${from}.`),
+    (facts.etcds ?? []).some(({ version }) => isEndOfLife(version)) &&
+      `Warning: this etcd no longer receives security updates. ${facts.cluster === undefined ? 'To use a newer one, add --etcd FILE.' : 'To upgrade it, see `skep doctor`.'}`,
     fresh.length > 0 && facts.allowsReboot && 'Their settings let `skep host reboot` restart them.',
     keepers.length > 0 &&
       `The key that signs upgrades goes to ${names(keepers)}, where only root can read it.`,

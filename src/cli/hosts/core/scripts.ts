@@ -45,6 +45,7 @@ pki=\${data:-$root/var/lib/skep}/pki
 echo "cluster=$(grep -hos '"clusterId":"[^"]*' "$pki/host.json" "$pki.old/host.json" | head -n 1 | cut -d '"' -f 4)"
 printf 'certificate=%s\\n' "$(grep -os '"cluster":{"ca":"[^"]*","certificate":"[^"]*' "$pki/host.json" | cut -d '"' -f 10)"
 if grep -q '^  *enabled: *false' "$config"; then echo cell=no; fi
+echo "etcdBinary=$(setting etcdBinary)"
 echo "name=$(setting name)"
 echo "address=$(setting address)"
 echo "release=$(basename "$(readlink "$current")")"
@@ -73,6 +74,11 @@ exec sh -c "\${text:-$(cat "$current/packaging/firewall.sh")}" firewall.sh ${quo
 
 /** The command `skep` of a server, on its local socket. */
 export const skepScript = (...words: string[]): string => script(`skep ${quoted(words)}`);
+
+/** Saves a backup of the store in the data directory, and prints its path. */
+export const backupScript = (name: string): string =>
+  script(`data=$(setting dataDir); file=\${data:-$root/var/lib/skep}/${shellWord(name)}
+skep backup save "$file" >&2 && echo "$file"`);
 
 /** Prints the context. Its key is on the host only for this moment, and in memory. */
 export const userScript = (name: string): string =>

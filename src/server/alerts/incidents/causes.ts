@@ -28,6 +28,7 @@ const onSameHost: Readonly<Partial<Record<ProblemCode, readonly ProblemCode[]>>>
   'servers.unknown': noMajority,
   'state.stale': [...noMajority, ...diskBroken, 'server.silent'],
   'server.silent': [...noMajority, 'cell.lost', ...diskBroken],
+  'server.peers': noMajority,
   'server.agent': [...noMajority, 'cell.lost'],
   'store.backup': ['cell.lost', ...diskBroken],
   'backup.late': noMajority,

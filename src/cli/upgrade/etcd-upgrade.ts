@@ -1,0 +1,83 @@
+/** The checks and the backup that precede an etcd upgrade. */
+import type { ServerRow } from '../../api/auth/server-shapes.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { isTestedUpgrade, minorOf, testedUpgrades } from '../../model/etcd-version.ts';
+import type { Cli } from '../cli.ts';
+import { backupScript } from '../hosts/core/scripts.ts';
+import type { Visited } from '../hosts/members.ts';
+
+const backupTimeoutMs = 10 * 60_000;
+
+const refusal = (message: string, hint: string): SkepError =>
+  new SkepError('InvalidStateTransition', message, { hint });
+
+/**
+ * The servers that do not run the minor version `target` yet.
+ * @param cells the hosts that can receive a release
+ * @throws unless the cluster is healthy and each of them is one tested step away
+ */
+export function pendingServers(
+  rows: readonly ServerRow[],
+  cells: readonly string[],
+  target: string,
+): string[] {
+  const unhealthy = rows.find(
+    ({ role, isReachable, isBehind, unreachablePeers }) =>
+      role !== 'voter' || !isReachable || isBehind === true || unreachablePeers !== undefined,
+  );
+  if (unhealthy !== undefined)
+    throw refusal(`server ${unhealthy.server} is not healthy`, 'fix it before upgrading etcd: skep status');
+
+  return rows.flatMap(({ server, etcdVersion }) => {
+    if (etcdVersion === undefined)
+      throw refusal(
+        'the servers are too old to report their etcd version',
+        'upgrade Skep first: skep upgrade',
+      );
+    if (minorOf(etcdVersion) === target) return [];
+
+    if (!isTestedUpgrade(etcdVersion, target)) {
+      throw refusal(
+        `server ${server} runs etcd ${etcdVersion}, which Skep cannot upgrade to ${target}`,
+        `supported upgrades: ${[...testedUpgrades].map((step) => step.join(' to ')).join(', ')}`,
+      );
+    }
+    if (!cells.includes(server)) {
+      throw refusal(
+        `server ${server} cannot receive the release: its agent is down or has cell.enabled set to false`,
+        'check /etc/skep/agent.yaml on that host, then: systemctl restart skep',
+      );
+    }
+    return [server];
+  });
+}
+
+/** A host with `etcdBinary` ignores the etcd in its release. */
+export function refuseOverrides(hosts: readonly Visited[], versions: readonly string[]): void {
+  const host = hosts.find(({ facts }) => facts.etcdBinary !== '' && !versions.includes(facts.etcd));
+  if (host === undefined) return;
+
+  throw refusal(
+    `${host.destination} sets etcdBinary to ${host.facts.etcdBinary}, which overrides --etcd`,
+    'remove etcdBinary from its /etc/skep/agent.yaml, then run this command again',
+  );
+}
+
+/** Saves a verified backup on each server, outside the directory that retention prunes. */
+export async function backUpServers(cli: Cli, servers: readonly Visited[], target: string): Promise<void> {
+  if (servers.length === 0)
+    throw refusal('no server is reachable over SSH to take the backup', 'name one with --via USER@HOST');
+
+  const timestamp = new Date(cli.io.clock.now()).toISOString().slice(0, 19).replaceAll(':', '');
+  const script = backupScript(`before-etcd-${target}-${timestamp}Z.skep-backup`);
+  for (const { destination, remote } of servers) {
+    const path = await remote.must(script, { deadlineMs: backupTimeoutMs }).catch((error: unknown) => {
+      cli.signal.throwIfAborted();
+      throw refusal(
+        `the backup on ${destination} failed, so etcd was not upgraded: ${messageOf(error)}`,
+        'fix the cause, then run this command again',
+      );
+    });
+    cli.note(`Saved a backup on ${destination}: ${path.trim()}`);
+  }
+}

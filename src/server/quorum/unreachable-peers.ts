@@ -1,0 +1,27 @@
+/** Finds servers that cannot connect to each other. Both may follow the leader, and yet have no quorum without it. */
+import type { ApiContext } from '../context.ts';
+
+/** Adds `unreachablePeers` to each healthy voter that cannot connect to another one. */
+export async function withUnreachablePeers<
+  T extends { readonly server: string; readonly apiAddress?: string | undefined },
+>(
+  { peerLinks }: ApiContext,
+  servers: T[],
+  isHealthyVoter: (server: T) => boolean,
+  signal: AbortSignal,
+): Promise<(T & { unreachablePeers?: string[] })[]> {
+  const healthy = servers.filter(isHealthyVoter).map(({ server }) => server);
+  // Fewer than three tolerate no failure anyway.
+  if (peerLinks === undefined || healthy.length < 3) return servers;
+
+  return await Promise.all(
+    servers.map(async (one) => {
+      const { server, apiAddress = '' } = one;
+      if (!healthy.includes(server) || apiAddress === '') return one;
+
+      const peers = healthy.filter((name) => name !== server);
+      const unreachablePeers = await peerLinks.probeFrom({ server, apiAddress }, peers, signal);
+      return unreachablePeers.length === 0 ? one : { ...one, unreachablePeers };
+    }),
+  );
+}
