@@ -62,6 +62,7 @@ import { healthyDatabase } from './upkeep/healthy-database.ts';
 import { upgradeFromRelease } from './upkeep/last-release.ts';
 import { recovered, restoredElsewhere } from './upkeep/recovery.ts';
 import { hostReboot, hostRemoval } from './upkeep/rows.ts';
+import { securityUpdates } from './upkeep/security-updates.ts';
 import { meshVmRow } from './vm/mesh.ts';
 import * as vm from './vm/rows.ts';
 import { withInstalledVm } from './vm/session.ts';
@@ -137,6 +138,7 @@ export const rows: readonly ListedRow[] = [
     lostWithS3,
     drillByHand,
     upgradeFromRelease,
+    securityUpdates,
   ]),
   ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow, openApiRow]),
   ...on(testbeds.insideOneHost, [watchedImagesRow, sinksRow]),

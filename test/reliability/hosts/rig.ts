@@ -10,12 +10,14 @@ export const rigName = process.env['RIG'] ?? 'rel';
 export const rigScript = join(checkout, 'test/rig/rig.sh');
 
 /** Its network is that of the README's examples, whose commands are typed as they stand. */
-const withInit = (init: string) =>
-  rigOf({ name: rigName, network: '10.0.0', env: { RIG_INIT: init, RIG_SHARE: checkout } });
+const withInit = (init: string, env: NodeJS.ProcessEnv = {}) =>
+  rigOf({ name: rigName, network: '10.0.0', env: { RIG_INIT: init, RIG_SHARE: checkout, ...env } });
 
-/** Both are the same rig. They differ only in the hosts that `up` makes. */
+/** All are the same rig. They differ only in the hosts that `up` makes. */
 export const usualRig = withInit('');
 export const bareRig = withInit('systemd');
+/** h1 runs Debian 12, the others Debian 13. */
+export const mixedRig = withInit('systemd', { RIG_DEBIAN: '12 13' });
 
 export const { folder: rigDirectory, addressOf, rootOf, shell, must, attempt: tryRig } = usualRig;
 export const rig = (...words: readonly string[]): Promise<string> => usualRig.run(words);

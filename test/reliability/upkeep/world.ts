@@ -55,8 +55,8 @@ export const addViewer = (): Promise<string> =>
     `skep user add viewer --role viewer --file user.json && skep ctx add user.json --name viewer && skep ctx use default`,
   );
 
-export async function makeHosts(count: number): Promise<void> {
-  await rig.run(['up', String(count)], 1_200_000);
+export async function makeHosts(count: number, kind = rig): Promise<void> {
+  await kind.run(['up', String(count)], 1_200_000);
   await rig.run(['weigh', '16']);
   await useCheckout();
 }
